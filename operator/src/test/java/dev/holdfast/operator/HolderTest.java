@@ -63,6 +63,10 @@ class HolderTest {
         await().atMost(SOON).until(() -> namespace.endpoints("payments").equals(List.of("10.1.1.1")));
         await().atMost(SOON).until(() -> pods.labelled("payments").equals(List.of("app-1")));
 
+        assertThat(namespace.status("payments").orElseThrow().holders())
+                .extracting(DistributedLockStatus.Holder::pod)
+                .containsExactly("app-1");
+
         // The new holder reports before the old one's condition changes.
         pods.hold("app-2", "payments", 200);
 
@@ -94,7 +98,7 @@ class HolderTest {
         await().atMost(SOON)
                 .untilAsserted(() -> assertThat(namespace.status("payments").orElseThrow())
                         .satisfies(status -> {
-                            assertThat(status.holder()).isNull();
+                            assertThat(status.holders()).first().isEqualTo(status.holder());
                             assertThat(status.heldBy()).isEqualTo("app-2,app-1");
                             assertThat(status.holders())
                                     .extracting(DistributedLockStatus.Holder::slot)

@@ -48,7 +48,7 @@ import java.util.stream.Collectors;
  */
 @ControllerConfiguration(
         name = "distributedlock",
-        // A status that an outage has delayed may replace a newer one, and no event follows.
+        // The cache may show the wanted status while the API server has another, and no event follows.
         maxReconciliationInterval = @MaxReconciliationInterval(interval = 2, timeUnit = TimeUnit.MINUTES),
         informer = @Informer(informerListLimit = NodeSetReconciler.PAGE_SIZE))
 @GradualRetry(maxAttempts = -1, initialInterval = 500, maxInterval = 30_000)
@@ -59,6 +59,9 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
      * move, and nodes that start.
      */
     private static final Duration LOOK_AGAIN = Duration.ofSeconds(10);
+
+    /** The cache usually shows a new status within this time. A new status starts no reconciliation by itself. */
+    private static final Duration CACHE_DELAY = Duration.ofMillis(200);
 
     private static final String WITHOUT_CLUSTER =
             "there is no Redis for the cluster yet; if it is switched off (clusterNodeSet.enabled of the chart), delete the lock"
@@ -72,11 +75,12 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
     private final NodeSetMigration migration;
     private final Handover handover;
     private final ManagedResources<Secret, DistributedLock> secrets = new ManagedResources<>(Secret.class);
-    private final ManagedResources<Service, DistributedLock> services = new ManagedResources<>(Service.class);
+    private final ManagedResources<Service, DistributedLock> services =
+            new ManagedResources<>(Service.class, (_, service) -> LockResources.isHolderService(service));
     private final ManagedResources<EndpointSlice, DistributedLock> endpoints =
-            new ManagedResources<>(EndpointSlice.class);
+            new ManagedResources<>(EndpointSlice.class, (_, slice) -> LockResources.isHolderSlice(slice));
     private final ManagedResources<RoleBinding, DistributedLock> roleBindings =
-            new ManagedResources<>(RoleBinding.class);
+            new ManagedResources<>(RoleBinding.class, LockResources::isSidecarBinding);
 
     /**
      * Reconciles all locks, on many threads.
@@ -119,8 +123,10 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
         }
         errors.applyOrThrow("Pod", () -> handover.request(lock, holders));
         LockNodes shown = errors.isEmpty() ? nodes : refused(nodes, errors);
-        status.show(lock, shown, holders);
         UpdateControl<DistributedLock> done = UpdateControl.noUpdate();
+        if (!status.show(lock, shown, holders)) {
+            return done.rescheduleAfter(CACHE_DELAY);
+        }
         if (isChangingHands) {
             return done.rescheduleAfter(LockHolders.HANDOVER);
         }
@@ -177,6 +183,7 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
     /** The configuration that the lock's sidecars read last. */
     private static Optional<String> configuration(String lock, Context<DistributedLock> context) {
         return context.getSecondaryResourcesAsStream(Secret.class)
+                .filter(secret -> secret.getMetadata().getName().equals(PodContract.lockObject(lock)))
                 .map(secret -> SecretStore.value(secret, LockResources.file(lock)))
                 .filter(text -> !text.isEmpty())
                 .findAny();

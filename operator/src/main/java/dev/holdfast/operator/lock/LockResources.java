@@ -40,6 +40,12 @@ final class LockResources {
     /** The ClusterRole of sidecars. A RoleBinding grants it to the service accounts of a lock's pods. */
     static final String SIDECAR_ROLE = "holdfast-sidecar";
 
+    /** This label marks the Service of the holders, because users choose its name. */
+    private static final String COMPONENT = "app.kubernetes.io/component";
+
+    private static final String HOLDER = "holder";
+    private static final String SERVICE_NAME = "kubernetes.io/service-name";
+
     private static final ObjectMapper JSON = new ObjectMapper();
 
     private final DistributedLockSpec spec;
@@ -87,6 +93,7 @@ final class LockResources {
                         .withName(serviceName(service))
                         .withNamespace(namespace)
                         .withLabels(Labels.ofLock(name))
+                        .addToLabels(COMPONENT, HOLDER)
                         .endMetadata()
                         .withNewSpec()
                         .withType("ClusterIP")
@@ -96,6 +103,10 @@ final class LockResources {
                         .endSpec()
                         .build())
                 .toList();
+    }
+
+    static boolean isHolderService(Service service) {
+        return HOLDER.equals(service.getMetadata().getLabels().get(COMPONENT));
     }
 
     /** The spec of the holders' Service, if the lock has one. */
@@ -124,7 +135,7 @@ final class LockResources {
     private EndpointSlice slice(HolderService exposed, List<Pod> holders) {
         String service = serviceName(exposed);
         Map<String, String> labels = new HashMap<>(Labels.ofLock(name));
-        labels.put("kubernetes.io/service-name", service);
+        labels.put(SERVICE_NAME, service);
         labels.put("endpointslice.kubernetes.io/managed-by", "holdfast.dev");
         List<Endpoint> endpoints =
                 holders.stream().flatMap(pod -> endpoint(pod).stream()).toList();
@@ -134,7 +145,7 @@ final class LockResources {
         boolean isIpv6 = address.contains(":");
         return new EndpointSliceBuilder()
                 .withNewMetadata()
-                .withName(service + (isIpv6 ? "-holder-ipv6" : "-holder"))
+                .withName(sliceName(service, isIpv6))
                 .withNamespace(namespace)
                 .withLabels(labels)
                 .endMetadata()
@@ -144,6 +155,17 @@ final class LockResources {
                         .flatMap(port -> endpointPort(port, holders).stream())
                         .toList())
                 .build();
+    }
+
+    private static String sliceName(String service, boolean isIpv6) {
+        return service + (isIpv6 ? "-holder-ipv6" : "-holder");
+    }
+
+    static boolean isHolderSlice(EndpointSlice slice) {
+        String service = slice.getMetadata().getLabels().getOrDefault(SERVICE_NAME, "");
+        return slice.getMetadata()
+                .getName()
+                .equals(sliceName(service, slice.getAddressType().equals("IPv6")));
     }
 
     private static Optional<Endpoint> endpoint(Pod pod) {
@@ -212,5 +234,12 @@ final class LockResources {
                 .withNewRoleRef("rbac.authorization.k8s.io", "ClusterRole", SIDECAR_ROLE)
                 .withSubjects(subjects)
                 .build());
+    }
+
+    /** Also true for the name in format 0. Otherwise service accounts would keep a right that they no longer need. */
+    static boolean isSidecarBinding(DistributedLock lock, RoleBinding binding) {
+        String name = lock.getMetadata().getName();
+        return List.of(PodContract.lockObject(name), "holdfast-lock-" + name)
+                .contains(binding.getMetadata().getName());
     }
 }

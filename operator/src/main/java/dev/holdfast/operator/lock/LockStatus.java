@@ -11,6 +11,8 @@ import dev.holdfast.operator.EventRecorder;
 import dev.holdfast.operator.StatusPatch;
 import dev.holdfast.operator.nodeset.LockNodes;
 import io.fabric8.kubernetes.client.KubernetesClient;
+import io.fabric8.kubernetes.client.KubernetesClientException;
+import java.net.HttpURLConnection;
 import java.time.Clock;
 import java.time.Duration;
 import java.util.List;
@@ -18,7 +20,6 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import java.util.stream.Stream;
 
 /**
  * Writes a lock's status, which shows whether pods can acquire the lock and which pods hold it. Records an Event for
@@ -52,8 +53,12 @@ final class LockStatus {
         return name.equals(PodContract.CLUSTER_NODE_SET) ? "the cluster's Redis" : "RedisNodeSet \"" + name + '"';
     }
 
-    /** Updates the status if it has changed. */
-    void show(DistributedLock lock, LockNodes nodes, LockHolders lockHolders) {
+    /**
+     * Updates the status if it has changed.
+     *
+     * @return false if the lock has changed since it was read. Then its status stays, because it may be newer
+     */
+    boolean show(DistributedLock lock, LockNodes nodes, LockHolders lockHolders) {
         Optional<DistributedLockStatus> before = Optional.ofNullable(lock.getStatus());
         List<Holder> known = before.map(LockStatus::holders).orElse(List.of());
         boolean isOneOfSeveral =
@@ -85,27 +90,36 @@ final class LockStatus {
                                 : holds(holders.getFirst()));
         DistributedLockStatus status = new DistributedLockStatus(
                 conditions.list(),
-                isOneOfSeveral || holders.isEmpty() ? null : holders.getFirst(),
-                isOneOfSeveral ? holders : null,
+                holders.isEmpty() ? null : holders.getFirst(),
+                holders,
                 holders.isEmpty() ? null : names(holders),
                 lockHolders.candidates(),
                 before.map(DistributedLockStatus::transitions).orElse(0L) + acquired.size(),
                 generation);
         if (before.equals(Optional.of(status))) {
-            return;
+            return true;
         }
         acquired.forEach(
                 holder -> events.normal(lock, "Acquired", Long.toString(holder.fencingToken()), holds(holder)));
         released.forEach(holder -> events.normal(
                 lock, "Released", Long.toString(holder.fencingToken()), holder.pod() + " no longer holds the lock"));
-        StatusPatch.write(client, lock, status);
+        try {
+            StatusPatch.writeIfUnchanged(client, lock, status);
+            return true;
+        } catch (KubernetesClientException e) {
+            if (e.getCode() == HttpURLConnection.HTTP_CONFLICT) {
+                return false;
+            }
+            throw e;
+        }
     }
 
+    /** Format 1 wrote either {@code holders} or {@code holder}. */
     private static List<Holder> holders(DistributedLockStatus status) {
-        return Stream.concat(
-                        Stream.ofNullable(status.holder()),
-                        Stream.ofNullable(status.holders()).flatMap(List::stream))
-                .toList();
+        if (status.holders() != null) {
+            return status.holders();
+        }
+        return status.holder() == null ? List.of() : List.of(status.holder());
     }
 
     private static int slot(Holder holder) {

@@ -24,6 +24,13 @@ public record NodeSetNames(String set, String namespace) {
         return "holdfast-" + set + '-' + slot;
     }
 
+    /** Whether a StatefulSet of a set runs one of its nodes. A newer version may have added others. */
+    static boolean isNode(RedisNodeSet nodeSet, String name) {
+        return IntStream.range(0, nodeSet.getSpec().nodes())
+                .mapToObj(of(nodeSet)::node)
+                .anyMatch(name::equals);
+    }
+
     /** The address of a slot for sidecars. */
     public String address(int slot) {
         return node(slot) + '.' + namespace + ".svc:" + PORT;

@@ -223,6 +223,7 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
         // Read the StatefulSets before the nodes are inspected. Otherwise a pod that is replaced in between would seem
         // to vote.
         List<StatefulSet> before = context.getSecondaryResourcesAsStream(StatefulSet.class)
+                .filter(node -> NodeSetNames.isNode(set, node.getMetadata().getName()))
                 .sorted(Comparator.comparing(node -> node.getMetadata().getName()))
                 .toList();
         Progress admitted = bootstrap.admit(set, files.credentials(), errors);

@@ -36,6 +36,27 @@ class LockStatusTest {
         client.resource(later).delete();
     }
 
+    @Test
+    void anOutdatedCacheDoesNotReplaceANewerStatus(KubernetesClient client) {
+        DistributedLock cached = create(client);
+        LockHolders none = LockHolders.of("late", List.of());
+        LockStatus status = new LockStatus(client, new EventRecorder(client, Clock.systemUTC()), Clock.systemUTC());
+        assertThat(status.show(cached, new LockNodes.Waiting("NodeSetStarting", "newer"), none))
+                .isTrue();
+
+        assertThat(status.show(cached, new LockNodes.Waiting("NodeSetMissing", "older"), none))
+                .isFalse();
+
+        assertThat(client.resource(cached)
+                        .get()
+                        .getStatus()
+                        .conditions()
+                        .getFirst()
+                        .getMessage())
+                .isEqualTo("newer");
+        client.resource(cached).delete();
+    }
+
     private static DistributedLock create(KubernetesClient client) {
         DistributedLock lock = new DistributedLock();
         lock.setMetadata(new ObjectMetaBuilder()
