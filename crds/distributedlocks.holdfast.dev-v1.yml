@@ -103,9 +103,10 @@ spec:
                   readinessGate:
                     default: "Off"
                     description: "Holder: pods get a readiness gate, and only holders\
-                      \ are Ready. Write \"Off\" in quotes, because YAML reads a bare\
-                      \ Off as a boolean."
+                      \ are Ready. Disabled: they get none. \"Off\" is the older name\
+                      \ of Disabled."
                     enum:
+                    - "Disabled"
                     - "Holder"
                     - "Off"
                     type: "string"
@@ -228,7 +229,7 @@ spec:
             x-kubernetes-validations:
             - message: "exposure is only for locks of mode Leader; remove it"
               rule: "self.mode == 'Leader' || !has(self.exposure) || (self.exposure.readinessGate\
-                \ == 'Off' && !has(self.exposure.service))"
+                \ != 'Holder' && !has(self.exposure.service))"
             - message: "nodeSet cannot be added or removed, because running pods keep\
                 \ voting on the old nodes; delete the lock and apply it again to move\
                 \ it"
@@ -276,8 +277,7 @@ spec:
                   \ get."
                 type: "string"
               holder:
-                description: "The pod that holds the lock. Absent if no pod holds\
-                  \ it, or if holders is set. Only for mode Leader."
+                description: "The first of holders. Absent if no pod holds the lock."
                 properties:
                   fencingToken:
                     description: "The holder's fencing token. It is greater than every\
@@ -301,8 +301,8 @@ spec:
                     type: "string"
                 type: "object"
               holders:
-                description: "The pods that hold the lock, by slot, if the lock allows\
-                  \ several."
+                description: "The pods that hold the lock, by slot. Always empty in\
+                  \ mode Mutex."
                 items:
                   properties:
                     fencingToken:

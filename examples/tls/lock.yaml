@@ -1,11 +1,11 @@
-# Three Redis nodes that accept only TLS. Write "On" in quotes, because YAML reads a bare On as a boolean.
+# Three Redis nodes that accept only TLS.
 apiVersion: holdfast.dev/v1alpha1
 kind: RedisNodeSet
 metadata:
   name: encrypted
 spec:
   nodes: 3
-  tls: "On"
+  tls: Enabled
   maxLeaseDuration: 5s
 ---
 apiVersion: holdfast.dev/v1alpha1

@@ -70,9 +70,11 @@ spec:
                       rule: "self == oldSelf"
                   tls:
                     default: "Off"
-                    description: "Whether connections to the nodes use TLS. Write\
-                      \ \"On\" or \"Off\" in quotes."
+                    description: "Whether connections to the nodes use TLS: Enabled\
+                      \ or Disabled. \"On\" and \"Off\" are their older names."
                     enum:
+                    - "Disabled"
+                    - "Enabled"
                     - "Off"
                     - "On"
                     type: "string"
@@ -248,16 +250,18 @@ spec:
                   rule: "self == oldSelf"
               tls:
                 default: "Off"
-                description: "Whether connections to the nodes use TLS. Write \"On\"\
-                  \ or \"Off\" in quotes, because YAML reads the bare words as booleans."
+                description: "Whether connections to the nodes use TLS: Enabled or\
+                  \ Disabled. \"On\" and \"Off\" are their older names."
                 enum:
+                - "Disabled"
+                - "Enabled"
                 - "Off"
                 - "On"
                 type: "string"
                 x-kubernetes-validations:
                 - message: "tls never changes, because running pods could not reach\
                     \ the nodes; make a new node set"
-                  rule: "self == oldSelf"
+                  rule: "(self in ['Enabled', 'On']) == (oldSelf in ['Enabled', 'On'])"
             type: "object"
             x-kubernetes-validations:
             - message: "storage never changes; make a new node set"

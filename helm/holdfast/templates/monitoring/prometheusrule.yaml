@@ -9,8 +9,10 @@
 {{- $known = append $known .alert }}
 {{- end }}
 {{- end }}
+{{- $without := list }}
 {{- range .withoutAlerts }}
-{{- if not (has . $known) }}
+{{- $without = append $without (include "holdfast.alertName" .) }}
+{{- if not (has (last $without) $known) }}
 {{- fail (printf "monitoring.prometheusRule.withoutAlerts: %s is not one of %s" . (join ", " $known)) }}
 {{- end }}
 {{- end }}
@@ -29,7 +31,7 @@ spec:
     {{- range $file.groups }}
     {{- $rules := list }}
     {{- range .rules }}
-    {{- if not (has .alert $values.withoutAlerts) }}
+    {{- if not (has .alert $without) }}
     {{- $rules = append $rules (merge (dict "labels" (merge (dict) .labels (default dict $values.alertLabels))) .) }}
     {{- end }}
     {{- end }}

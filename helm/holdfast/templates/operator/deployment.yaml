@@ -84,12 +84,12 @@ spec:
               value: {{ .Values.sidecar.resources | default dict | toJson | quote }}
             {{- if .Values.clusterNodeSet.enabled }}
             - name: HOLDFAST_CLUSTER_NODE_SET
-              value: {{ omit .Values.clusterNodeSet "enabled" | toJson | quote }}
+              value: {{ include "holdfast.clusterNodeSet" . | quote }}
             {{- end }}
             - name: HOLDFAST_LOG_LEVEL
               value: {{ .Values.operator.logLevel | quote }}
             - name: HOLDFAST_SECRET_PROPAGATION_TIMEOUT
-              value: {{ .Values.operator.secretPropagationTimeout | quote }}
+              value: {{ include "holdfast.secretPropagationTimeout" . | quote }}
             - name: HOLDFAST_WATCH_NAMESPACES
               value: {{ join "," .Values.watchNamespaces | quote }}
             {{- if include "holdfast.certificate.secret" . }}

@@ -57,4 +57,4 @@ webhooks:
     matchPolicy: Equivalent
     reinvocationPolicy: IfNeeded
     sideEffects: None
-    timeoutSeconds: {{ .Values.webhook.timeoutSeconds }}
+    timeoutSeconds: {{ max 5 .Values.webhook.timeoutSeconds }}

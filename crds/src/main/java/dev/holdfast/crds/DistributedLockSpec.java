@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 /** The desired behaviour of a lock, and how Kubernetes shows its holder. */
 @JsonInclude(JsonInclude.Include.NON_NULL)
 @ValidationRule(
-        value = "self.mode == 'Leader' || !has(self.exposure) || (self.exposure.readinessGate == 'Off' &&"
+        value = "self.mode == 'Leader' || !has(self.exposure) || (self.exposure.readinessGate != 'Holder' &&"
                 + " !has(self.exposure.service))",
         message = "exposure is only for locks of mode Leader; remove it")
 @ValidationRule(
@@ -123,14 +123,16 @@ public record DistributedLockSpec(
     public enum ReadinessGate {
         Off,
         /** Only the holder's pod is Ready. */
-        Holder
+        Holder,
+        /** The same as {@link #Off}, and YAML needs no quotes for it. An {@link Exposure} returns {@code Off} for both. */
+        Disabled
     }
 
     @JsonInclude(JsonInclude.Include.NON_NULL)
     public record Exposure(
             @JsonPropertyDescription(
-                    "Holder: pods get a readiness gate, and only holders are Ready. Write \"Off\" in quotes, because"
-                            + " YAML reads a bare Off as a boolean.")
+                    "Holder: pods get a readiness gate, and only holders are Ready. Disabled: they get none."
+                            + " \"Off\" is the older name of Disabled.")
             @Default("Off")
             ReadinessGate readinessGate,
 
@@ -139,7 +141,9 @@ public record DistributedLockSpec(
         public static final Exposure NONE = new Exposure(ReadinessGate.Off, null);
 
         public Exposure {
-            readinessGate = readinessGate == null ? ReadinessGate.Off : readinessGate;
+            readinessGate = readinessGate == null || readinessGate == ReadinessGate.Disabled
+                    ? ReadinessGate.Off
+                    : readinessGate;
         }
     }
 

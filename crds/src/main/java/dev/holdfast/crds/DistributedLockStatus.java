@@ -12,12 +12,10 @@ public record DistributedLockStatus(
         @JsonPropertyDescription("Ready, NodeSetReady and Held.")
         List<Condition> conditions,
 
-        @JsonPropertyDescription(
-                "The pod that holds the lock. Absent if no pod holds it, or if holders is set. Only for mode Leader.")
-        @Nullable
+        @JsonPropertyDescription("The first of holders. Absent if no pod holds the lock.") @Nullable
         Holder holder,
 
-        @JsonPropertyDescription("The pods that hold the lock, by slot, if the lock allows several.") @Nullable
+        @JsonPropertyDescription("The pods that hold the lock, by slot. Always empty in mode Mutex.") @Nullable
         List<Holder> holders,
 
         @JsonPropertyDescription("The names of the pods that hold the lock, for kubectl get.") @Nullable

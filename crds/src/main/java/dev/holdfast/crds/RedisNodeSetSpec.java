@@ -72,12 +72,10 @@ public record RedisNodeSetSpec(
         @JsonPropertyDescription("Requests and limits of each node's container.")
         Resources resources,
 
-        @JsonPropertyDescription(
-                "Whether connections to the nodes use TLS. Write \"On\" or \"Off\" in quotes, because YAML reads the"
-                        + " bare words as booleans.")
+        @JsonPropertyDescription(TLS_DESCRIPTION)
         @Default("Off")
         @ValidationRule(
-                value = "self == oldSelf",
+                value = "(self in ['Enabled', 'On']) == (oldSelf in ['Enabled', 'On'])",
                 message = "tls never changes, because running pods could not reach the nodes; make a new node set")
         Tls tls,
 
@@ -85,6 +83,9 @@ public record RedisNodeSetSpec(
 
         @JsonPropertyDescription("Redis nodes that exist already. The operator creates none.") @Nullable
         External external) {
+
+    private static final String TLS_DESCRIPTION =
+            "Whether connections to the nodes use TLS: Enabled or Disabled. \"On\" and \"Off\" are their older names.";
 
     /** Checked first, because isQuantity('1e-999999999') keeps the API server busy for minutes. */
     private static final String IS_BOUNDED = ".matches('^[0-9.]{1,16}([eE][-+]?[0-9]{1,2}|[a-zA-Z]{0,2})$')";
@@ -103,7 +104,7 @@ public record RedisNodeSetSpec(
         pods = pods == 0 ? PODS : pods;
         image = image == null ? DEFAULT_IMAGE : image;
         maxLeaseDuration = maxLeaseDuration == null ? DEFAULT_MAX_LEASE : maxLeaseDuration;
-        tls = tls == null ? Tls.Off : tls;
+        tls = Tls.normalize(tls);
         imagePullSecrets = imagePullSecrets == null ? List.of() : List.copyOf(imagePullSecrets);
         resources = resources == null ? Resources.NONE : resources;
         scheduling = scheduling == null ? Scheduling.NONE : scheduling;
@@ -132,9 +133,19 @@ public record RedisNodeSetSpec(
             @JsonPropertyDescription("The Secret's name.") @Required @Size(min = 1, max = 253)
             String name) {}
 
+    /**
+     * Whether connections use TLS. People write {@code Enabled} and {@code Disabled}, for which YAML needs no quotes. A
+     * spec always returns {@code On} or {@code Off}, which every version of the operator can read.
+     */
     public enum Tls {
         Off,
-        On
+        On,
+        Disabled,
+        Enabled;
+
+        private static Tls normalize(@Nullable Tls written) {
+            return written == On || written == Enabled ? On : Off;
+        }
     }
 
     /** Without storage, a node loses its data when it restarts, and goes into quarantine. */
@@ -241,12 +252,11 @@ public record RedisNodeSetSpec(
             @Nullable
             String credentialsSecret,
 
-            @JsonPropertyDescription("Whether connections to the nodes use TLS. Write \"On\" or \"Off\" in quotes.")
-            @Default("Off")
+            @JsonPropertyDescription(TLS_DESCRIPTION) @Default("Off")
             Tls tls) {
         public External {
             endpoints = endpoints == null ? List.of() : List.copyOf(endpoints);
-            tls = tls == null ? Tls.Off : tls;
+            tls = Tls.normalize(tls);
         }
     }
 }

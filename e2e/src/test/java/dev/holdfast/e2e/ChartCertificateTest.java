@@ -105,7 +105,8 @@ class ChartCertificateTest {
         assertThat(volume.at("/defaultMode").asInt(0644) & 0004).isNotZero();
         assertThat(volume.at("/items").findValuesAsText("key")).containsExactly("tls.crt", "tls.key");
         assertThat(manifests.names("ClusterRole"))
-                .containsExactlyInAnyOrder("holdfast-operator", "holdfast-operator-namespaces", "holdfast-sidecar");
+                .containsExactlyInAnyOrder(
+                        "holdfast-operator", "holdfast-operator-namespaces", "holdfast-sidecar", "holdfast-view");
         assertThat(manifests.names("ClusterRoleBinding"))
                 .containsExactlyInAnyOrder("holdfast-operator", "holdfast-operator-namespaces");
         assertThat(manifests.the("Role", "holdfast-operator-own").at("/rules").findValues("resources"))

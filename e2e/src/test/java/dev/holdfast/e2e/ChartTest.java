@@ -20,6 +20,22 @@ class ChartTest {
     private static final String OWN = "holdfast-system";
 
     @Test
+    void viewersMayReadLocksAndNodeSets() {
+        JsonNode role = Rendered.chart().the("ClusterRole", "holdfast-view");
+
+        assertThat(role.at("/metadata/labels")
+                        .path("rbac.authorization.k8s.io/aggregate-to-view")
+                        .asText())
+                .isEqualTo("true");
+        assertThat(role.at("/rules"))
+                .containsExactlyElementsOf(
+                        Manifests.read(
+                                "{apiGroups: [holdfast.dev], resources: [distributedlocks, redisnodesets], verbs: [get, list, watch]}"));
+        assertThat(Rendered.chart("viewRole.enabled", "false").names("ClusterRole"))
+                .doesNotContain("holdfast-view");
+    }
+
+    @Test
     void passesStrictLint() {
         var lint = new Helm(Project.CHART).lint().strict().call();
 
@@ -229,7 +245,7 @@ class ChartTest {
         "imagePullSecrets[0], A Secret, imagePullSecrets",
         "crds.enabled, perhaps, enabled",
         "crds.install, true, install",
-        "webhook.timeoutSeconds, 4, timeoutSeconds",
+        "webhook.timeoutSeconds, 0, timeoutSeconds",
         "webhook.timeoutSeconds, 31, timeoutSeconds",
         "policies.injected.enable, false, enable",
         "sidecar.image.digest, sha256:12, digest",

@@ -1,5 +1,6 @@
 package dev.holdfast.operator;
 
+import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -13,6 +14,8 @@ import io.fabric8.kubernetes.client.KubernetesClient;
 import io.fabric8.kubernetes.client.dsl.NonDeletingOperation;
 import io.fabric8.kubernetes.client.utils.Serialization;
 import java.time.Duration;
+import java.util.List;
+import java.util.Locale;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -118,6 +121,7 @@ class CrdRulesTest {
                     nodes: 5                            | nodes never changes; make a new node set
                     maxLeaseDuration: 30s               | maxLeaseDuration never changes; make a new node set
                     storage: {size: 1Gi}                | storage never changes; make a new node set
+                    tls: Enabled                        | tls never changes
                     tls: "On"                           | tls never changes
                     external: {endpoints: [a:1]}        | external cannot be added or removed; make a new node set
                     """)
@@ -126,6 +130,37 @@ class CrdRulesTest {
 
         assertThatThrownBy(() -> apply(client, "RedisNodeSet", "unchanging", spec))
                 .hasMessageContaining(message);
+    }
+
+    /** In both directions, because a rollback needs the older word. */
+    @ParameterizedTest
+    @CsvSource({"Enabled, On", "Disabled, Off"})
+    void tlsMayChangeToItsOtherName(String word, RedisNodeSetSpec.Tls older, KubernetesClient client) {
+        String name = word.toLowerCase(Locale.ROOT);
+        for (String written : List.of(word, "'" + older + "'", word)) {
+            apply(
+                    client,
+                    "RedisNodeSet",
+                    name,
+                    "{tls: %1$s, external: {endpoints: [a:1], tls: %1$s}}".formatted(written));
+
+            RedisNodeSetSpec read =
+                    new TestNamespace(client, "default").nodeSet(name).getSpec();
+            assertThat(read.tls()).isEqualTo(older);
+            assertThat(requireNonNull(read.external()).tls()).isEqualTo(older);
+        }
+    }
+
+    @Test
+    void aDisabledReadinessGateIsOff(KubernetesClient client) {
+        apply(client, "DistributedLock", "no-gate", "{mode: Mutex, exposure: {readinessGate: Disabled}}");
+
+        assertThat(new TestNamespace(client, "default")
+                        .lock("no-gate")
+                        .getSpec()
+                        .exposure()
+                        .readinessGate())
+                .isEqualTo(ReadinessGate.Off);
     }
 
     /** Running sidecars stay on the old nodes, so a new pod could be a second holder. */

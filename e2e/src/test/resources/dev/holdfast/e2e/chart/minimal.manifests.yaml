@@ -133,6 +133,23 @@ rules:
     resources: [podconditions]
     verbs: [report]
 ---
+# Source: holdfast/templates/rbac/view.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: holdfast-view
+  labels:
+    rbac.authorization.k8s.io/aggregate-to-view: "true"
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "VERSION"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-VERSION
+rules:
+  - apiGroups: [holdfast.dev]
+    resources: [distributedlocks, redisnodesets]
+    verbs: [get, list, watch]
+---
 # Source: holdfast/templates/rbac/operator-namespaces.yaml
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding

@@ -26,7 +26,8 @@ import java.util.stream.IntStream;
 /** Connects to Redis nodes with the code that sidecars use, so that the safety rules have only one implementation. */
 public final class RedisNodes implements Nodes, AutoCloseable {
 
-    private static final String NO_AUTHORITY = "tls is On, and there is no ca.crt in the Secret with the credentials";
+    private static final String NO_AUTHORITY =
+            "TLS is enabled, and there is no ca.crt in the Secret with the credentials";
 
     /** In characters. Users write the credentials of external nodes, and this process keeps them for a while. */
     private static final int LONGEST_CREDENTIALS = 256 << 10;

@@ -1,0 +1,43 @@
+{{- if (.Values.policies.nodeSetInUse).enabled }}
+{{- /* A finalizer could only delay the deletion, so a policy refuses it. */}}
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: holdfast-node-set-in-use
+  labels:
+    {{- include "holdfast.labels" . | nindent 4 }}
+spec:
+  failurePolicy: Fail
+  # The policy runs once for each lock of the node set's namespace.
+  paramKind:
+    apiVersion: holdfast.dev/v1alpha1
+    kind: DistributedLock
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [holdfast.dev]
+        apiVersions: [v1alpha1]
+        operations: [DELETE]
+        resources: [redisnodesets]
+        scope: Namespaced
+  validations:
+    # A namespace that is being deleted takes its locks along.
+    - expression: >-
+        params.spec.?nodeSet.orValue('') != oldObject.metadata.name || has(namespaceObject.metadata.deletionTimestamp)
+      messageExpression: >-
+        'lock ' + params.metadata.name + ' votes on RedisNodeSet ' + oldObject.metadata.name +
+        '; its condition InUse names such locks: delete them first'
+      reason: Forbidden
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: holdfast-node-set-in-use
+  labels:
+    {{- include "holdfast.labels" . | nindent 4 }}
+spec:
+  policyName: holdfast-node-set-in-use
+  paramRef:
+    selector: {}
+    parameterNotFoundAction: Allow
+  validationActions: [Deny]
+{{- end }}
