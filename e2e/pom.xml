@@ -13,6 +13,9 @@
 
   <properties>
     <test.timeout.seconds>7200</test.timeout.seconds>
+    <!-- The tests on a cluster need the images, so they run only with that profile, or by their names. -->
+    <e2e.excluded>**/*E2eTest.java</e2e.excluded>
+    <e2e.reports>${project.build.directory}/surefire-reports</e2e.reports>
   </properties>
 
   <dependencies>
@@ -31,7 +34,7 @@
       <artifactId>helm-java</artifactId>
       <scope>test</scope>
     </dependency>
-    <!-- For the order of the build alone: their images come first. -->
+    <!-- For the order of the build alone: their images and classes come first. -->
     <dependency>
       <groupId>dev.holdfast</groupId>
       <artifactId>holdfast-example-nightly-report</artifactId>
@@ -48,6 +51,19 @@
     <dependency>
       <groupId>dev.holdfast</groupId>
       <artifactId>holdfast-operator</artifactId>
+      <version>${project.version}</version>
+      <type>pom</type>
+      <scope>test</scope>
+      <exclusions>
+        <exclusion>
+          <groupId>*</groupId>
+          <artifactId>*</artifactId>
+        </exclusion>
+      </exclusions>
+    </dependency>
+    <dependency>
+      <groupId>dev.holdfast</groupId>
+      <artifactId>holdfast-shedlock</artifactId>
       <version>${project.version}</version>
       <type>pom</type>
       <scope>test</scope>
@@ -140,6 +156,10 @@
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-surefire-plugin</artifactId>
         <configuration>
+          <excludes>
+            <exclude>${e2e.excluded}</exclude>
+          </excludes>
+          <reportsDirectory>${e2e.reports}</reportsDirectory>
           <systemPropertyVariables>
             <holdfast.root>${project.basedir}/..</holdfast.root>
             <holdfast.version>${project.version}</holdfast.version>
@@ -151,4 +171,13 @@
       </plugin>
     </plugins>
   </build>
+
+  <profiles>
+    <profile>
+      <id>images</id>
+      <properties>
+        <e2e.excluded>none</e2e.excluded>
+      </properties>
+    </profile>
+  </profiles>
 </project>

@@ -16,6 +16,14 @@ record ProgramRun(int code, String output) {
         return code == 0;
     }
 
+    /** Returns the output, or throws if the program has failed. */
+    String orThrow() {
+        if (!succeeded()) {
+            throw new IllegalStateException("exit code " + code + ": " + output);
+        }
+        return output;
+    }
+
     static ProgramRun of(String... command) {
         return of(TIMEOUT, command);
     }

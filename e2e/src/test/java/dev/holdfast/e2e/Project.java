@@ -1,8 +1,11 @@
 package dev.holdfast.e2e;
 
 import java.io.File;
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
 
@@ -13,9 +16,36 @@ final class Project {
             Path.of(System.getProperty("holdfast.root", "..")).toAbsolutePath().normalize();
     static final Path CHART = ROOT.resolve("helm/holdfast");
     static final Path CRDS = ROOT.resolve("crds");
+    static final Path RESOURCES = ROOT.resolve("e2e/src/test/resources/dev/holdfast/e2e");
+    static final Path COMPATIBILITY = ROOT.resolve("compatibility");
     static final String VERSION = System.getProperty("holdfast.version", "");
 
     private Project() {}
+
+    static String read(Path file) {
+        try {
+            return Files.readString(file);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    /** Returns the files below a folder whose names match a regular expression, in order. */
+    static List<Path> files(Path folder, String name) {
+        try (Stream<Path> all = Files.walk(folder)) {
+            return all.filter(file -> Files.isRegularFile(file)
+                            && file.getFileName().toString().matches(name))
+                    .sorted()
+                    .toList();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    /** Returns the commit of the last release. */
+    static String lastRelease() {
+        return read(COMPATIBILITY.resolve("latest")).strip();
+    }
 
     /** Finds a program on the {@code PATH}. */
     static Optional<Path> program(String name) {

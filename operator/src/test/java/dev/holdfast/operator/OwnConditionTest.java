@@ -17,6 +17,7 @@ import org.junit.jupiter.api.TestInstance.Lifecycle;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.MethodSource;
 
 /** With the chart's role and policy, a workload may only publish its own conditions and tokens. */
 @ExtendWith(RealApiServer.class)
@@ -103,6 +104,15 @@ class OwnConditionTest {
                     .isEqualTo(200);
         }
         assertThat(namespace.pods().condition("own", lock).getStatus()).isEqualTo(status);
+    }
+
+    @ParameterizedTest
+    @MethodSource("dev.holdfast.operator.Released#versions")
+    void aSidecarOfAReleasedVersionReportsThatItHolds(Released version) {
+        try (PodStatusWriter workload = workload("own")) {
+            assertThat(workload.patch("own", version.text("sidecar-patch.json")).code())
+                    .isEqualTo(200);
+        }
     }
 
     @Test

@@ -34,16 +34,21 @@ public record Released(Path folder) {
 
     /** The objects of this kind that the version wrote, in all namespaces. */
     public <T extends HasMetadata> List<T> list(Class<T> kind) {
-        return OBJECTS.stream()
-                .map(folder::resolve)
-                .filter(Files::isDirectory)
-                .flatMap(Released::files)
-                .map(Released::text)
+        return objects()
                 .filter(text -> Serialization.unmarshal(text, GenericKubernetesResource.class)
                         .getKind()
                         .equals(HasMetadata.getKind(kind)))
                 .map(text -> Serialization.unmarshal(text, kind))
                 .toList();
+    }
+
+    /** All objects as JSON. */
+    Stream<String> objects() {
+        return OBJECTS.stream()
+                .map(folder::resolve)
+                .filter(Files::isDirectory)
+                .flatMap(Released::files)
+                .map(Released::text);
     }
 
     /** The only object of this kind and name. */

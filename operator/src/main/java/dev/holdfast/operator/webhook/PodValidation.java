@@ -61,6 +61,14 @@ final class PodValidation {
                 .findAny()
                 .map(SidecarVolumes::locksIn)
                 .orElse(Set.of());
+        if (others.isEmpty() && pod.getInitContainers().stream().anyMatch(PodValidation::hasOurName)) {
+            // Format 0 reads its nodes from a ConfigMap that no operator updates. On old nodes, it could be a second
+            // holder.
+            return deny(
+                    Reason.NAME_CLASH,
+                    "the pod is a copy of one with the sidecar of an older version; remove the init container \"holdfast\""
+                            + " and the volume \"holdfast\" from the copy, and it gets the current sidecar");
+        }
         if (others.isEmpty()) {
             return deny(
                     Reason.NAME_CLASH,

@@ -2,11 +2,15 @@ package dev.holdfast.operator.webhook;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.holdfast.crds.DistributedLock;
+import dev.holdfast.crds.RedisNodeSet;
+import dev.holdfast.operator.Released;
 import dev.holdfast.operator.webhook.Injection.Deny;
 import dev.holdfast.operator.webhook.Injection.Inject;
 import dev.holdfast.operator.webhook.Injection.Skip;
 import dev.holdfast.operator.webhook.SidecarContainer.Start;
 import io.fabric8.kubernetes.api.model.EnvVar;
+import io.fabric8.kubernetes.api.model.HasMetadata;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.PodBuilder;
 import io.fabric8.kubernetes.api.model.PodSpec;
@@ -14,6 +18,8 @@ import io.fabric8.kubernetes.api.model.PodSpecBuilder;
 import io.fabric8.kubernetes.api.model.Quantity;
 import io.fabric8.kubernetes.api.model.ResourceRequirements;
 import io.fabric8.kubernetes.api.model.ResourceRequirementsBuilder;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -46,6 +52,32 @@ class PodInjectorTest {
         // Then
         assertThat(injector.decide(pod, "shop")).isInstanceOf(Inject.class);
         assertThat(injector.decide(pod, "elsewhere")).isEqualTo(new Skip(Skip.Reason.NAMESPACE_NOT_WATCHED));
+    }
+
+    @Test
+    void aPodOfFormat1GetsNoSecondSidecar() {
+        assertThat(decideAboutPodsOf(Released.version("6b8e1d52")))
+                .containsOnly(new Skip(Skip.Reason.ALREADY_INJECTED));
+    }
+
+    @Test
+    void theRefusalOfACopiedPodOfFormat0SaysWhatToRemove() {
+        assertThat(decideAboutPodsOf(Released.version("8c2a253")))
+                .isNotEmpty()
+                .allSatisfy(decision -> assertThat(decision)
+                        .isInstanceOf(Injection.Deny.class)
+                        .asString()
+                        .contains("older version; remove the init container"));
+    }
+
+    private static List<Injection> decideAboutPodsOf(Released version) {
+        List<HasMetadata> resources = new ArrayList<>(version.list(DistributedLock.class));
+        resources.addAll(version.list(RedisNodeSet.class));
+        PodInjector injector = new PodInjector(settings(Set.of()), new GivenLocks(resources));
+
+        return version.list(Pod.class).stream()
+                .map(injected -> injector.decide(injected, "shop"))
+                .toList();
     }
 
     /** The API server calls webhooks before it validates the pod, and its message says what is wrong. */

@@ -64,12 +64,15 @@ public final class SidecarMetrics {
                 "Nodes that must vote to acquire or keep a lock",
                 callback -> nodeSets.forEach((set, redlock) -> callback.call(redlock.quorum(), set)),
                 "node_set");
-        registry.counter(
-                "holdfast_node_clock_recoveries_total",
-                "Nodes that this pod let vote while too few other nodes were readable",
-                callback -> eachNode((set, slot, node) -> callback.call(node.recoveredByClock(), set, slot)),
-                "node_set",
-                "node");
+        // The second name is that of format 0.
+        for (String name : List.of("holdfast_node_clock_recoveries_total", "holdfast_node_clock_admissions_total")) {
+            registry.counter(
+                    name,
+                    "Nodes that this pod let vote while too few other nodes were readable",
+                    callback -> eachNode((set, slot, node) -> callback.call(node.recoveredByClock(), set, slot)),
+                    "node_set",
+                    "node");
+        }
     }
 
     private static double count(List<NodeStatus> nodes, NodeStatus.State state) {

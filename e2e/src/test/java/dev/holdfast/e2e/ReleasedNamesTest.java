@@ -1,0 +1,71 @@
+package dev.holdfast.e2e;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.security.MessageDigest;
+import java.util.ArrayList;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Set;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+
+/** No name of a released version goes missing, and nobody edits the files that say so. */
+class ReleasedNamesTest {
+
+    private final Set<String> today = new PublicNames(Project.ROOT).all();
+
+    /** {@code -Drelease.tree=FOLDER} first records the names of the last release, from a built checkout of it. */
+    @Test
+    void everyNameIsStillThere() throws IOException {
+        Path last = Project.COMPATIBILITY.resolve(Project.lastRelease()).resolve("names.txt");
+        String tree = System.getProperty("release.tree");
+        if (tree != null) {
+            Files.write(last, new PublicNames(Path.of(tree)).all(), StandardOpenOption.CREATE_NEW);
+        }
+
+        assertThat(last).isNotEmptyFile();
+        assertThat(lines("names.txt").filter(name -> !today.contains(name)))
+                .as("missing names; to rename, add the new name and keep the old one")
+                .isEmpty();
+    }
+
+    @Test
+    void everyMetricAndOptionThatWasSeenIsStillThere() {
+        assertThat(lines("metrics.txt"))
+                .isNotEmpty()
+                .allMatch(metric -> today.stream().anyMatch(name -> name.startsWith("metric " + metric + " ")));
+        assertThat(ProgramRun.of(Project.ROOT + "/holdfast", "--help").orThrow())
+                .contains(lines("help.txt")
+                        .flatMap(line -> Pattern.compile("(?<=\\[)--?[a-z-]+|holdfast [a-z]+")
+                                .matcher(line)
+                                .results())
+                        .map(option -> option.group())
+                        .toList());
+    }
+
+    @Test
+    void filesOfReleasedVersionsAreUnchanged() throws Exception {
+        List<String> sums = new ArrayList<>();
+        for (Path file : Project.files(Project.COMPATIBILITY, ".*")) {
+            Path name = Project.COMPATIBILITY.relativize(file);
+            if (name.getNameCount() > 1) {
+                sums.add(HexFormat.of()
+                                .formatHex(MessageDigest.getInstance("SHA-256").digest(Files.readAllBytes(file))) + "  "
+                        + name);
+            }
+        }
+
+        assertThat(sums).containsExactlyInAnyOrderElementsOf(lines("SHA256SUMS").toList());
+    }
+
+    private static Stream<String> lines(String name) {
+        return Project.files(Project.COMPATIBILITY, Pattern.quote(name)).stream()
+                .flatMap(file -> Project.read(file).lines());
+    }
+}

@@ -1,0 +1,97 @@
+package dev.holdfast.e2e;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.marcnuri.helm.Helm;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.MethodSource;
+
+/** The chart accepts the values of released versions, and they keep their meaning. */
+class ReleasedValuesTest {
+
+    static List<Path> files() {
+        return Project.files(Project.COMPATIBILITY, "values.*\\.yaml");
+    }
+
+    @ParameterizedTest
+    @MethodSource("files")
+    void chartAcceptsTheFile(Path values) {
+        assertThat(Rendered.chart(values).names("Deployment")).containsExactly("holdfast-operator");
+    }
+
+    /** With {@code helm upgrade --reuse-values}, the defaults of the release replace those of this chart. */
+    @Test
+    void chartNeedsNoValueThatTheLastReleaseLacks(@TempDir Path folder) throws IOException {
+        Path chart = folder.resolve("holdfast");
+        ProgramRun.of("cp", "-r", Project.CHART.toString(), chart.toString()).orThrow();
+        Files.writeString(
+                chart.resolve("values.yaml"),
+                Project.read(
+                        Project.COMPATIBILITY.resolve(Project.lastRelease()).resolve("values.yaml")));
+
+        assertThat(Manifests.read(Rendered.text(new Helm(chart).template())))
+                .hasSameSizeAs(Rendered.chart().manifests());
+    }
+
+    @Test
+    void olderNamesMeanTheSame() {
+        assertThat(Rendered.chart(Project.COMPATIBILITY.resolve("8c2a253/values-complete.yaml")))
+                .isEqualTo(Rendered.chart(Map.of(
+                        "operator.secretPropagationTimeout",
+                        "2m",
+                        "clusterNodeSet.image",
+                        "redis:7.2",
+                        "clusterNodeSet.maxLeaseDuration",
+                        "30s",
+                        "policies.nodeSetInUse.enabled",
+                        "true")));
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "operator.secretsArriveWithin, 1m, operator.secretPropagationTimeout, 2m",
+        "defaultNodeSet.nodes, 5, clusterNodeSet.nodes, 7",
+        "defaultNodeSet.image, older, clusterNodeSet.image, newer"
+    })
+    void olderNameAppliesUnlessTodaysIsSet(String older, String olderValue, String name, String value) {
+        assertThat(Rendered.chart(older, olderValue))
+                .isEqualTo(Rendered.chart(name, olderValue))
+                .isNotEqualTo(Rendered.chart());
+        assertThat(Rendered.chart(older, olderValue, name, value)).isEqualTo(Rendered.chart(name, value));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"Enabled, On", "On, On", "Disabled, Off", "Off, Off"})
+    void operatorGetsTheWordForTlsThatEveryVersionReads(String written, String passed) {
+        assertThat(Rendered.chart("clusterNodeSet.tls", written)
+                        .the("Deployment", "holdfast-operator")
+                        .findValuesAsText("value"))
+                .anyMatch(value -> value.contains("\"tls\":\"" + passed + '"'));
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "HoldfastTwoHolders, HoldfastTooManyHolders",
+        "HoldfastLeaseExpired, HoldfastLeaseLost",
+        "HoldfastClockAdmission, HoldfastClockRecovery"
+    })
+    void alertIsLeftOutByItsOlderName(String older, String name) {
+        assertThat(Rendered.chart(
+                                "monitoring.prometheusRule.enabled",
+                                "true",
+                                "monitoring.prometheusRule.withoutAlerts[0]",
+                                older)
+                        .the("PrometheusRule", "holdfast")
+                        .findValuesAsText("alert"))
+                .isNotEmpty()
+                .doesNotContain(name);
+    }
+}

@@ -1,0 +1,182 @@
+package dev.holdfast.operator;
+
+import static dev.holdfast.operator.TestNamespace.SOON;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.Objects.requireNonNull;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import dev.holdfast.crds.DistributedLock;
+import dev.holdfast.crds.PodContract;
+import dev.holdfast.crds.RedisNodeSet;
+import dev.holdfast.operator.nodeset.SecretStore;
+import dev.holdfast.sidecar.config.SidecarConfig;
+import io.fabric8.kubernetes.api.model.Condition;
+import io.fabric8.kubernetes.api.model.GenericKubernetesResource;
+import io.fabric8.kubernetes.api.model.HasMetadata;
+import io.fabric8.kubernetes.api.model.Pod;
+import io.fabric8.kubernetes.api.model.Secret;
+import io.fabric8.kubernetes.client.utils.Serialization;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Base64;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+
+/** The first reconciliation of what a released version left on a cluster, with stand-ins for the Redis nodes. */
+@ExtendWith(RealApiServer.class)
+class ReleasedObjectsTest {
+
+    /** Owners come before their objects, and node sets before the pods that use them. */
+    private static final List<String> FIRST = List.of(RedisNodeSet.KIND, DistributedLock.KIND);
+
+    private final ApiServer server;
+    private final TestNamespace namespace;
+
+    ReleasedObjectsTest(ApiServer server) {
+        this.server = server;
+        this.namespace = TestNamespace.create(server.client());
+    }
+
+    @AfterEach
+    void deleteTheNamespace() {
+        namespace.delete();
+    }
+
+    @ParameterizedTest
+    @MethodSource("dev.holdfast.operator.Released#versions")
+    void noSetIsNewAndPasswordsAndHoldersStay(Released version) {
+        restore(version);
+        Map<String, String> passwords = passwords();
+        FakeNodes nodes = new FakeNodes(_ -> "");
+
+        try (var _ = Loops.start(server, namespace, nodes)) {
+            for (RedisNodeSet set : namespace.list(RedisNodeSet.class)) {
+                awaitReconciled(set.getMetadata().getName());
+            }
+            for (DistributedLock lock : version.list(DistributedLock.class)) {
+                if (lock.getSpec().nodeSet() != null) {
+                    awaitReconciled(lock);
+                }
+            }
+        }
+
+        assertThat(nodes.admitted).isEmpty();
+        assertThat(passwords()).isNotEmpty().containsAllEntriesOf(passwords);
+        assertThat(namespace.list(DistributedLock.class))
+                .anyMatch(lock -> lock.getStatus().holder() != null);
+    }
+
+    @Test
+    void aSidecarReadsTheLockFilesOfAReleasedVersion(@TempDir Path mounted) throws Exception {
+        Path locks = Files.createDirectory(mounted.resolve("locks"));
+        for (String lock : List.of("orders", "reports", "solo", "workers")) {
+            Secret stored = Released.version("6b8e1d52").object(Secret.class, PodContract.lockObject(lock));
+            Files.writeString(locks.resolve(lock + ".json"), SecretStore.value(stored, lock + ".json"));
+        }
+
+        assertThat(SidecarConfig.read(Map.of("HOLDFAST_CONFIG", mounted.toString(), "HOLDFAST_POD", "pod"))
+                        .locks())
+                .hasSize(4);
+    }
+
+    private void awaitReconciled(String set) {
+        // No released version wrote both conditions.
+        await().atMost(SOON)
+                .untilAsserted(
+                        () -> assertThat(namespace.nodeSet(set).getStatus().conditions())
+                                .as(set)
+                                .noneMatch(condition -> condition.getReason().equals("ObjectRefused"))
+                                .filteredOn(condition -> condition.getStatus().equals("True"))
+                                .extracting(Condition::getType)
+                                .contains("Ready", "Bootstrapped", "Admitted"));
+    }
+
+    private void awaitReconciled(DistributedLock stored) {
+        String name = stored.getMetadata().getName();
+        String nodes = namespace
+                .nodeSet(requireNonNull(stored.getSpec().nodeSet()))
+                .getMetadata()
+                .getUid();
+        // The files have only some of the pods.
+        List<String> holders = Stream.concat(
+                        Stream.ofNullable(stored.getStatus().holder()),
+                        Stream.ofNullable(stored.getStatus().holders()).flatMap(List::stream))
+                .filter(holder -> namespace.exists(Pod.class, holder.pod()))
+                .map(holder -> holder.pod() + ":" + holder.fencingToken())
+                .toList();
+        await().atMost(SOON).untilAsserted(() -> {
+            assertThat(namespace.configuration(name)).as(name).contains(nodes);
+            assertThat(namespace.lockCondition(name, "Ready").getReason())
+                    .as(name)
+                    .isEqualTo("Ready");
+            assertThat(namespace.lock(name).getStatus().holders())
+                    .as(name)
+                    .isNotNull()
+                    .map(holder -> holder.pod() + ":" + holder.fencingToken())
+                    .isEqualTo(holders);
+        });
+    }
+
+    private Map<String, String> passwords() {
+        return namespace.list(Secret.class).stream()
+                .collect(Collectors.toMap(
+                        secret -> secret.getMetadata().getName(),
+                        secret -> SecretStore.value(secret, "password")
+                                + SecretStore.value(secret, "operator-password")));
+    }
+
+    /** Creates all objects in one namespace. The API server gives them new uids, so references to those change too. */
+    private void restore(Released version) {
+        namespace.apply("apiVersion: v1\nkind: ServiceAccount\nmetadata: {name: default}");
+        Map<String, String> uids = new HashMap<>();
+        version.objects()
+                .map(text -> Serialization.unmarshal(text, GenericKubernetesResource.class))
+                // The cluster's Redis needs real nodes, which UpgradesE2eTest has.
+                .filter(object -> !object.getMetadata().getNamespace().equals(Chart.NAMESPACE))
+                .sorted(Comparator.comparing(object -> !FIRST.contains(object.getKind())))
+                .forEach(object -> uids.put(object.getMetadata().getUid(), create(object, uids)));
+    }
+
+    private String create(GenericKubernetesResource object, Map<String, String> uids) {
+        object.setMetadata(object.getMetadata()
+                .edit()
+                .withNamespace(namespace.name())
+                .withUid(null)
+                .withResourceVersion(null)
+                .withCreationTimestamp(null)
+                .build());
+        object.getMetadata()
+                .getOwnerReferences()
+                .forEach(owner -> owner.setUid(uids.getOrDefault(owner.getUid(), owner.getUid())));
+        if (object.getKind().equals("Secret")) {
+            object.<Map<String, String>>get("data").replaceAll((_, value) -> replace(value, uids));
+        }
+        // With the operator's name, so that its next apply removes the fields that it no longer sets.
+        HasMetadata created =
+                server.client().resource(object).fieldManager("redisnodeset").serverSideApply();
+        Object status = object.get("status");
+        if (status != null) {
+            StatusPatch.write(server.client(), created, status);
+        }
+        return created.getMetadata().getUid();
+    }
+
+    private static String replace(String base64, Map<String, String> uids) {
+        String text = new String(Base64.getDecoder().decode(base64), UTF_8);
+        for (var uid : uids.entrySet()) {
+            text = text.replace(uid.getKey(), uid.getValue());
+        }
+        return SecretStore.encode(text);
+    }
+}

@@ -1,0 +1,102 @@
+package dev.holdfast.sidecar.http;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.vertx.core.json.JsonArray;
+import io.vertx.core.json.JsonObject;
+import java.io.IOException;
+import java.net.http.HttpRequest;
+import java.net.http.HttpRequest.BodyPublishers;
+import java.net.http.HttpResponse;
+import java.net.http.HttpResponse.BodyHandlers;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+
+/** Replays the calls that released versions documented. Where their answers differ, that of the later version counts. */
+@Timeout(120)
+class ReleasedRequestsTest {
+
+    private static final Set<String> EXACT_FIELDS = Set.of("held", "reason", "renewed", "success");
+
+    private ApiFixture pods;
+    private String lease = "";
+
+    static List<Path> files() throws IOException {
+        try (Stream<Path> all = Files.walk(Path.of("../compatibility"))) {
+            return all.filter(file -> file.endsWith("requests.json")).toList();
+        }
+    }
+
+    @BeforeEach
+    void start() throws Exception {
+        pods = new ApiFixture(10, 10, Duration.ofSeconds(20));
+        pods.leadByA();
+    }
+
+    @AfterEach
+    void stop() throws Exception {
+        pods.close();
+    }
+
+    @ParameterizedTest
+    @MethodSource("files")
+    void eachCallGetsItsAnswer(Path file) throws Exception {
+        List<JsonObject> calls = new JsonObject(Files.readString(file))
+                .getJsonArray("calls").stream().map(JsonObject.class::cast).toList();
+        assertThat(calls).isNotEmpty();
+        for (JsonObject call : calls) {
+            replay(call, call);
+        }
+
+        lease = pods.take(pods.portOfA, "without-quorum", "").getString("leaseId");
+        pods.cluster.server(0).kill();
+        pods.cluster.server(1).kill();
+        for (JsonObject call : calls) {
+            if (call.containsKey("whileNoQuorum")) {
+                replay(call, call.getJsonObject("whileNoQuorum"));
+            }
+        }
+    }
+
+    private void replay(JsonObject call, JsonObject recorded) throws Exception {
+        JsonObject expected = recorded.copy().mergeIn(recorded.getJsonObject("new", new JsonObject()));
+        HttpRequest request = HttpRequest.newBuilder(
+                        ApiFixture.uri(pods.portOfA, call.getString("path").replace("LEASE", lease)))
+                .method(
+                        call.getString("method"),
+                        BodyPublishers.ofString(call.getValue("body", "").toString()))
+                .build();
+        HttpResponse<Stream<String>> response = pods.client.send(request, BodyHandlers.ofLines());
+        try (Stream<String> lines = response.body()) {
+            assertThat(response.statusCode()).as("%s", call).isEqualTo(expected.getInteger("status"));
+            if (expected.containsKey("firstEvent")) {
+                assertThat(lines.filter(line -> line.startsWith("event: ")).findFirst())
+                        .as("%s", call)
+                        .hasValue("event: " + expected.getString("firstEvent"));
+            } else if (expected.containsKey("fields") || EXACT_FIELDS.stream().anyMatch(expected::containsKey)) {
+                JsonObject answer = new JsonObject(lines.collect(Collectors.joining()));
+                assertFields(answer, expected);
+                lease = answer.getString("leaseId", lease);
+            }
+        }
+    }
+
+    private static void assertFields(JsonObject answer, JsonObject expected) {
+        for (Object field : expected.getJsonArray("fields", new JsonArray())) {
+            assertThat(answer.getMap()).containsKey(field.toString());
+        }
+        EXACT_FIELDS.stream()
+                .filter(expected::containsKey)
+                .forEach(field -> assertThat(answer.getMap()).containsEntry(field, expected.getValue(field)));
+    }
+}
