@@ -79,7 +79,7 @@ class ApplicationExamplesE2eTest extends EachInItsNamespace {
         assertThat(token(next)).isGreaterThan(token(third));
         FencedStore.Writes writes = store.writes("report");
         assertThat(writes.token()).isGreaterThanOrEqualTo(token(next));
-        assertThat(writes.taken().violations()).isEmpty();
+        assertThat(writes.taken().violations()).as(Leaders.BROKEN).isEmpty();
         String stale = "curl -s -o /dev/null -w '%{http_code}' -X PUT -H \"Fencing-Token: 1\" \"$RESOURCE_URL\"";
         assertThat(kube.exec(name(pods.all().getFirst()), "work", "sh", "-c", stale))
                 .isEqualTo("409");

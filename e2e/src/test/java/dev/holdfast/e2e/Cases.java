@@ -46,8 +46,10 @@ final class Cases {
         FencedStore.Writes writes = workload.awaitWriteOf(log);
         rows.add(new Row(what, took, log, writes.refused().size() - refused));
         keep(log.toString().replace("Call[", "\n"));
-        assertThat(log.violations()).as(what).isEmpty();
-        assertThat(writes.taken().violations()).as("writes: " + what).isEmpty();
+        assertThat(log.violations()).as("%s: %s", Leaders.BROKEN, what).isEmpty();
+        assertThat(writes.taken().violations())
+                .as("%s in writes: %s", Leaders.BROKEN, what)
+                .isEmpty();
     }
 
     /** Keeps the calls in a file, which shows the cause of a gap. */

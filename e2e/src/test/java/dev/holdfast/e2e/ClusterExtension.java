@@ -1,7 +1,9 @@
 package dev.holdfast.e2e;
 
 import java.nio.file.Path;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.extension.AfterTestExecutionCallback;
 import org.junit.jupiter.api.extension.ConditionEvaluationResult;
 import org.junit.jupiter.api.extension.ExecutionCondition;
 import org.junit.jupiter.api.extension.ExtensionContext;
@@ -14,13 +16,15 @@ import org.testcontainers.DockerClientFactory;
  * Gives all test classes of a run the same {@link Installation}. It uses the cluster that the environment names, or
  * starts one in Docker. If neither is possible, the tests are skipped.
  */
-final class ClusterExtension implements ExecutionCondition, ParameterResolver {
+final class ClusterExtension implements ExecutionCondition, ParameterResolver, AfterTestExecutionCallback {
 
     private static final Namespace NAMESPACE = Namespace.create(ClusterExtension.class);
     private static final String KUBECONFIG = "HOLDFAST_E2E_KUBECONFIG";
     private static final String LOAD = "HOLDFAST_E2E_LOAD";
-    private static final String HOW = "e2e tests are skipped, because there is no cluster; start Docker, or set "
-            + KUBECONFIG + " to a cluster's kubeconfig and " + LOAD + " to a command that loads an image's tar into it";
+    private static final String HOW =
+            "e2e tests are skipped, because there is no cluster; run e2e/gate as root, start Docker, or set "
+                    + KUBECONFIG + " to a cluster's kubeconfig and " + LOAD
+                    + " to a command that loads an image's tar into it";
 
     @Override
     public ConditionEvaluationResult evaluateExecutionCondition(ExtensionContext context) {
@@ -44,6 +48,23 @@ final class ClusterExtension implements ExecutionCondition, ParameterResolver {
         return context.getRoot()
                 .getStore(NAMESPACE)
                 .getOrComputeIfAbsent("installation", _ -> new Installation(find()), Installation.class);
+    }
+
+    /** Prints the state of the cluster after a failure, because the cluster is gone when a person reads the report. */
+    @Override
+    public void afterTestExecution(ExtensionContext context) {
+        Installation installation = context.getRoot().getStore(NAMESPACE).get("installation", Installation.class);
+        if (installation == null || context.getExecutionException().isEmpty()) {
+            return;
+        }
+        Kubectl.find(installation.kubeconfig(), Installation.OPERATOR_NAMESPACE)
+                .ifPresent(kubectl -> Stream.of(
+                                "get nodes,pods,distributedlocks,redisnodesets --all-namespaces --output=wide",
+                                "events --all-namespaces --types=Warning",
+                                "logs --selector=app.kubernetes.io/component=operator --tail=30")
+                        .forEach(command ->
+                                System.out.println(kubectl.run((command + " --request-timeout=10s").split(" "))
+                                        .output())));
     }
 
     private static Cluster find() {

@@ -138,11 +138,8 @@ class FaultCampaignE2eTest {
     @Test
     void lockIsAcquiredAgainWithoutTheApiServer() {
         moves("kill -9 of the holder's sidecar, no API server for " + OUTAGE.toSeconds() + " s", () -> {
-            String sidecar = shell.processes(workers.named(ledger.newest().pod()), "holdfast");
-            shell.run(
-                    "pids=$(grep -lxE 'kube-apiserver|k3s-server' /proc/[0-9]*/comm | cut -d/ -f3) && test -n \"$pids\""
-                            + " && (kill -STOP $pids; kill -KILL " + sidecar + "; sleep " + OUTAGE.toSeconds()
-                            + "; kill -CONT $pids) >/dev/null 2>&1 &");
+            Pod holder = workers.named(ledger.newest().pod());
+            shell.freezeApiServer(OUTAGE, holder, "kill -KILL " + shell.processes(holder, "holdfast"));
             pass(OUTAGE.plusSeconds(1));
         });
     }
@@ -197,7 +194,7 @@ class FaultCampaignE2eTest {
         ledger.awaitAfter(ledger.newest().entry(), _ -> true);
         awaitRecovery();
         pauses.add(what, ledger.longestPauseAfter(before.entry()), before, ledger.newest());
-        assertThat(ledger.violations()).isEmpty();
+        assertThat(ledger.violations()).as(Leaders.BROKEN).isEmpty();
     }
 
     /** Waits until three workers run, all nodes vote, and every status shows the same holder. */
@@ -243,12 +240,15 @@ class FaultCampaignE2eTest {
         return workers.named(name);
     }
 
-    /** Kills the nodes with one command, so that they stop at almost the same time. */
+    /** Finds all processes first, so that they stop at almost the same time. */
     private void wipe(int... slots) {
-        shell.run("kill -KILL "
-                + IntStream.of(slots)
-                        .mapToObj(slot -> shell.processes(pod(node(slot)), "redis"))
-                        .collect(Collectors.joining(" ")));
+        IntStream.of(slots)
+                .mapToObj(slot -> pod(node(slot)))
+                .collect(Collectors.toMap(
+                        pod -> pod.getSpec().getNodeName(),
+                        pod -> shell.processes(pod, "redis"),
+                        (some, more) -> some + " " + more))
+                .forEach((machine, processes) -> shell.run(machine, "kill -KILL " + processes));
     }
 
     private void killHoldersSidecar() {

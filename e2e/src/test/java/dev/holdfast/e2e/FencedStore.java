@@ -3,14 +3,8 @@ package dev.holdfast.e2e;
 import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.e2e.Leaders.Leader;
-import io.fabric8.kubernetes.api.model.ConfigMapBuilder;
-import java.io.IOException;
-import java.io.UncheckedIOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -23,7 +17,7 @@ record FencedStore(Kube kube) {
     private static final String NAME = "fenced-store";
 
     private static final String WRITER = "fenced-writer";
-    private static final Path RESOURCES = Project.ROOT.resolve("e2e/src/test/resources/dev/holdfast/e2e");
+
     private static final Duration PATIENCE = Duration.ofMinutes(3);
 
     /**
@@ -57,12 +51,12 @@ record FencedStore(Kube kube) {
 
     /** Starts the store unless it runs already, and returns when it is ready. */
     static FencedStore start(Kube kube) {
-        FencedStore store = new FencedStore(kube);
-        store.putFile(NAME, RESOURCES.resolve("fenced-store.pl"));
-        store.putFile(WRITER, RESOURCES.resolve("fenced-writer.pl"));
-        kube.apply(Images.into(read(RESOURCES.resolve("fenced-store.yaml"))));
+
+        kube.putFile(NAME, Project.RESOURCES.resolve("fenced-store.pl"));
+        kube.putFile(WRITER, Project.RESOURCES.resolve("fenced-writer.pl"));
+        kube.apply(Images.into(Project.read(Project.RESOURCES.resolve("fenced-store.yaml"))));
         kube.client().pods().inNamespace(kube.namespace()).withName(NAME).waitUntilReady(3, TimeUnit.MINUTES);
-        return store;
+        return new FencedStore(kube);
     }
 
     /** Adds a writer to each pod of a manifest. The pods must have a container {@code app} and volumes. */
@@ -95,25 +89,5 @@ record FencedStore(Kube kube) {
         return await("a write with token " + token)
                 .atMost(PATIENCE)
                 .until(() -> writes(resource), writes -> writes.token() >= token);
-    }
-
-    private void putFile(String name, Path file) {
-        kube.client()
-                .resource(new ConfigMapBuilder()
-                        .withNewMetadata()
-                        .withName(name)
-                        .endMetadata()
-                        .withData(Map.of(file.getFileName().toString(), read(file)))
-                        .build())
-                .inNamespace(kube.namespace())
-                .serverSideApply();
-    }
-
-    private static String read(Path file) {
-        try {
-            return Files.readString(file);
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
-        }
     }
 }

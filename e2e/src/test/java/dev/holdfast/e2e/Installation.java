@@ -2,8 +2,10 @@ package dev.holdfast.e2e;
 
 import java.nio.file.Path;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /** The chart in a cluster, with the images of this build. All test classes of a run share it. */
@@ -81,6 +83,24 @@ final class Installation implements AutoCloseable {
         }
         release.install(values);
         this.values = values;
+    }
+
+    /** Also deletes what an uninstall keeps: the cluster's Redis, and the resource definitions with all their objects. */
+    void removeEverything() {
+        uninstall();
+        try (Kube operator = operator()) {
+            // One by one. If a request deletes several definitions, their objects stay in etcd and return with them.
+            for (String name : List.of("distributedlocks.holdfast.dev", "redisnodesets.holdfast.dev")) {
+                operator.client()
+                        .apiextensions()
+                        .v1()
+                        .customResourceDefinitions()
+                        .withName(name)
+                        .withTimeout(1, TimeUnit.MINUTES)
+                        .delete();
+            }
+            operator.deleteNamespace();
+        }
     }
 
     void uninstall() {

@@ -81,6 +81,7 @@ class JobMutexE2eTest {
                         .count())
                 .max()
                 .orElseThrow();
+        assertThat(most).as(Leaders.BROKEN).isLessThanOrEqualTo(3);
         assertThat(most).isEqualTo(3);
     }
 
@@ -187,7 +188,7 @@ class JobMutexE2eTest {
         for (int i = 1; i < runs.size(); i++) {
             Run first = runs.get(i - 1);
             Run second = runs.get(i);
-            assertThat(second.began()).isGreaterThan(first.ended());
+            assertThat(second.began()).as(Leaders.BROKEN).isGreaterThan(first.ended());
             measured.add(
                     "one Job has ended, the next one's container runs",
                     Duration.ofMillis(second.began()

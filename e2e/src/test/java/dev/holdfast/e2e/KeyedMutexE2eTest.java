@@ -78,9 +78,9 @@ class KeyedMutexE2eTest {
                 Line earlier = latest.put(line.order(), line);
                 if (line.what().equals("begun")) {
                     assertThat(podOfToken.put(line.order() + line.token(), line.pod()))
-                            .as("another pod with the token of " + line)
+                            .as("%s: another pod with the token of %s", Leaders.BROKEN, line)
                             .isNull();
-                    assertThat(line.token()).isGreaterThan(earlier == null ? 0 : earlier.token());
+                    assertThat(line.token()).as(Leaders.BROKEN).isGreaterThan(earlier == null ? 0 : earlier.token());
                 } else {
                     assertThat(line).isEqualTo(new Line(line.order(), "done", line.pod(), line.token()));
                     assertThat(earlier).isEqualTo(new Line(line.order(), "begun", line.pod(), line.token()));

@@ -117,7 +117,7 @@ class LeaderElectionE2eTest {
     @AfterEach
     void tokensRiseAndTwoPodsNeverHold() {
         kube.setSchedulable(true);
-        assertThat(recorder.violations()).isEmpty();
+        assertThat(recorder.violations()).as(Leaders.BROKEN).isEmpty();
         assertThat(recorder.holders()).extracting(Observation::token).isSorted().doesNotHaveDuplicates();
     }
 
@@ -126,7 +126,7 @@ class LeaderElectionE2eTest {
         recorder.close();
         kube.setSchedulable(true);
         System.out.printf(
-                "%nlease %s, one machine; holders seen: %d, answers: %,d%n%s%n",
+                "%nlease %s; holders seen: %d, answers: %,d%n%s%n",
                 Payments.LEASE, recorder.holders().size(), recorder.answers(), measured);
         kube.end();
         operator.close();

@@ -70,7 +70,7 @@ class NodeSetChangesE2eTest {
 
     @AfterEach
     void holderNeverChanges() {
-        assertThat(recorder.violations()).isEmpty();
+        assertThat(recorder.violations()).as(Leaders.BROKEN).isEmpty();
         assertThat(recorder.holders()).hasSize(1);
         assertThat(store.awaitToken(Payments.NAME, payments.holder().token())
                         .taken()

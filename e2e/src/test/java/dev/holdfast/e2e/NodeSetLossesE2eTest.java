@@ -32,9 +32,6 @@ class NodeSetLossesE2eTest {
     private static final Duration QUARANTINE = Duration.ofSeconds(20);
     private static final String NODE = "holdfast-default-0";
     private static final String CLAIM = "data-" + NODE + "-0";
-    private static final int VOLUMES = 5;
-    private static final String CLASS = "holdfast-e2e-losses";
-    private static final String FOLDER = "/tmp/" + CLASS;
 
     private final Measurements measured = new Measurements();
     private final Installation installation;
@@ -43,11 +40,13 @@ class NodeSetLossesE2eTest {
     private final Payments payments;
     private FencedStore store;
     private final NodeShell shell;
+    private final Volumes volumes;
 
     NodeSetLossesE2eTest(Installation installation) {
         this.installation = installation;
         kube = installation.namespace("losses");
         shell = NodeShell.start(kube, Images.app());
+        volumes = Volumes.create(shell, 5);
         recorder = new HolderRecorder(kube, Payments.NAME);
         payments = new Payments(kube, recorder, kube, "default");
     }
@@ -55,7 +54,6 @@ class NodeSetLossesE2eTest {
     @BeforeAll
     void install() {
         installation.install();
-        createVolumes();
         store = FencedStore.start(kube);
         applyExample();
         payments.awaitHolderAfter(0, PATIENCE);
@@ -66,9 +64,7 @@ class NodeSetLossesE2eTest {
     void printResults() {
         recorder.close();
         System.out.println(measured);
-        for (int i = 0; i < VOLUMES; i++) {
-            kube.client().persistentVolumes().withName(volume(i)).delete();
-        }
+        volumes.close();
         kube.end();
     }
 
@@ -145,8 +141,7 @@ class NodeSetLossesE2eTest {
         Observation before = payments.holder();
         long transitions = payments.lock().at("/status/transitions").asLong();
 
-        shell.run("pids=$(grep -lxE 'kube-apiserver|k3s-server' /proc/[0-9]*/comm | cut -d/ -f3) && test -n \"$pids\""
-                + " && (kill -STOP $pids; sleep " + OUTAGE.toSeconds() + "; kill -CONT $pids) >/dev/null 2>&1 &");
+        shell.freezeApiServer(OUTAGE);
         Thread.sleep(OUTAGE.plusSeconds(1));
 
         await("an answer").atMost(PATIENCE).until(() -> recorder.silence().compareTo(Payments.LEASE) < 0);
@@ -184,7 +179,7 @@ class NodeSetLossesE2eTest {
     void namespaceCanBeDeleted() {
         FencedStore.Writes writes =
                 store.awaitToken(Payments.NAME, payments.holder().token());
-        assertThat(writes.taken().violations()).isEmpty();
+        assertThat(writes.taken().violations()).as(Leaders.BROKEN).isEmpty();
 
         long began = System.nanoTime();
         kube.deleteNamespace();
@@ -196,7 +191,7 @@ class NodeSetLossesE2eTest {
                 .applyWithNodes(
                         kube,
                         "maxLeaseDuration: %ds\nstorage: {size: 64Mi, storageClassName: %s}"
-                                .formatted(QUARANTINE.toSeconds(), CLASS),
+                                .formatted(QUARANTINE.toSeconds(), volumes.storageClass()),
                         yaml -> FencedStore.withWriters(yaml, Payments.NAME));
     }
 
@@ -221,48 +216,5 @@ class NodeSetLossesE2eTest {
                 .map(object -> object.at("/metadata/uid").asText())
                 .filter(uid -> !uid.isEmpty())
                 .collect(Collectors.toSet());
-    }
-
-    /** Creates volumes by hand, because the cluster may have no provisioner. */
-    private void createVolumes() {
-        kube.apply("""
-                apiVersion: v1
-                kind: Pod
-                metadata: {name: volumes}
-                spec:
-                  restartPolicy: Never
-                  containers:
-                    - name: make
-                      image: %s
-                      imagePullPolicy: IfNotPresent
-                      command: [sh, -c, "rm -rf /made/* && cd /made && for i in $(seq 0 %d); do mkdir -m 777 $i; done"]
-                      securityContext: {runAsUser: 0}
-                      volumeMounts: [{name: made, mountPath: /made}]
-                  volumes: [{name: made, hostPath: {path: %s, type: DirectoryOrCreate}}]
-                """.formatted(Images.app(), VOLUMES - 1, FOLDER));
-        await("folders for volumes")
-                .atMost(PATIENCE)
-                .until(() -> kube.resource("v1", "Pod", "volumes")
-                        .at("/status/phase")
-                        .asText()
-                        .equals("Succeeded"));
-        for (int i = 0; i < VOLUMES; i++) {
-            kube.client().persistentVolumes().withName(volume(i)).delete();
-            kube.apply("""
-                    apiVersion: v1
-                    kind: PersistentVolume
-                    metadata: {name: %s}
-                    spec:
-                      capacity: {storage: 64Mi}
-                      accessModes: [ReadWriteOnce]
-                      persistentVolumeReclaimPolicy: Retain
-                      storageClassName: %s
-                      hostPath: {path: %s}
-                    """.formatted(volume(i), CLASS, FOLDER + '/' + i));
-        }
-    }
-
-    private static String volume(int i) {
-        return CLASS + "-" + i;
     }
 }

@@ -1,18 +1,29 @@
 package dev.holdfast.e2e;
 
+import static java.util.Objects.requireNonNull;
+import static org.awaitility.Awaitility.await;
+
 import io.fabric8.kubernetes.api.model.ContainerStatus;
 import io.fabric8.kubernetes.api.model.Pod;
-import io.fabric8.kubernetes.api.model.PodBuilder;
-import java.util.concurrent.TimeUnit;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * A pod with access to the processes and network interfaces of its machine. Tests use it to kill other pods, or to cut
+ * A pod on each machine, with access to its processes and network interfaces. Tests use it to kill other pods, or to cut
  * them off.
+ *
+ * @param pods by the names of their machines
  */
-record NodeShell(Kube kube) {
+record NodeShell(Kube kube, Map<String, String> pods) {
+
+    /** The folder of each machine in which tests keep files. Scripts find it at the same path. */
+    static final String FOLDER = "/var/tmp/holdfast-e2e";
 
     private static final String NAME = "node-shell";
+    private static final String API_SERVERS = "grep -slxE 'kube-apiserver|k3s-server' /proc/[0-9]*/comm | cut -d/ -f3";
 
     /**
      * Does the same as {@code ip link set dev … up} or {@code down}, for images without {@code ip}. The ioctls are
@@ -32,43 +43,91 @@ record NodeShell(Kube kube) {
             """;
 
     static NodeShell start(Kube kube, String image) {
-        Pod pod = new PodBuilder()
-                .withNewMetadata()
-                .withName(NAME)
-                .endMetadata()
-                .withNewSpec()
-                .withHostPID(true)
-                .withHostNetwork(true)
-                .withDnsPolicy("ClusterFirstWithHostNet")
-                .withTerminationGracePeriodSeconds(0L)
-                .addNewContainer()
-                .withName("shell")
-                .withImage(image)
-                .withImagePullPolicy("IfNotPresent")
-                .withCommand("sleep", "infinity")
-                .withNewSecurityContext()
-                .withRunAsUser(0L)
-                // Needed for nsenter, and to change network interfaces.
-                .withNewCapabilities()
-                .withAdd("SYS_ADMIN", "NET_ADMIN")
-                .endCapabilities()
-                .endSecurityContext()
-                .endContainer()
-                .endSpec()
-                .build();
-        kube.client().resource(pod).inNamespace(kube.namespace()).serverSideApply();
-        kube.client().pods().inNamespace(kube.namespace()).withName(NAME).waitUntilReady(3, TimeUnit.MINUTES);
-        return new NodeShell(kube);
+        kube.apply("""
+                apiVersion: apps/v1
+                kind: DaemonSet
+                metadata: {name: %1$s}
+                spec:
+                  selector: {matchLabels: {app: %1$s}}
+                  template:
+                    metadata: {labels: {app: %1$s}}
+                    spec:
+                      hostPID: true
+                      hostNetwork: true
+                      dnsPolicy: ClusterFirstWithHostNet
+                      terminationGracePeriodSeconds: 0
+                      tolerations: [{operator: Exists}]
+                      containers:
+                        - name: shell
+                          image: %2$s
+                          imagePullPolicy: IfNotPresent
+                          command: [sleep, infinity]
+                          # Needed for nsenter, and to change network interfaces.
+                          securityContext: {runAsUser: 0, capabilities: {add: [SYS_ADMIN, NET_ADMIN]}}
+                          volumeMounts: [{name: files, mountPath: %3$s}]
+                      volumes: [{name: files, hostPath: {path: %3$s, type: DirectoryOrCreate}}]
+                """.formatted(NAME, image, FOLDER));
+        int machines = kube.client().nodes().list().getItems().size();
+        return new NodeShell(
+                kube,
+                await("a shell on each machine")
+                        .atMost(Duration.ofMinutes(3))
+                        .until(() -> ready(kube), pods -> pods.size() == machines));
     }
 
+    private static Map<String, String> ready(Kube kube) {
+        return kube.pods("app", NAME).stream()
+                .filter(pod -> Payments.condition(pod, "Ready").equals("True"))
+                .collect(Collectors.toMap(
+                        pod -> pod.getSpec().getNodeName(),
+                        pod -> pod.getMetadata().getName()));
+    }
+
+    List<String> machines() {
+        return pods.keySet().stream().sorted().toList();
+    }
+
+    /** Runs a script on the first machine. */
     String run(String script) {
-        return kube.exec(NAME, "shell", "sh", "-c", script);
+        return run(machines().getFirst(), script);
+    }
+
+    /** Runs a script on the machine of a pod. */
+    String run(Pod beside, String script) {
+        return run(beside.getSpec().getNodeName(), script);
+    }
+
+    String run(String machine, String script) {
+        return kube.exec(requireNonNull(pods.get(machine), machine), "shell", "sh", "-c", script);
+    }
+
+    /** Freezes the API server for a while. May return before that time is over. */
+    void freezeApiServer(Duration outage) {
+        String machine = machines().stream()
+                .filter(each -> !run(each, API_SERVERS).isBlank())
+                .findFirst()
+                .orElseThrow(() -> new IllegalStateException("the API server runs on no machine of the cluster"));
+        run(
+                machine,
+                "pids=$(%s); (kill -STOP $pids; sleep %d; kill -CONT $pids) >/dev/null 2>&1 &"
+                        .formatted(API_SERVERS, outage.toSeconds()));
+    }
+
+    /** Also runs a script on the machine of a pod, as soon as the API server does not answer there. */
+    void freezeApiServer(Duration outage, Pod beside, String script) {
+        run(
+                beside,
+                "(while curl -sk -m 1 https://$KUBERNETES_SERVICE_HOST/livez; do sleep 0.1; done; %s) >/dev/null 2>&1 &"
+                        .formatted(script));
+        freezeApiServer(outage);
     }
 
     /** Sends a signal, such as KILL, to every process of a container. Some of them may have already ended. */
     void signal(String signal, Pod pod, String container) {
-        run("sent=1; for process in " + processes(pod, container) + "; do kill -" + signal
-                + " $process 2>/dev/null && sent=0; done; exit $sent");
+        run(
+                pod,
+                "sent=1; for process in " + processes(pod, container) + "; do kill -" + signal
+                        + " $process 2>/dev/null && sent=0; done; exit $sent");
     }
 
     /** Returns the ids of a container's processes, as the machine sees them. */
@@ -81,7 +140,10 @@ record NodeShell(Kube kube) {
                 .findFirst()
                 .orElseThrow(() -> new IllegalArgumentException("no container " + container + " in " + pod))
                 .replaceFirst("^[a-z]+://", "");
-        return run("pids=$(grep -l " + id + " /proc/[0-9]*/cgroup | cut -d/ -f3) && test -n \"$pids\" && echo $pids")
+        return run(
+                        pod,
+                        "pids=$(grep -l " + id
+                                + " /proc/[0-9]*/cgroup | cut -d/ -f3) && test -n \"$pids\" && echo $pids")
                 .strip();
     }
 
@@ -89,6 +151,6 @@ record NodeShell(Kube kube) {
     void connect(Pod pod, String container, boolean up) {
         String peer = kube.exec(pod.getMetadata().getName(), container, "cat", "/sys/class/net/eth0/iflink")
                 .strip();
-        run("perl -MSocket -e '%s' %s %d".formatted(FLIP, peer, up ? 1 : 0));
+        run(pod, "perl -MSocket -e '%s' %s %d".formatted(FLIP, peer, up ? 1 : 0));
     }
 }

@@ -111,12 +111,11 @@ class StaleStateE2eTest {
         Duration hidden =
                 hidden("resignation while the API server is down for " + OUTAGE.toSeconds() + " s", holder -> {
                     String application = shell.processes(holder, "app").split(" ", -1)[0];
-                    shell.run(
-                            "pids=$(grep -lxE 'kube-apiserver|k3s-server' /proc/[0-9]*/comm | cut -d/ -f3) && test -n \"$pids\""
-                                    + " && (kill -STOP $pids; nsenter -t " + application
-                                    + " -n curl -sf -X POST -d '{\"standDown\":\"5s\"}'"
-                                    + " http://127.0.0.1:4040/v1/locks/" + NAME + "/resign; sleep " + OUTAGE.toSeconds()
-                                    + "; kill -CONT $pids) >/dev/null 2>&1 &");
+                    shell.freezeApiServer(
+                            OUTAGE,
+                            holder,
+                            "nsenter -t " + application + " -n curl -sf -X POST -d '{\"standDown\":\"5s\"}'"
+                                    + " http://127.0.0.1:4040/v1/locks/" + NAME + "/resign");
                 });
 
         // The next holder starts when the last lease has expired, up to a whole lease later.

@@ -3,183 +3,331 @@ package dev.holdfast.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.e2e.Leaders.Leader;
 import io.fabric8.kubernetes.api.model.ContainerStatus;
 import io.fabric8.kubernetes.api.model.Pod;
+import io.fabric8.kubernetes.client.dsl.base.PatchContext;
+import io.fabric8.kubernetes.client.dsl.base.PatchType;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.HashSet;
+import java.time.Instant;
 import java.util.List;
-import java.util.Map;
-import java.util.Set;
-import java.util.TreeMap;
-import java.util.stream.Collectors;
+import java.util.stream.Gatherers;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer.OrderAnnotation;
 import org.junit.jupiter.api.Order;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestInstance.Lifecycle;
 import org.junit.jupiter.api.TestMethodOrder;
+import org.junit.jupiter.api.condition.EnabledIf;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Upgrades the chart to a newer sidecar while pods hold a lock. Running pods keep the older sidecar, new pods get the
- * newer one, and both compete for the same lock. HOLDFAST_E2E_OLDER_SIDECAR names the tar of the older sidecar's image.
- * Without it, the test uses this build's image with another tag.
+ * Installs the last release, upgrades it to this build, rolls it back and upgrades it again, while pods work under three
+ * locks. HOLDFAST_E2E_RELEASED names another release. The tests run in this order.
  */
 @OnCluster
-@Tag("nightly")
+@EnabledIf(value = "hasHelm", disabledReason = "needs helm on the PATH")
 @TestInstance(Lifecycle.PER_CLASS)
 @TestMethodOrder(OrderAnnotation.class)
 class UpgradesE2eTest {
 
     private static final Duration PATIENCE = Duration.ofMinutes(3);
-    private static final String OLDER = "HOLDFAST_E2E_OLDER_SIDECAR";
-    private static final String NAME = "mixed";
 
-    private final Cases cases = new Cases("upgrades");
+    private final String commit = System.getenv().getOrDefault("HOLDFAST_E2E_RELEASED", Project.lastRelease());
+    /** Format 0 has no Redis for the cluster, and other names for two values. */
+    private final boolean isFormat0 = commit.equals("8c2a253");
+
+    private final Measurements gaps = new Measurements();
+    private final Version newer = Version.ofThisBuild();
+    private final Version older;
     private final Installation installation;
     private final Kube kube;
-    private final ImageTar older;
-    private final ImageTar newer;
-    private Workload workload;
+    private final Kube operator;
+    private final Volumes volumes;
+    private final List<RedisPods> nodeSets;
+    private final List<Workers> workloads;
 
-    UpgradesE2eTest(Installation installation, @TempDir Path folder) {
+    UpgradesE2eTest(Installation installation, @TempDir Path scratch) throws IOException {
         this.installation = installation;
+        older = Version.released(commit, scratch);
         kube = installation.namespace("upgrades");
-        newer = new ImageTar(Project.imageTar("sidecar"));
-        String named = System.getenv(OLDER);
-        older = (named == null ? newer : new ImageTar(Path.of(named))).tagged("older", folder);
-        if (named == null) {
-            System.out.println(
-                    "e2e: " + OLDER + " is not set, so the older sidecar is this build's image with another tag");
-        }
+        operator = installation.operator();
+        NodeShell shell = NodeShell.start(kube, Images.app());
+        volumes = Volumes.create(shell, 3);
+        nodeSets = List.of(
+                isFormat0 ? new RedisPods(kube, "default") : new RedisPods(operator, "cluster"),
+                new RedisPods(kube, "vault"));
+        workloads = List.of(new Workers(shell, "payments", "orders"), new Workers(shell, "ledger"));
+    }
+
+    static boolean hasHelm() {
+        return Project.program("helm").isPresent();
     }
 
     @BeforeAll
-    void install() {
-        installation.load(older.file());
-        installation.install(Map.of("sidecar.image.repository", older.repository(), "sidecar.image.tag", older.tag()));
-        workload = Workload.withService(kube, NAME).with("replicas", 2).apply();
-        workload.awaitRolled(2, 1);
-        assertThat(images().values()).containsOnly(older.name());
+    void installTheRelease() {
+        installation.removeEverything();
+        Stream.of(older.operator(), older.sidecar(), newer.operator(), newer.sidecar())
+                .map(ImageTar::file)
+                .forEach(installation::load);
+        install(older);
+        applyTheLocks();
+        nodeSets.forEach(RedisPods::awaitWell);
+        changeThePassword();
+        workloads.forEach(workers -> workers.apply(2));
+        workloads.forEach(workers -> workers.awaitCandidates(2));
+    }
+
+    /** Every released version accepts these. */
+    private void applyTheLocks() {
+        kube.apply(Images.into("""
+                apiVersion: holdfast.dev/v1alpha1
+                kind: RedisNodeSet
+                metadata: {name: vault}
+                spec:
+                  nodes: 3
+                  maxLeaseDuration: 10s
+                  tls: "On"
+                  storage: {size: 64Mi, storageClassName: %s}
+                ---
+                apiVersion: holdfast.dev/v1alpha1
+                kind: DistributedLock
+                metadata: {name: ledger}
+                spec: {nodeSet: vault, exposure: {readinessGate: Holder, service: {ports: [{port: 80}]}}}
+                ---
+                apiVersion: holdfast.dev/v1alpha1
+                kind: DistributedLock
+                metadata: {name: payments}
+                spec: {exposure: {service: {ports: [{port: 80}]}}}
+                ---
+                apiVersion: holdfast.dev/v1alpha1
+                kind: DistributedLock
+                metadata: {name: orders}
+                spec: {mode: Mutex}
+                """.formatted(volumes.storageClass())));
+    }
+
+    private void changeThePassword() {
+        String before = password();
+        kube.client()
+                .genericKubernetesResources("holdfast.dev/v1alpha1", "RedisNodeSet")
+                .inNamespace(kube.namespace())
+                .withName("vault")
+                .patch(
+                        PatchContext.of(PatchType.JSON_MERGE),
+                        "{\"metadata\":{\"annotations\":{\"holdfast.dev/rotate-credentials\":\"once\"}}}");
+        await("the Event PasswordChanged")
+                .atMost(PATIENCE)
+                .pollInterval(Duration.ofSeconds(1))
+                .until(() -> !kube.client()
+                        .v1()
+                        .events()
+                        .inNamespace(kube.namespace())
+                        .withField("reason", "PasswordChanged")
+                        .list()
+                        .getItems()
+                        .isEmpty());
+        nodeSets.forEach(RedisPods::awaitWell);
+        assertThat(password()).isNotEqualTo(before);
     }
 
     @AfterAll
-    void printResults() {
-        System.out.printf("%nsidecars %s and %s; lease %s%n%s", older.name(), newer.name(), Workload.LEASE, cases);
+    void uninstall() {
+        System.out.printf(
+                "%nlongest time without work, %s and this build; lease %s%n%s%n", commit, Workers.LEASE, gaps);
+        helm("uninstall", "holdfast", "--ignore-not-found");
+        volumes.close();
         kube.end();
+        operator.close();
     }
 
     @Test
     @Order(1)
-    void upgradeKeepsRunningPodsAndTheHolder() {
-        Map<String, String> before = containers();
-
-        CallLog log = cases.during(
-                "helm upgrade to another sidecar",
-                workload,
-                () -> installation.install(
-                        Map.of("sidecar.image.repository", newer.repository(), "sidecar.image.tag", newer.tag())));
-
-        assertThat(log.handovers()).isZero();
-        assertThat(containers()).isEqualTo(before);
-        awaitOldReplicasGone();
-    }
-
-    /**
-     * Waits until the old operator replicas are gone, because they still answer the webhook. Helm does not wait for
-     * this.
-     */
-    private void awaitOldReplicasGone() {
-        await("no old replicas")
-                .atMost(PATIENCE)
-                .until(() -> kube
-                        .client()
-                        .pods()
-                        .inNamespace(Installation.OPERATOR_NAMESPACE)
-                        .withLabel("app.kubernetes.io/component", "operator")
-                        .list()
-                        .getItems()
-                        .stream()
-                        .flatMap(pod -> pod.getSpec().getContainers().getFirst().getEnv().stream())
-                        .filter(variable -> variable.getName().equals("HOLDFAST_SIDECAR_IMAGE"))
-                        .allMatch(variable -> variable.getValue().equals(newer.name())));
+    void upgradeKeepsTheHolders() {
+        assertHoldersStay("helm upgrade", this::upgrade);
     }
 
     @Test
     @Order(2)
-    void newPodsGetTheNewerSidecarAndCompeteForTheLock() {
-        List<String> old = List.copyOf(images().keySet());
-
-        workload = workload.with("replicas", 4).apply();
-        workload.awaitRolled(4, 1);
-
-        Map<String, String> all = images();
-        assertThat(all).hasSize(4);
-        all.forEach((pod, image) -> assertThat(image).isEqualTo(old.contains(pod) ? older.name() : newer.name()));
-        String holder = workload.holders().getFirst();
-        await("all see the same holder")
-                .atMost(PATIENCE)
-                .until(() -> all.keySet().stream()
-                        .allMatch(pod ->
-                                workload.stateIn(pod).at("/holder/pod").asText().equals(holder)));
+    void newPodsGetTheNewerSidecarAndTakeTheLocksOver() {
+        assertWorkGoesOn("new pods, and a hand-over to them", () -> {
+            workloads.forEach(workers -> workers.apply(3));
+            for (Workers workers : workloads) {
+                workers.awaitCandidates(3);
+                assertThat(workers.pods()).filteredOn(older.runsIn()).hasSize(2);
+            }
+            handOverTo(newer);
+        });
     }
 
     @Test
     @Order(3)
-    void olderAndNewerSidecarsHandoverToEachOther() {
-        cases.during("hand-over from an old sidecar to a new one", workload, () -> handoverFrom(older));
-        cases.during("hand-over from a new sidecar to an old one", workload, () -> handoverFrom(newer));
-    }
-
-    /** Makes pods with this image resign until a pod with the other image holds the lock. */
-    private void handoverFrom(ImageTar image) {
-        Map<String, String> images = images();
-        Set<String> asked = new HashSet<>();
-        await("a pod with the other image holds the lock").atMost(PATIENCE).until(() -> {
-            List<String> holders = workload.holders();
-            if (holders.size() != 1) {
-                return false;
+    void redisNodesRestartOneByOne() {
+        assertHoldersStay("each Redis node restarts", () -> {
+            for (int slot = 0; slot < 3; slot++) {
+                restart(slot);
             }
-            if (!image.name().equals(images.get(holders.getFirst()))) {
-                return true;
-            }
-            // The pods' conditions are late, so the test asks the sidecar. After a resignation, the holder keeps the
-            // lock until its lease expires, so the test asks each holder only once.
-            if (workload.stateIn(holders.getFirst()).path("held").asBoolean() && asked.add(holders.getFirst())) {
-                workload.resign(holders.getFirst(), "{\"standDown\":\"8s\"}");
-            }
-            return false;
         });
     }
 
-    /** Returns the sidecar image of each pod. */
-    private Map<String, String> images() {
-        return workload.pods().stream()
-                .collect(Collectors.toMap(
-                        pod -> pod.getMetadata().getName(),
-                        pod -> pod.getSpec().getInitContainers().getFirst().getImage(),
-                        (one, _) -> one,
-                        TreeMap::new));
+    @Test
+    @Order(4)
+    void rollbackKeepsTheHolders() {
+        assertHoldersStay("helm rollback", () -> {
+            helm("rollback", "holdfast", "--wait");
+            awaitOperator(older);
+            if (!isFormat0) { // Its operator cannot manage the sets of a later one; see docs/upgrade.md.
+                nodeSets.forEach(RedisPods::awaitWell);
+            }
+        });
     }
 
-    /** Returns the container ids of each pod. They change with each restart. */
-    private Map<String, String> containers() {
-        return workload.pods().stream()
-                .collect(Collectors.toMap(pod -> pod.getMetadata().getName(), UpgradesE2eTest::ids));
+    @Test
+    @Order(5)
+    void olderOperatorShowsTheHoldersOfBothVersions() {
+        assertWorkGoesOn("hand-overs in both directions", () -> {
+            handOverTo(older);
+            handOverTo(newer);
+        });
     }
 
-    private static String ids(Pod pod) {
-        return List.of(
-                        pod.getStatus().getInitContainerStatuses(),
-                        pod.getStatus().getContainerStatuses())
-                .stream()
-                .flatMap(List::stream)
+    @Test
+    @Order(6)
+    void secondUpgradeKeepsTheHolders() {
+        assertHoldersStay("helm upgrade again", this::upgrade);
+    }
+
+    /** If the operator took the empty nodes for new ones, they would vote while their old leases are still valid. */
+    @Test
+    @Order(7)
+    void nodesThatAllLoseTheirMemoryWaitForTheOldLeases() {
+        Instant began = Instant.now();
+
+        restart(0, 1, 2);
+
+        workloads.forEach(workers -> workers.awaitShown(workers.holder()));
+        assertThat(workloads.getFirst().awaitWork("orders").since(began).longestGap())
+                .as(Leaders.BROKEN)
+                .isGreaterThan(Workers.LEASE);
+    }
+
+    private void assertHoldersStay(String description, Runnable action) {
+        List<Leader> holders = workloads.stream().map(Workers::holder).toList();
+        List<String> containers = containers();
+        String password = password();
+
+        assertWorkGoesOn(description, action);
+
+        assertThat(workloads).map(Workers::holder).isEqualTo(holders);
+        assertThat(containers()).isEqualTo(containers);
+        assertThat(password()).isEqualTo(password);
+    }
+
+    /** No lease may lapse, two pods may never work at once, and Kubernetes must show the holders afterwards. */
+    private void assertWorkGoesOn(String description, Runnable action) {
+        Instant began = Instant.now();
+        action.run();
+        for (Workers workers : workloads) {
+            workers.awaitShown(workers.holder());
+            for (String lock : workers.locks()) {
+                Duration gap = workers.awaitWork(lock).since(began).longestGap();
+                gaps.add(description + ", " + lock, gap);
+                assertThat(gap).as("time without work under " + lock).isLessThan(Workers.LEASE.dividedBy(2));
+            }
+        }
+    }
+
+    private void handOverTo(Version version) {
+        List<Leader> holders = workloads.stream()
+                .gather(Gatherers.mapConcurrent(workloads.size(), workers -> workers.handOverTo(version.runsIn())))
+                .toList();
+        assertThat(workloads).zipSatisfy(holders, Workers::awaitShown);
+    }
+
+    private void restart(int... slots) {
+        for (RedisPods nodes : nodeSets) {
+            IntStream.of(slots)
+                    .forEach(slot -> nodes.kube().deleteWithGrace("holdfast-" + nodes.set() + "-" + slot + "-0"));
+        }
+        nodeSets.forEach(RedisPods::awaitWell);
+    }
+
+    private void upgrade() {
+        install(newer);
+        nodeSets.forEach(RedisPods::awaitWell);
+    }
+
+    /** Both versions get the values that a user of the release has. Short times keep the test short. */
+    private void install(Version version) {
+        String nodes = isFormat0 ? "defaultNodeSet" : "clusterNodeSet";
+        String values = String.join(
+                ",",
+                version.images(),
+                isFormat0 ? "operator.secretsArriveWithin=5s" : "operator.secretPropagationTimeout=5s",
+                nodes + ".maxLeaseDuration=10s",
+                Images.redis().map(image -> nodes + ".image=" + image).orElse(""));
+        helm(
+                "upgrade",
+                "holdfast",
+                version.chart().toString(),
+                "--install",
+                "--create-namespace",
+                "--wait",
+                "--set-string",
+                values);
+        awaitOperator(version);
+    }
+
+    /** Waits until only this version runs, and has led for a while. Before that, each status is that of the other one. */
+    private void awaitOperator(Version version) {
+        String image = version.operator().name();
+        await("the operator " + image)
+                .during(Duration.ofSeconds(5))
+                .atMost(PATIENCE)
+                .pollInterval(Duration.ofMillis(500))
+                .untilAsserted(() -> {
+                    String leader = operator.resource("coordination.k8s.io/v1", "Lease", "holdfast-operator")
+                            .at("/spec/holderIdentity")
+                            .asText();
+                    assertThat(operator.pods("app.kubernetes.io/component", "operator"))
+                            .allMatch(pod -> pod.getSpec()
+                                    .getContainers()
+                                    .getFirst()
+                                    .getImage()
+                                    .equals(image))
+                            .anyMatch(pod -> leader.startsWith(pod.getMetadata().getName()));
+                });
+    }
+
+    /** Runs the program, because the library of the other tests has no rollback. */
+    private void helm(String... arguments) {
+        Stream<String> program = Stream.of(
+                "helm", "--kubeconfig=" + installation.kubeconfig(), "--namespace=" + Installation.OPERATOR_NAMESPACE);
+        ProgramRun.of(Stream.concat(program, Stream.of(arguments)).toArray(String[]::new))
+                .orThrow();
+    }
+
+    private String password() {
+        return kube.resource("v1", "Secret", "holdfast-vault-credentials")
+                .requiredAt("/data/password")
+                .asText();
+    }
+
+    /** Returns the ids of all containers. They change with each restart. */
+    private List<String> containers() {
+        return workloads.stream()
+                .flatMap(workers -> workers.pods().stream())
+                .map(Pod::getStatus)
+                .flatMap(status -> Stream.concat(
+                        status.getInitContainerStatuses().stream(), status.getContainerStatuses().stream()))
                 .map(ContainerStatus::getContainerID)
                 .sorted()
-                .collect(Collectors.joining(" "));
+                .toList();
     }
 }

@@ -1,0 +1,198 @@
+package dev.holdfast.e2e;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import dev.holdfast.e2e.Leaders.Leader;
+import io.fabric8.kubernetes.api.model.Pod;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.MethodOrderer.OrderAnnotation;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.TestInstance.Lifecycle;
+import org.junit.jupiter.api.TestMethodOrder;
+import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
+
+/**
+ * Loses, cuts off and drains machines. Each has a Redis node and a pod that competes for the lock, and two have a
+ * replica of the operator. The tests run in this order, and spare the machine of the control plane.
+ */
+@OnCluster
+@EnabledIfEnvironmentVariable(
+        named = MachinesE2eTest.COMMAND,
+        matches = ".+",
+        disabledReason = "needs three machines; run e2e/gate as root")
+@TestInstance(Lifecycle.PER_CLASS)
+@TestMethodOrder(OrderAnnotation.class)
+class MachinesE2eTest {
+
+    /** Names a command with the arguments of e2e/cluster/machine. */
+    static final String COMMAND = "HOLDFAST_E2E_MACHINE";
+
+    /** Waiters see the last renewal a little late, and the cores may be busy. */
+    private static final Duration TAKEOVER = Workers.LEASE.plusSeconds(3);
+
+    private final Measurements gaps = new Measurements();
+    private final Installation installation;
+    private final Kube kube;
+    private final RedisPods redis;
+    private final Workers workers;
+    private final List<String> breakable;
+
+    MachinesE2eTest(Installation installation) {
+        this.installation = installation;
+        kube = installation.namespace("machines");
+        redis = new RedisPods(installation.operator(), "cluster");
+        workers = new Workers(NodeShell.start(kube, Images.app()), "payments");
+        breakable =
+                kube.client().nodes().withoutLabel("node-role.kubernetes.io/control-plane").list().getItems().stream()
+                        .map(node -> node.getMetadata().getName())
+                        .toList();
+    }
+
+    @BeforeAll
+    void install() {
+        // Keeps the quarantine of an empty node short.
+        installation.reinstall(Map.of("clusterNodeSet.maxLeaseDuration", "10s"));
+        redis.awaitWell();
+        kube.apply("""
+                apiVersion: holdfast.dev/v1alpha1
+                kind: DistributedLock
+                metadata: {name: payments}
+                spec: {exposure: {service: {ports: [{port: 80}]}}}
+                """);
+        workers.apply(3);
+        workers.awaitCandidates(3);
+    }
+
+    @AfterEach
+    void repairAllMachines() {
+        breakable.forEach(this::repair);
+        kube.setSchedulable(true);
+    }
+
+    @AfterAll
+    void printResults() {
+        System.out.printf("%nlongest time without work; lease %s%n%s%n", Workers.LEASE, gaps);
+        kube.end();
+        redis.kube().close();
+        installation.uninstall();
+    }
+
+    @Test
+    @Order(1)
+    void redisNodesRunOnDifferentMachines() {
+        assertThat(redis.pods())
+                .extracting(MachinesE2eTest::machineOf)
+                .hasSize(3)
+                .doesNotHaveDuplicates();
+    }
+
+    @Test
+    @Order(2)
+    void anotherPodWorksAfterTheHoldersMachineIsLostAndGoesOnWhenItReturns() {
+        assertTakeover("lose", "the holder's machine is lost, and returns");
+    }
+
+    @Test
+    @Order(3)
+    void holderThatIsCutOffStopsBeforeAnotherPodWorks() {
+        assertTakeover("cut", "the holder's machine is cut off, and joins again");
+    }
+
+    private void assertTakeover(String fault, String description) {
+        Leader before = holderOnABreakableMachine();
+        String machine = machineOf(workers.pod(before));
+        Instant began = Instant.now();
+
+        inflict(fault, machine);
+        Leader next = workers.holder();
+        workers.awaitShown(next);
+        redis.awaitVotes(2);
+        repair(machine);
+
+        WorkLog log = awaitRecovery(description, began);
+        assertThat(log.leaders().inOrder()).containsExactly(before, next);
+        assertThat(log.longestGap()).isLessThan(TAKEOVER);
+    }
+
+    @Test
+    @Order(4)
+    void holderWorksOnWhileAnotherMachineIsCutOff() {
+        Leader holder = workers.holder();
+        String own = machineOf(workers.pod(holder));
+        String other = breakable.stream()
+                .filter(machine -> !machine.equals(own))
+                .findFirst()
+                .orElseThrow();
+        Instant began = Instant.now();
+
+        inflict("cut", other);
+        await("work for longer than a lease")
+                .atMost(Duration.ofMinutes(1))
+                .until(() -> workers.awaitWork("payments").goesOnAfter(began.plus(TAKEOVER)));
+        repair(other);
+
+        assertThat(awaitRecovery("another machine is cut off", began).leaders().inOrder())
+                .containsExactly(holder);
+    }
+
+    @Test
+    @Order(5)
+    void drainOfTheHoldersMachineHandsTheLockOver() {
+        Leader before = holderOnABreakableMachine();
+        String machine = machineOf(workers.pod(before));
+        Instant began = Instant.now();
+
+        // With --force, it also evicts the single pods of earlier tests.
+        Kubectl.find(installation.kubeconfig(), kube.namespace())
+                .orElseThrow()
+                .run("drain", machine, "--ignore-daemonsets", "--delete-emptydir-data", "--force", "--timeout=2m")
+                .orThrow();
+
+        WorkLog log = awaitRecovery("the holder's machine is drained", began);
+        assertThat(log.leaders().inOrder()).hasSize(2).startsWith(before);
+        assertThat(log.longestGap())
+                .as("a lease that was not released would last longer")
+                .isLessThan(Workers.LEASE.dividedBy(2));
+        assertThat(redis.pods()).extracting(MachinesE2eTest::machineOf).doesNotContain(machine);
+    }
+
+    private Leader holderOnABreakableMachine() {
+        Leader holder = workers.handOverTo(pod -> breakable.contains(machineOf(pod)));
+        workers.awaitShown(holder);
+        return holder;
+    }
+
+    /** Waits until all pods and nodes are back. Returns the work on all machines since the fault. */
+    private WorkLog awaitRecovery(String description, Instant began) {
+        workers.awaitCandidates(3);
+        redis.awaitWell();
+        new Operator(redis.kube()).scale(2);
+        workers.awaitShown(workers.holder());
+        WorkLog log = workers.awaitWork("payments").since(began);
+        gaps.add(description, log.longestGap());
+        return log;
+    }
+
+    private void inflict(String fault, String machine) {
+        workers.setReachable(machine, false);
+        ProgramRun.of(System.getenv(COMMAND), fault, machine).orThrow();
+    }
+
+    private void repair(String machine) {
+        ProgramRun.of(System.getenv(COMMAND), "start", machine).orThrow();
+        workers.setReachable(machine, true);
+    }
+
+    private static String machineOf(Pod pod) {
+        return pod.getSpec().getNodeName();
+    }
+}
