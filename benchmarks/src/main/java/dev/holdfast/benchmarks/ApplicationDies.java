@@ -21,7 +21,6 @@ import java.util.concurrent.ThreadLocalRandom;
  */
 record ApplicationDies(Contestants all) implements Row {
     private static final Duration LEASE = Duration.ofSeconds(10);
-    private static final Duration TARGET = Duration.ofMillis(50);
 
     @Override
     public String name() {
@@ -53,11 +52,7 @@ record ApplicationDies(Contestants all) implements Row {
                         millis(statistics.p99()),
                         millis(statistics.max()),
                         Integer.toString(statistics.count())));
-                verdicts.add(new Verdict(
-                        "hand-over after kill -9 of the application, the slowest",
-                        "≤ " + TARGET.toMillis() + " ms",
-                        millis(statistics.max()) + " ms",
-                        statistics.max() <= TARGET.toNanos()));
+                verdicts.add(Target.APPLICATION_DIES.judge(statistics.max() / 1e6));
             }
         }
         return new Section(

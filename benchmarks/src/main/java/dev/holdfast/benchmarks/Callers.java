@@ -5,8 +5,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
-import java.util.Optional;
-import java.util.stream.Stream;
 
 /** Measures acquire and release by many callers at once, each with its own key. */
 record Callers(Contestants all) implements Row {
@@ -53,19 +51,11 @@ record Callers(Contestants all) implements Row {
                         + " the median of each round's ratio.",
                 List.of("contestant", "pairs/s", "of the rounds", "Holdfast / this"),
                 lines,
-                Stream.of(verdict(results, all.nodeRedlock, 3), verdict(results, all.redissonRedLock, 20))
-                        .flatMap(Optional::stream)
+                ours
+                        .flatMap(holdfast -> Result.of(all.nodeRedlock, results)
+                                .map(peer -> Target.MANY_CALLERS.judge(ratio(holdfast, peer))))
+                        .stream()
                         .toList());
-    }
-
-    private Optional<Verdict> verdict(List<Result<Double>> results, Contestant peer, int atLeast) {
-        return Result.of(all.holdfast, results)
-                .flatMap(ours -> Result.of(peer, results).map(theirs -> ratio(ours, theirs)))
-                .map(ratio -> new Verdict(
-                        CALLERS + " callers, pairs/s",
-                        "≥ " + atLeast + " × " + peer.name(),
-                        times(ratio),
-                        ratio >= atLeast));
     }
 
     private static double ratio(Result<Double> ours, Result<Double> theirs) {

@@ -18,9 +18,6 @@ import java.util.stream.Stream;
 /** Measures the memory of a sidecar, the time to its first answer, and its CPU load while it is idle. */
 record Footprint(Contestants all, SidecarImage image) implements Row {
     private static final Duration LONGEST_LEASE = Duration.ofSeconds(60);
-    private static final double TARGET_MEGABYTES = 70;
-    private static final double TARGET_SECONDS = 0.5;
-    private static final double TARGET_PERCENT = 0.5;
 
     @Override
     public String name() {
@@ -38,9 +35,9 @@ record Footprint(Contestants all, SidecarImage image) implements Row {
         var how = missing.map(reason -> "Left out: " + reason)
                 .orElse("The sidecar leads one lock with a lease of 10 s, and patches its pod condition over TLS."
                         + " It runs outside a container, with the Java, options and archive of its image. Memory"
-                        + " after 20 s, then idle load over 20 s.");
+                        + " after 20 s, then idle load over 20 s. The targets count the worse line.");
         var lines = new ArrayList<List<String>>();
-        var verdicts = new ArrayList<Verdict>();
+        var sets = new ArrayList<List<SidecarInPod.Sample>>();
         if (missing.isEmpty() && present.contains(all.holdfast)) {
             var five = Stream.concat(testbed.redisPorts().stream(), testbed.spareRedisPorts().stream())
                     .toList();
@@ -50,7 +47,7 @@ record Footprint(Contestants all, SidecarImage image) implements Row {
                     samples.add(sample(testbed, ports));
                 }
                 lines.add(line(ports.size(), samples));
-                verdicts.addAll(verdicts(ports.size(), samples));
+                sets.add(samples);
             }
         }
         return new Section(
@@ -58,7 +55,7 @@ record Footprint(Contestants all, SidecarImage image) implements Row {
                 how,
                 List.of("nodes", "RSS MiB", "of it written", "first answer s", "idle, % of a core", "runs"),
                 lines,
-                verdicts);
+                sets.isEmpty() ? List.of() : verdicts(sets));
     }
 
     private SidecarInPod.Sample sample(Testbed testbed, List<Integer> ports) throws Exception {
@@ -96,22 +93,15 @@ record Footprint(Contestants all, SidecarImage image) implements Row {
                 Integer.toString(samples.size()));
     }
 
-    private static List<Verdict> verdicts(int nodes, List<SidecarInPod.Sample> samples) {
-        var megabytes = median(samples, sample -> sample.memory().resident() * 1024 / 1e6);
-        var seconds = median(samples, SidecarInPod.Sample::firstAnswerSeconds);
-        var percent = median(samples, SidecarInPod.Sample::idlePercent);
+    private static List<Verdict> verdicts(List<List<SidecarInPod.Sample>> sets) {
         return List.of(
-                verdict(nodes + " nodes, RSS", TARGET_MEGABYTES, megabytes, "MB (10^6)"),
-                verdict(nodes + " nodes, first answer", TARGET_SECONDS, seconds, "s"),
-                verdict(nodes + " nodes, idle", TARGET_PERCENT, percent, "% of a core"));
+                Target.MEMORY.judge(worst(sets, sample -> sample.memory().resident() * 1024 / 1e6)),
+                Target.FIRST_ANSWER.judge(worst(sets, SidecarInPod.Sample::firstAnswerSeconds)),
+                Target.IDLE_LOAD.judge(worst(sets, SidecarInPod.Sample::idlePercent)));
     }
 
-    private static Verdict verdict(String figure, double target, double measured, String unit) {
-        return new Verdict(
-                figure,
-                "≤ " + number("%.1f", target) + " " + unit,
-                number("%.2f", measured) + " " + unit,
-                measured <= target);
+    private static double worst(List<List<SidecarInPod.Sample>> sets, ToDoubleFunction<SidecarInPod.Sample> of) {
+        return sets.stream().mapToDouble(samples -> median(samples, of)).max().orElseThrow();
     }
 
     private static String number(String format, double value) {

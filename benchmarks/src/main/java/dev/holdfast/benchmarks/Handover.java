@@ -13,8 +13,6 @@ import java.util.concurrent.ThreadLocalRandom;
 /** Measures the time from a release until a waiter of another client has the lock. */
 record Handover(Contestants all) implements Row {
     private static final Duration LEASE = Duration.ofSeconds(10);
-    private static final long P50_MILLIS = 1;
-    private static final long P99_MILLIS = 10;
 
     @Override
     public String name() {
@@ -45,8 +43,8 @@ record Handover(Contestants all) implements Row {
                     millis(statistics.lowestMedian()) + "–" + millis(statistics.highestMedian()),
                     Integer.toString(statistics.count())));
             if (result.contestant().equals(all.holdfast)) {
-                verdicts.add(verdict("p50", P50_MILLIS, statistics.p50()));
-                verdicts.add(verdict("p99", P99_MILLIS, statistics.p99()));
+                verdicts.add(Target.HANDOVER_P50.judge(statistics.p50() / 1e6));
+                verdicts.add(Target.HANDOVER_P99.judge(statistics.p99() / 1e6));
             }
         }
         return new Section(
@@ -58,14 +56,6 @@ record Handover(Contestants all) implements Row {
                 List.of("contestant", "p50 ms", "p99 ms", "max ms", "p50 of the rounds", "hand-overs"),
                 lines,
                 verdicts);
-    }
-
-    private static Verdict verdict(String percentile, long targetMillis, long nanos) {
-        return new Verdict(
-                "hand-over, " + percentile,
-                "≤ " + targetMillis + " ms",
-                millis(nanos) + " ms",
-                nanos <= targetMillis * 1_000_000);
     }
 
     /** The waiter uses the same thread for all waits, because a Redisson lock belongs to a thread. */

@@ -14,7 +14,6 @@ import java.util.Locale;
 record Http(Contestants all) implements Row {
     private static final int CALLERS = 64;
     private static final Duration ROUND = Duration.ofMillis(500);
-    private static final long TARGET = 500_000;
 
     @Override
     public String name() {
@@ -50,18 +49,10 @@ record Http(Contestants all) implements Row {
                     rate(rates.get(rates.size() / 2)),
                     rate(rates.getFirst()) + "–" + rate(rates.getLast())));
             if (result.contestant().equals(all.overHttp)) {
-                verdicts.add(new Verdict(
-                        "one caller by HTTP, p50",
-                        "≤ " + millis(TARGET) + " ms",
-                        millis(statistics.medianRound()) + " ms",
-                        statistics.medianRound() <= TARGET));
+                verdicts.add(Target.ONE_CALLER_BY_HTTP.judge(statistics.medianRound() / 1e6));
                 Result.of(all.nodeRedlock, results)
                         .map(peer -> result.ratioTo(peer, Sample::rate))
-                        .ifPresent(ratio -> verdicts.add(new Verdict(
-                                CALLERS + " callers by HTTP, pairs/s",
-                                "≥ 1 × " + all.nodeRedlock.name(),
-                                String.format(Locale.ROOT, "%.2f ×", ratio),
-                                ratio >= 1)));
+                        .ifPresent(ratio -> verdicts.add(Target.MANY_CALLERS_BY_HTTP.judge(ratio)));
             }
         }
         return new Section(

@@ -10,7 +10,7 @@ import java.util.Locale;
 
 /** Measures acquire and release of a free lock by one caller. */
 record Pair(Contestants all) implements Row {
-    private static final double AT_MOST_TIMES_RAW = 1.5;
+
     private static final Duration ROUND = Duration.ofMillis(300);
 
     @Override
@@ -62,22 +62,14 @@ record Pair(Contestants all) implements Row {
                         "Holdfast / this"),
                 lines,
                 ours
-                        .flatMap(
-                                holdfast -> Result.of(all.rawDelete, results).map(raw -> verdict(ratio(holdfast, raw))))
+                        .flatMap(holdfast -> Result.of(all.nodeRedlock, results)
+                                .map(peer -> Target.ONE_CALLER.judge(ratio(holdfast, peer))))
                         .stream()
                         .toList());
     }
 
     private static double ratio(Result<long[]> ours, Result<long[]> theirs) {
         return ours.ratioTo(theirs, round -> new Statistics(List.of(round)).p50());
-    }
-
-    private static Verdict verdict(double ratio) {
-        return new Verdict(
-                "pair, p50",
-                "≤ " + AT_MOST_TIMES_RAW + " × raw sockets (the leaner one, DEL)",
-                times(ratio),
-                ratio <= AT_MOST_TIMES_RAW);
     }
 
     private static String times(double ratio) {

@@ -15,7 +15,6 @@ import java.util.concurrent.ThreadLocalRandom;
 record TakeOver(Contestants all) implements Row {
     private static final Duration LEASE = Duration.ofSeconds(2);
     private static final Duration REDISSON_DEFAULT = Duration.ofSeconds(30);
-    private static final Duration ABOVE_LEASE = Duration.ofMillis(100);
 
     @Override
     public String name() {
@@ -40,11 +39,7 @@ record TakeOver(Contestants all) implements Row {
             lines.add(line(result.contestant().name(), LEASE, statistics));
             if (result.contestant().equals(all.holdfast)) {
                 var over = statistics.max() - LEASE.toNanos();
-                verdicts.add(new Verdict(
-                        "take-over after kill -9, the slowest",
-                        "≤ lease + " + ABOVE_LEASE.toMillis() + " ms",
-                        "lease " + signed(over) + " ms",
-                        over <= ABOVE_LEASE.toNanos()));
+                verdicts.add(Target.TAKE_OVER.judge(over / 1e6));
             }
         }
         if (!quick && present.contains(all.redissonLock)) {
