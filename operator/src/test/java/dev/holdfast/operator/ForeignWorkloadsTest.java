@@ -249,10 +249,17 @@ class ForeignWorkloadsTest {
     }
 
     @Test
-    void onlyTheChartsOwnAccountsGetRights() {
+    void othersGetOnlyTheRightToReadHoldfastsResources() {
         assertThat(chart.ofKind(ClusterRole.class))
-                .allSatisfy(role -> assertThat(role.getMetadata().getLabels().keySet())
-                        .noneMatch(label -> label.startsWith("rbac.authorization.k8s.io/aggregate-to-")));
+                .filteredOn(role -> role.getMetadata().getLabels().keySet().stream()
+                        .anyMatch(label -> label.startsWith("rbac.authorization.k8s.io/aggregate-to-")))
+                .flatMap(ClusterRole::getRules)
+                .singleElement()
+                .satisfies(rule -> {
+                    assertThat(rule.getApiGroups()).containsExactly("holdfast.dev");
+                    assertThat(rule.getResources()).containsExactly("distributedlocks", "redisnodesets");
+                    assertThat(rule.getVerbs()).containsExactly("get", "list", "watch");
+                });
         assertThat(Stream.concat(
                                 chart.ofKind(ClusterRoleBinding.class).stream().map(ClusterRoleBinding::getSubjects),
                                 chart.ofKind(RoleBinding.class).stream().map(RoleBinding::getSubjects))
