@@ -7,6 +7,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.BiConsumer;
 import java.util.function.ObjLongConsumer;
 import org.jspecify.annotations.Nullable;
@@ -22,6 +23,9 @@ import org.jspecify.annotations.Nullable;
  *   <li>Otherwise release the lock on every node that may have granted it, also on nodes that did not answer. The
  *       attempt's id is never used again.
  * </ol>
+ *
+ * <p>For the plain version, without tokens and witnesses, read {@code LockContext} in <a
+ * href="https://github.com/go-redsync/redsync/blob/master/mutex.go">redsync's mutex.go</a>.
  */
 final class Attempt {
 
@@ -35,7 +39,8 @@ final class Attempt {
         NONE
     }
 
-    private final Redlock redlock;
+    private final Engine engine;
+    private final RedlockObserver observer;
     private final Claim claim;
     private final LeaseTiming timing;
     private final Witness witness;
@@ -62,14 +67,15 @@ final class Attempt {
      * @param onRefused receives the reason, and how many nanoseconds the attempt took. Only one of the two is called
      */
     Attempt(
-            Redlock redlock,
+            Contenders contenders,
             Claim claim,
             Witness witness,
             Tick watchedSince,
             String waiter,
             BiConsumer<Lease, Boolean> onAcquired,
             ObjLongConsumer<Acquisition> onRefused) {
-        this.redlock = redlock;
+        this.engine = contenders.engine;
+        this.observer = contenders.observer;
         this.claim = claim;
         this.timing = claim.timing;
         this.witness = witness;
@@ -77,25 +83,25 @@ final class Attempt {
         this.waiter = waiter;
         this.onAcquired = onAcquired;
         this.onRefused = onRefused;
-        this.votes = new Vote[redlock.nodes()];
+        this.votes = new Vote[engine.nodes()];
         Arrays.fill(votes, Vote.PENDING);
         this.numbers = new long[votes.length];
-        this.startedAt = redlock.now();
+        this.startedAt = engine.now();
     }
 
     void start() {
-        long hint = redlock.newHint();
+        long hint = engine.newHint();
         for (int node = 0; node < votes.length; node++) {
             ask(node, claim.acquire(witness.proof(node, startedAt), waiter, hint), startedAt);
         }
     }
 
     private void ask(int node, Request request, Tick sent) {
-        redlock.ask(node, request, reply -> onReply(node, sent, reply));
+        engine.ask(node, request, reply -> onReply(node, sent, reply));
     }
 
     private void onReply(int node, Tick sent, Reply reply) {
-        Tick now = redlock.now();
+        Tick now = engine.now();
         count(node, sent, now, reply);
         if (!decided) {
             decide(now);
@@ -121,7 +127,7 @@ final class Attempt {
                 heldByOthers++;
                 votes[node] = Vote.NONE;
                 witness.saw(node, held.record(), held.number(), now);
-                redlock.releaseLeftover(node, claim.lock, claim.slot, held.record());
+                claim.releaseLeftover(node, held.record());
             }
             case Reply.NoVote(var reason) -> fault(node, Vote.NONE, reason);
             case Reply.Unreachable(var reason) -> fault(node, Vote.SILENT, reason);
@@ -143,20 +149,20 @@ final class Attempt {
     private void fault(int node, Vote vote, String reason) {
         votes[node] = vote;
         witness.gaveNoVote(node);
-        faults.add(new NodeFault(redlock.address(node), reason));
+        faults.add(new NodeFault(engine.address(node), reason));
     }
 
     private void decide(Tick now) {
-        int quorum = redlock.quorum;
+        int quorum = engine.quorum;
         if (token == 0 && votes(Vote.GRANTED) >= quorum) {
             chooseToken();
         }
         int committed = votes(Vote.COMMITTED);
         if (committed >= quorum) {
             long remaining = claim.remaining(now, quorum);
-            if (redlock.rules.acquiredInTime(timing, startedAt, now, remaining)) {
+            if (engine.rules.acquiredInTime(timing, startedAt, now, remaining)) {
                 decided = true;
-                Lease acquired = new Lease(redlock, claim, witness, token);
+                Lease acquired = new Lease(engine, observer, claim, witness, token);
                 lease = acquired;
                 onAcquired.accept(acquired, dirty);
             } else {
@@ -193,21 +199,31 @@ final class Attempt {
             votes[node] = Vote.NONE;
         } else {
             votes[node] = Vote.COMMITTING;
-            ask(node, claim.commit(token), redlock.now());
+            ask(node, claim.commit(token), engine.now());
         }
     }
 
     private Acquisition refusal(int cast, Tick now) {
-        if (cast < redlock.quorum) {
-            return new Acquisition.NoQuorum(cast, redlock.quorum, List.copyOf(faults));
+        if (cast < engine.quorum) {
+            return new Acquisition.NoQuorum(cast, engine.quorum, List.copyOf(faults));
         }
         if (heldByOthers == 0) {
             return new Acquisition.Contended(Duration.ZERO);
         }
         long takeable = witness.untilTakeable(waiter, watchedSince, now);
         Duration retryAfter = Duration.ofNanos(takeable == Long.MAX_VALUE ? timing.lease() : takeable);
-        return redlock.refusal(witness, watchedSince, retryAfter)
+        return refusal(engine, witness, watchedSince, retryAfter)
                 .orElseGet(() -> new Acquisition.Contended(retryAfter));
+    }
+
+    /** Why the lock is not available, if the nodes have shown a reason since {@code from}. */
+    static Optional<Acquisition> refusal(Engine engine, Witness witness, Tick from, Duration retryAfter) {
+        Optional<Acquisition> held =
+                witness.holder(from).map(holder -> new Acquisition.HeldByAnother(holder, retryAfter));
+        long kept = witness.keptMillis(from, engine.environment.wallMicros() / 1000);
+        return held.isPresent() || kept == 0 || retryAfter.isZero()
+                ? held
+                : Optional.of(new Acquisition.Kept(Duration.ofMillis(kept)));
     }
 
     private void refuse(Acquisition why, Tick now) {

@@ -16,12 +16,6 @@ final class Claim {
     /** Long enough for a successor's round trip, and short if it has vanished. Never longer than a lease. */
     private static final long RESERVE_MILLIS = 300;
 
-    /**
-     * How many releases may wait to be sent again to one node. While a node is down, an application may release a
-     * thousand keys a second. Those that are not sent again expire on that node.
-     */
-    private static final int MOST_REPEATED = 1000;
-
     final Lock lock;
     final int slot;
 
@@ -32,7 +26,8 @@ final class Claim {
     LeaseTiming timing;
 
     final String id;
-    private final Redlock redlock;
+    private final Engine engine;
+    private final Claims claims;
     private long operation;
 
     /** How long the nodes refuse the lock after the release, and the wall time when that ends, both in milliseconds. */
@@ -43,14 +38,15 @@ final class Claim {
     /** The last acknowledgement of each node. Any thread may read the array, so it is replaced and never changed. */
     private volatile @Nullable Acknowledgement[] acknowledged;
 
-    Claim(Redlock redlock, Lock lock, int slot, LeaseTiming timing) {
-        this.redlock = redlock;
+    Claim(Engine engine, Claims claims, Lock lock, int slot, LeaseTiming timing) {
+        this.engine = engine;
+        this.claims = claims;
         this.lock = lock;
         this.slot = slot;
         this.name = lock.nameOf(slot);
         this.timing = timing;
-        this.id = redlock.newAttemptId();
-        this.acknowledged = new @Nullable Acknowledgement[redlock.nodes()];
+        this.id = claims.begin();
+        this.acknowledged = new @Nullable Acknowledgement[engine.nodes()];
     }
 
     Request acquire(Request.Witness witness, String waiter, long hint) {
@@ -72,11 +68,12 @@ final class Claim {
      * @param asked the timing that the request was sent with
      */
     void acknowledge(int node, Tick sent, Tick received, LeaseTiming asked) {
-        Tick counts = redlock.rules.countsFrom(sent, received);
+        assert engine.inTask();
+        Tick counts = engine.rules.countsFrom(sent, received);
         Acknowledgement before = acknowledged[node];
         if (before == null || counts.mostSince(before.since) > 0) {
             @Nullable Acknowledgement[] next = acknowledged.clone();
-            next[node] = new Acknowledgement(counts, redlock.rules.validity(asked));
+            next[node] = new Acknowledgement(counts, engine.rules.validity(asked));
             acknowledged = next;
         }
     }
@@ -98,13 +95,18 @@ final class Claim {
     }
 
     private long remaining(@Nullable Acknowledgement of, Tick now) {
-        return of == null ? Long.MIN_VALUE : of.validity - redlock.rules.heldFor(of.since, now);
+        return of == null ? Long.MIN_VALUE : of.validity - engine.rules.heldFor(of.since, now);
+    }
+
+    /** A node showed another record of this lock. It may be that of an earlier attempt of this process. */
+    void releaseLeftover(int node, LockRecord record) {
+        claims.releaseLeftover(node, lock, slot, record);
     }
 
     /** Makes {@link #release} leave a record that makes the nodes refuse the lock for this long. */
     void keepAfterwards(long millis) {
         keptMillis = millis;
-        keptUntil = redlock.environment.wallMicros() / 1000 + millis;
+        keptUntil = engine.environment.wallMicros() / 1000 + millis;
     }
 
     /**
@@ -131,7 +133,7 @@ final class Claim {
         private final Departure departure;
         private final String successor;
         private final Consumer<Boolean> decided;
-        private final Tick startedAt = redlock.now();
+        private final Tick startedAt = engine.now();
         private boolean isDecided;
 
         Release(BitSet concerned, Departure departure, String successor, Consumer<Boolean> decided) {
@@ -143,7 +145,7 @@ final class Claim {
 
         void start() {
             if (unheard.isEmpty()) {
-                redlock.released(Claim.this, departure);
+                claims.released(id, departure);
                 decided.accept(false);
             }
             unheard.stream().forEach(this::ask);
@@ -155,7 +157,7 @@ final class Claim {
                     ? new Request.Keep(name, id, keptUntil, keptMillis)
                     : new Request.Release(
                             name, id, ++operation, lock.keepMillis(departure), departure, successor, reserve);
-            redlock.ask(node, release, reply -> onReply(node, reply));
+            engine.ask(node, release, reply -> onReply(node, reply));
         }
 
         private void onReply(int node, Reply reply) {
@@ -169,26 +171,21 @@ final class Claim {
                 case Reply.NoVote _ -> failed.set(node);
                 case Reply.Unreachable _ -> {
                     failed.set(node);
-                    if (redlock.now().mostSince(startedAt) < timing.lease()
-                            && redlock.releasesToRepeat[node] < MOST_REPEATED) {
-                        redlock.releasesToRepeat[node]++;
-                        redlock.after(timing.operationTimeout(), () -> {
-                            redlock.releasesToRepeat[node]--;
-                            ask(node);
-                        });
+                    if (engine.now().mostSince(startedAt) < timing.lease()) {
+                        claims.repeatRelease(node, timing.operationTimeout(), () -> ask(node));
                     }
                 }
                 default -> throw new IllegalStateException("not an answer to a release: " + reply);
             }
-            boolean isConfirmed = confirmed.cardinality() >= redlock.quorum;
-            if (!isDecided && (isConfirmed || redlock.nodes() - failed.cardinality() < redlock.quorum)) {
+            boolean isConfirmed = confirmed.cardinality() >= engine.quorum;
+            if (!isDecided && (isConfirmed || engine.nodes() - failed.cardinality() < engine.quorum)) {
                 isDecided = true;
                 decided.accept(isConfirmed);
             }
             if (unheard.get(node)) {
                 unheard.clear(node);
                 if (unheard.isEmpty()) {
-                    redlock.released(Claim.this, departure);
+                    claims.released(id, departure);
                 }
             }
         }

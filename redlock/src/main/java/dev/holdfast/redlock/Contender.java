@@ -18,12 +18,12 @@ import org.jspecify.annotations.Nullable;
 public final class Contender {
 
     /** Waits forever. */
-    public static final Duration FOREVER = Duration.ofNanos(Long.MAX_VALUE);
+    public static final Duration FOREVER = Patience.FOREVER;
 
     /** Waits only while the holder seems to have vanished, for little more than one lease of that holder at most. */
-    public static final Duration WHILE_VANISHED = FOREVER.minusNanos(1);
+    public static final Duration WHILE_VANISHED = Patience.WHILE_VANISHED;
 
-    private final Redlock redlock;
+    private final Contenders contenders;
     private final Lock lock;
     private final Listener listener;
     private final Tick startedAt;
@@ -38,24 +38,21 @@ public final class Contender {
     private Optional<Holder> known = Optional.empty();
 
     /** @param callbacks runs the listener */
-    Contender(Redlock redlock, Lock lock, Duration wait, Listener listener, Executor callbacks) {
-        this.redlock = redlock;
+    Contender(Contenders contenders, Lock lock, Patience patience, Listener listener, Executor callbacks) {
+        Engine engine = contenders.engine;
+        this.contenders = contenders;
         this.lock = lock;
         this.listener = listener;
-        this.startedAt = redlock.now();
+        this.startedAt = engine.now();
         int holders = lock.holders();
-        int first = holders == 1 ? 0 : (int) (redlock.environment.random().nextDouble() * holders);
-        Serial notices = new Serial(redlock.environment, Long.MAX_VALUE);
+        int first = holders == 1 ? 0 : (int) (engine.environment.random().nextDouble() * holders);
+        Serial notices = new Serial(engine.environment, Long.MAX_VALUE);
         this.slots = new ArrayList<>(holders);
         for (int i = 0; i < holders; i++) {
             int slot = (first + i) % holders;
-            slots.add(new SlotContender(redlock, lock, slot, wait, startedAt, new OfSlot(i), notices, callbacks));
+            slots.add(
+                    new SlotContender(contenders, lock, slot, patience, startedAt, new OfSlot(i), notices, callbacks));
         }
-    }
-
-    /** The duration in nanoseconds, or {@code Long.MAX_VALUE} if it is too long for that. */
-    static long nanos(Duration duration) {
-        return duration.compareTo(FOREVER) < 0 ? duration.toNanos() : Long.MAX_VALUE;
     }
 
     /** Begins to contend. Call once. */
@@ -89,13 +86,13 @@ public final class Contender {
     public Optional<Holder> holder() {
         return slots.stream()
                 .flatMap(slot -> slot.holder().stream())
-                .filter(holder -> !holder.pod().equals(redlock.holder()))
+                .filter(holder -> !holder.pod().equals(contenders.claims.holder))
                 .findFirst();
     }
 
     private void finish(Acquisition result) {
-        Tick at = result instanceof Acquisition.Acquired(var lease) ? lease.heldSince() : redlock.now();
-        redlock.observer.contended(lock.name(), result, at.mostSince(startedAt));
+        Tick at = result instanceof Acquisition.Acquired(var lease) ? lease.heldSince() : contenders.engine.now();
+        contenders.observer.contended(lock.name(), result, at.mostSince(startedAt));
         listener.onResult(result);
     }
 

@@ -23,7 +23,8 @@ public final class Lease implements AutoCloseable {
     /** In nanoseconds. Report the loss this long before validity ends, so that it is never late. */
     private static final long LAST_MOMENT = 5_000_000;
 
-    private final Redlock redlock;
+    private final Engine engine;
+    private final RedlockObserver observer;
     private final Claim claim;
     private final Witness witness;
     private final long token;
@@ -51,14 +52,15 @@ public final class Lease implements AutoCloseable {
         }
     }
 
-    Lease(Redlock redlock, Claim claim, Witness witness, long token) {
-        this.redlock = redlock;
+    Lease(Engine engine, RedlockObserver observer, Claim claim, Witness witness, long token) {
+        this.engine = engine;
+        this.observer = observer;
         this.claim = claim;
         this.timing = claim.timing;
         this.witness = witness;
         this.token = token;
-        this.needed = redlock.rules.acknowledgementsToHold(redlock.nodes());
-        this.heldSince = redlock.now();
+        this.needed = engine.rules.acknowledgementsToHold(engine.nodes());
+        this.heldSince = engine.now();
         this.roundAt = heldSince;
         this.promises = new AtomicReference<>(new Promises(heldSince, true));
     }
@@ -85,7 +87,7 @@ public final class Lease implements AutoCloseable {
 
     /** How long the lock is certainly held, from this instant; zero if it is not held. See also {@link #promise}. */
     public Duration validFor() {
-        return ending.get() == null ? Duration.ofNanos(Math.max(0, remaining(redlock.now()))) : Duration.ZERO;
+        return ending.get() == null ? Duration.ofNanos(Math.max(0, remaining(engine.now()))) : Duration.ZERO;
     }
 
     /** {@link #promise(Duration)} without an upper bound. */
@@ -102,10 +104,10 @@ public final class Lease implements AutoCloseable {
     public Duration promise(Duration atMost) {
         while (true) {
             Promises given = promises.get();
-            Tick now = redlock.now();
+            Tick now = engine.now();
             long left = ending.get() == null ? Math.min(remaining(now), maxHold - now.mostSince(heldSince)) : 0;
-            left = Math.min(left, Contender.nanos(atMost));
-            if (!redlock.rules.mayPromiseMore(given.open)) {
+            left = Math.min(left, Patience.nanosOf(atMost));
+            if (!engine.rules.mayPromiseMore(given.open)) {
                 return Duration.ofNanos(Math.max(Math.min(left, -now.mostSince(given.until)), 0));
             }
             Promises more = new Promises(given.until.orLater(now.plus(Math.max(left, 0))), given.open);
@@ -121,7 +123,7 @@ public final class Lease implements AutoCloseable {
      * @return false if a hand-over has begun
      */
     public boolean promiseAll(Duration time) {
-        Tick until = redlock.now().plus(Contender.nanos(time));
+        Tick until = engine.now().plus(Patience.nanosOf(time));
         return promises.updateAndGet(given -> given.open ? new Promises(given.until.orLater(until), true) : given).open;
     }
 
@@ -133,8 +135,8 @@ public final class Lease implements AutoCloseable {
      */
     public CompletableFuture<Void> stopPromising() {
         promises.updateAndGet(Promises::closed);
-        redlock.run(() -> {
-            checkPromises(redlock.now());
+        engine.run(() -> {
+            checkPromises(engine.now());
             reschedule();
             if (overdue) {
                 renew(all(), _ -> {}); // It has not been renewed since maxHold was over, so its end may be near.
@@ -155,7 +157,7 @@ public final class Lease implements AutoCloseable {
 
     /** How many nodes have acknowledged the lease recently enough to count. */
     public int acknowledgedBy() {
-        Tick now = redlock.now();
+        Tick now = engine.now();
         return (int)
                 all().stream().filter(node -> claim.remainingOn(node, now) > 0).count();
     }
@@ -167,11 +169,11 @@ public final class Lease implements AutoCloseable {
      * @throws IllegalArgumentException if the duration does not fit the node set. The message says what to change
      */
     public CompletableFuture<Renewal> renew(Duration leaseDuration) {
-        LeaseTiming asked = redlock.check(Lock.key(lock(), leaseDuration));
+        LeaseTiming asked = engine.timing(Lock.key(lock(), leaseDuration));
         CompletableFuture<Renewal> result = new CompletableFuture<>();
-        redlock.run(() -> {
+        engine.run(() -> {
             claim.timing = asked.lease() > claim.timing.lease() ? asked : claim.timing;
-            renew(all(), renewal -> redlock.callBack(() -> result.complete(renewal)));
+            renew(all(), renewal -> engine.callBack(() -> result.complete(renewal)));
         });
         return result;
     }
@@ -208,7 +210,7 @@ public final class Lease implements AutoCloseable {
 
     private CompletableFuture<Boolean> release(String successor, Departure departure, long keptMillis) {
         CompletableFuture<Boolean> decided = new CompletableFuture<>();
-        release(successor, departure, keptMillis, done -> redlock.callBack(() -> decided.complete(done)));
+        release(successor, departure, keptMillis, done -> engine.callBack(() -> decided.complete(done)));
         return decided;
     }
 
@@ -224,12 +226,12 @@ public final class Lease implements AutoCloseable {
 
     /** @param decided runs in a task of the engine */
     private void release(String successor, Departure departure, long keptMillis, Consumer<Boolean> decided) {
-        Tick now = redlock.now();
+        Tick now = engine.now();
         // After the deadline another process may hold the lock already, so that is a loss.
         Ending how = remaining(now) > 0 ? Ending.RELEASED : Ending.LOST;
         if (ending.compareAndSet(null, how)) {
             boolean late = how == Ending.LOST && departure == Departure.IN_ORDER;
-            redlock.run(() -> {
+            engine.run(() -> {
                 onEnded(how, now);
                 claim.keepAfterwards(how == Ending.RELEASED ? keptMillis : 0);
                 claim.release(
@@ -239,14 +241,14 @@ public final class Lease implements AutoCloseable {
                         isConfirmed -> decided.accept(isConfirmed && how == Ending.RELEASED));
             });
         } else {
-            redlock.run(() -> decided.accept(false));
+            engine.run(() -> decided.accept(false));
         }
     }
 
     /** Sets how long the lease may be held, counted from when the caller received it; absent for no limit. */
     public void limit(Optional<Duration> bound) {
-        maxHold = bound.map(Contender::nanos).orElse(Long.MAX_VALUE);
-        redlock.run(this::reschedule);
+        maxHold = bound.map(Patience::nanosOf).orElse(Long.MAX_VALUE);
+        engine.run(this::reschedule);
     }
 
     private long remaining(Tick now) {
@@ -255,7 +257,7 @@ public final class Lease implements AutoCloseable {
 
     private BitSet all() {
         BitSet all = new BitSet();
-        all.set(0, redlock.nodes());
+        all.set(0, engine.nodes());
         return all;
     }
 
@@ -264,14 +266,14 @@ public final class Lease implements AutoCloseable {
     /** Starts the automatic renewals. {@code maxHold} counts from {@link #report} on. */
     void keep(Consumer<LeaseEvent> events) {
         listener = events;
-        schedule(redlock.now());
+        schedule(engine.now());
     }
 
     /** The caller receives the lease. */
     void report() {
         reported = true;
-        heldSince = redlock.now();
-        maxHold = claim.lock.maxHold().map(Contender::nanos).orElse(Long.MAX_VALUE);
+        heldSince = engine.now();
+        maxHold = claim.lock.maxHold().map(Patience::nanosOf).orElse(Long.MAX_VALUE);
         reschedule();
     }
 
@@ -281,7 +283,7 @@ public final class Lease implements AutoCloseable {
 
     /** Sets the timer again after a change. In the last moment the timer is already due, and must not move. */
     private void reschedule() {
-        Tick now = redlock.now();
+        Tick now = engine.now();
         if (ending.get() == null && (!overdue || !isPromising()) && remaining(now) > LAST_MOMENT) {
             schedule(now);
         }
@@ -294,8 +296,8 @@ public final class Lease implements AutoCloseable {
         if (ending.get() != null) {
             return;
         }
-        Tick now = redlock.now();
-        if (!redlock.rules.mayStillRenew(remaining(now) - LAST_MOMENT)) {
+        Tick now = engine.now();
+        if (!engine.rules.mayStillRenew(remaining(now) - LAST_MOMENT)) {
             lose();
             return;
         }
@@ -328,17 +330,17 @@ public final class Lease implements AutoCloseable {
         if (timer != null) {
             timer.cancel();
         }
-        timer = redlock.after(Math.max(next, 1), this::onTimer);
+        timer = engine.after(Math.max(next, 1), this::onTimer);
     }
 
     /** Nanoseconds until the last promise has run out. */
     private long promiseLeft(Tick now) {
-        return redlock.rules.promiseLeft(promises.get().until, now);
+        return engine.rules.promiseLeft(promises.get().until, now);
     }
 
     private void checkPromises(Tick now) {
         if (!isPromising() && promiseLeft(now) <= 0) {
-            redlock.callBack(() -> promisesKept.complete(null));
+            engine.callBack(() -> promisesKept.complete(null));
         }
     }
 
@@ -367,21 +369,21 @@ public final class Lease implements AutoCloseable {
         if (roundIsDue) {
             roundAt = now;
         }
-        long lately = redlock.rules.validity(timing) - timing.renewEvery();
-        for (int node = 0; node < redlock.nodes(); node++) {
+        long lately = engine.rules.validity(timing) - timing.renewEvery();
+        for (int node = 0; node < engine.nodes(); node++) {
             nodes.set(node, roundIsDue || claim.remainingOn(node, now) < lately);
         }
         return nodes;
     }
 
     private void renew(BitSet nodes, Consumer<Renewal> onDecided) {
-        if (ending.get() != null || !redlock.rules.mayStillRenew(remaining(redlock.now()))) {
+        if (ending.get() != null || !engine.rules.mayStillRenew(remaining(engine.now()))) {
             onDecided.accept(new Renewal.Lost());
             return;
         }
         Round round = new Round(nodes.cardinality(), onDecided);
         nodes.stream()
-                .forEach(node -> redlock.ask(
+                .forEach(node -> engine.ask(
                         node,
                         claim.renew(witness.proof(node, round.sent), token),
                         reply -> round.onReply(node, reply)));
@@ -389,7 +391,7 @@ public final class Lease implements AutoCloseable {
 
     /** Counts an acknowledgement; false if the lease is over. */
     boolean acknowledge(int node, Tick sent, Tick now, LeaseTiming asked) {
-        if (ending.get() != null || !redlock.rules.mayStillRenew(remaining(now))) {
+        if (ending.get() != null || !engine.rules.mayStillRenew(remaining(now))) {
             return false;
         }
         claim.acknowledge(node, sent, now, asked);
@@ -404,15 +406,15 @@ public final class Lease implements AutoCloseable {
     void lose() {
         Ending how = overdue && isPromising() ? Ending.OVERDUE : Ending.LOST;
         if (ending.compareAndSet(null, how)) {
-            onEnded(how, redlock.now());
+            onEnded(how, engine.now());
             releaseWhenPromisesAreKept();
         }
     }
 
     private void releaseWhenPromisesAreKept() {
-        long promiseLeft = promiseLeft(redlock.now());
+        long promiseLeft = promiseLeft(engine.now());
         if (promiseLeft > 0) {
-            redlock.after(promiseLeft, this::releaseWhenPromisesAreKept);
+            engine.after(promiseLeft, this::releaseWhenPromisesAreKept);
         } else {
             claim.release(all(), reported ? Departure.VANISHED : Departure.UNREPORTED, "", _ -> {});
         }
@@ -425,10 +427,10 @@ public final class Lease implements AutoCloseable {
         }
         if (reported) {
             long held = at.mostSince(heldSince) + Math.min(remaining(at), 0);
-            redlock.outside(() -> redlock.observer.ended(lock(), how, held));
+            engine.outside(() -> observer.ended(lock(), how, held));
         }
         listener.accept(new LeaseEvent.Ended(how));
-        redlock.callBack(() -> {
+        engine.callBack(() -> {
             ended.complete(how);
             promisesKept.complete(null);
         });
@@ -438,7 +440,7 @@ public final class Lease implements AutoCloseable {
     private final class Round {
         private final Consumer<Renewal> onDecided;
         private final List<NodeFault> faults = new ArrayList<>(0);
-        private final Tick sent = redlock.now();
+        private final Tick sent = engine.now();
         private final LeaseTiming sentWith = claim.timing;
         private final int asked;
         private int awaited;
@@ -452,12 +454,12 @@ public final class Lease implements AutoCloseable {
         }
 
         void onReply(int node, Reply reply) {
-            Tick now = redlock.now();
+            Tick now = engine.now();
             switch (reply) {
                 case Reply.Done() -> renewed += acknowledge(node, sent, now, sentWith) ? 1 : 0;
                 case Reply.Held held -> {
                     witness.saw(node, held.record(), held.number(), now);
-                    redlock.releaseLeftover(node, claim.lock, claim.slot, held.record());
+                    claim.releaseLeftover(node, held.record());
                     missed(node, "another holder has the lock");
                 }
                 case Reply.NoVote(var reason) -> missed(node, reason);
@@ -468,16 +470,16 @@ public final class Lease implements AutoCloseable {
             awaited--;
             if (!isHeld()) {
                 decide(new Renewal.Lost());
-            } else if (renewed >= redlock.quorum) {
+            } else if (renewed >= engine.quorum) {
                 timing = sentWith; // Not earlier, or the rest of a shorter lease would look like a risk.
                 decide(new Renewal.Renewed(validFor()));
-            } else if (renewed + awaited < redlock.quorum) {
+            } else if (renewed + awaited < engine.quorum) {
                 decide(new Renewal.Missed(validFor(), List.copyOf(faults)));
             }
         }
 
         private void missed(int node, String reason) {
-            faults.add(new NodeFault(redlock.address(node), reason));
+            faults.add(new NodeFault(engine.address(node), reason));
         }
 
         private void decide(Renewal outcome) {
@@ -487,9 +489,9 @@ public final class Lease implements AutoCloseable {
             decided = true;
             onDecided.accept(outcome);
             // Report only rounds that could have renewed the lease, and that no release has interrupted.
-            if (asked >= redlock.quorum && ending.get() != Ending.RELEASED) {
-                long took = redlock.now().mostSince(sent);
-                redlock.outside(() -> redlock.observer.renewed(lock(), outcome, took));
+            if (asked >= engine.quorum && ending.get() != Ending.RELEASED) {
+                long took = engine.now().mostSince(sent);
+                engine.outside(() -> observer.renewed(lock(), outcome, took));
             }
         }
     }

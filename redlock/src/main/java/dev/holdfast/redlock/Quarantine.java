@@ -8,6 +8,8 @@ import java.util.Base64;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Consumer;
+import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -32,10 +34,13 @@ final class Quarantine {
     /** The same for a node that votes. If it loses its vote, the next reply about a lock triggers a request. */
     private static final long EVERY_WHILE_VOTING = Duration.ofSeconds(4).toNanos();
 
-    private final Redlock redlock;
+    private final Engine engine;
     private final SafetyRules rules;
     private final Environment environment;
     private final List<Node> nodes = new ArrayList<>();
+    private final IntConsumer onVoting;
+    private final List<Consumer<List<NodeStatus>>> observers = new ArrayList<>(1);
+    private final Serial notices;
 
     /** The same for all nodes, so that they need one wake-up. Different in each process, to spread the load. */
     private final double jitter;
@@ -45,12 +50,15 @@ final class Quarantine {
     /** Replaced with each change, for readers outside of tasks. */
     private volatile List<NodeStatus> status;
 
-    Quarantine(Redlock redlock) {
-        this.redlock = redlock;
-        this.rules = redlock.rules;
-        this.environment = redlock.environment;
+    /** @param onVoting runs when a node begins to vote */
+    Quarantine(Engine engine, IntConsumer onVoting) {
+        this.engine = engine;
+        this.onVoting = onVoting;
+        this.notices = new Serial(engine.environment, Long.MAX_VALUE);
+        this.rules = engine.rules;
+        this.environment = engine.environment;
         this.jitter = 0.875 + environment.random().nextDouble() / 4;
-        for (int node = 0; node < redlock.nodes(); node++) {
+        for (int node = 0; node < engine.nodes(); node++) {
             nodes.add(new Node(node));
         }
         this.status = nodes.stream().map(this::status).toList();
@@ -61,17 +69,33 @@ final class Quarantine {
     }
 
     private NodeStatus status(Node node) {
-        return new NodeStatus(redlock.address(node.index), node.state, node.reason, node.recoveredByClock);
+        return new NodeStatus(engine.address(node.index), node.state, node.reason, node.recoveredByClock);
     }
 
-    /** Begins to poll the status of each node, until {@link #stop}. */
+    /** Begins to poll the status of each node, until the engine is closed. */
     void start() {
-        started = true;
-        nodes.forEach(this::ask);
+        nodes.forEach(node -> engine.onConnection(node.index, () -> askAgain(node.index)));
+        engine.run(() -> {
+            started = true;
+            nodes.forEach(this::ask);
+        });
     }
 
-    void stop() {
-        started = false;
+    /** See {@link Redlock#observeNodes}. */
+    void observe(Consumer<List<NodeStatus>> observer) {
+        engine.run(() -> {
+            observers.add(observer);
+            notifyObservers();
+        });
+    }
+
+    // Everything below runs in tasks of the engine.
+
+    private void notifyObservers() {
+        List<NodeStatus> now = status;
+        List<Consumer<List<NodeStatus>>> all = List.copyOf(observers);
+        notices.add(() -> all.forEach(each -> each.accept(now)));
+        engine.callBack(notices::drain);
     }
 
     /** A node gave no vote or did not answer. If it voted before, request its status now. */
@@ -82,8 +106,8 @@ final class Quarantine {
     }
 
     /** Requests the status now, because the node's connection has changed or its quarantine may be over. */
-    void askAgain(int index) {
-        if (started) {
+    private void askAgain(int index) {
+        if (started && !engine.isClosed()) {
             ask(nodes.get(index));
         }
     }
@@ -94,13 +118,13 @@ final class Quarantine {
         }
         node.asked = true;
         node.next.cancel();
-        Tick startedAt = redlock.now();
-        redlock.ask(node.index, new Request.Status(newNonce()), reply -> {
+        Tick startedAt = engine.now();
+        engine.ask(node.index, new Request.Status(newNonce()), reply -> {
             node.asked = false;
             onStatus(node, reply);
             long pause = node.state == State.VOTING ? EVERY_WHILE_VOTING : EVERY;
-            long left = (long) (pause * jitter) - redlock.now().mostSince(startedAt);
-            node.next = redlock.after(Math.max(left, 0), () -> ask(node));
+            long left = (long) (pause * jitter) - engine.now().mostSince(startedAt);
+            node.next = engine.after(Math.max(left, 0), () -> ask(node));
         });
     }
 
@@ -119,10 +143,9 @@ final class Quarantine {
         }
         status = nodes.stream().map(this::status).toList();
         if (node.state != before) {
-            redlock.notifyNodeObservers();
+            notifyObservers();
             if (node.state == State.VOTING) {
-                // The waiters' last poll may have missed this node, and the next is far away if leases are long.
-                List.copyOf(redlock.queues().values()).forEach(queue -> queue.poll(node.index));
+                onVoting.accept(node.index);
             }
         }
     }
@@ -132,17 +155,17 @@ final class Quarantine {
             node.state(State.QUARANTINED, "restarted with its data; votes again soon");
             String generation = node.remembered == null ? "" : node.remembered.generation();
             long max = node.remembered == null ? 0 : node.remembered.max();
-            redlock.ask(node.index, new Request.Readmit(generation, max), reply -> onAdmitted(node, reply));
+            engine.ask(node.index, new Request.Readmit(generation, max), reply -> onAdmitted(node, reply));
             return;
         }
-        long longest = redlock.longestLease.toNanos();
+        long longest = engine.longestLease.toNanos();
         Watch watch = node.watch;
         if (watch == null || !rules.isSameLoss(watch.run, watch.nonce, loss)) {
-            watch = new Watch(loss, redlock.now());
+            watch = new Watch(loss, engine.now());
             node.watch = watch;
-            redlock.after((long) (longest * (1.001 + environment.drift())), () -> askAgain(node.index));
+            engine.after((long) (longest * (1.001 + environment.drift())), () -> askAgain(node.index));
         }
-        boolean over = rules.quarantineOver(watch.since, redlock.now(), longest, environment.drift());
+        boolean over = rules.quarantineOver(watch.since, engine.now(), longest, environment.drift());
         node.state(
                 State.QUARANTINED,
                 over
@@ -160,7 +183,7 @@ final class Quarantine {
         watch.forgotten = 0;
         for (Node other : nodes) {
             if (other != node) {
-                redlock.ask(
+                engine.ask(
                         other.index, new Request.Status(newNonce()), reply -> onFloorRead(node, watch, other, reply));
             }
         }
@@ -184,11 +207,11 @@ final class Quarantine {
     /** Admits the node if enough others were read, or if the wait for them is over. Otherwise tries again later. */
     private void admitIfEnoughRead(Node node, Watch watch) {
         int size = nodes.size();
-        long longest = redlock.longestLease.toNanos();
+        long longest = engine.longestLease.toNanos();
         boolean mayLearnMore = watch.largest.size() + watch.forgotten < size - 1;
         long patience = mayLearnMore ? 2 * longest : longest;
         boolean enough = watch.largest.size() >= rules.floorReadsNeeded(size);
-        boolean patient = rules.quarantineOver(watch.since, redlock.now(), patience, environment.drift());
+        boolean patient = rules.quarantineOver(watch.since, engine.now(), patience, environment.drift());
         if (enough || (patient && rules.mayAdmitByClock())) {
             node.recoveredByClock += enough ? 0 : 1;
             status = nodes.stream().map(this::status).toList();
@@ -201,8 +224,8 @@ final class Quarantine {
         long read =
                 watch.largest.values().stream().mapToLong(Long::longValue).max().orElse(0);
         long floor = rules.floor(read, watch.ownMax, environment.wallMicros());
-        long longest = redlock.longestLease.toMillis();
-        redlock.ask(
+        long longest = engine.longestLease.toMillis();
+        engine.ask(
                 node.index,
                 new Request.Admit(watch.run, watch.nonce, floor, longest, watch.durable),
                 reply -> onAdmitted(node, reply));

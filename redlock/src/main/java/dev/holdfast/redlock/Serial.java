@@ -3,6 +3,7 @@ package dev.holdfast.redlock;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Runs tasks one at a time, in the order in which they were added. No thread waits for another. While a thread runs
@@ -23,6 +24,9 @@ public final class Serial {
 
     /** 0 while no thread runs tasks. Each {@link #drain} adds one, so that the running thread notices new tasks. */
     private final AtomicInteger calls = new AtomicInteger();
+
+    /** The thread that runs a task now. Not volatile, because a thread only compares it with itself. */
+    private @Nullable Thread running;
 
     /** For tasks that never block. After a millisecond, the remaining tasks run on the environment's timer thread. */
     public Serial(Environment environment) {
@@ -61,13 +65,20 @@ public final class Serial {
         afterwards.add(next);
     }
 
+    /** Whether the calling thread runs a task now. */
+    boolean inTask() {
+        return Thread.currentThread().equals(running);
+    }
+
     private void takeTurn() {
         Tick began = null;
         int seen;
         do {
             seen = calls.get();
             for (Runnable task = tasks.poll(); task != null; task = tasks.poll()) {
+                running = Thread.currentThread();
                 runSafely(task);
+                running = null;
                 if (!tasks.isEmpty()) { // Usually there is only one task, and reading the clocks is not free.
                     Tick now = environment.now();
                     began = began == null ? now : began;

@@ -1,8 +1,5 @@
 package dev.holdfast.redlock;
 
-import static dev.holdfast.redlock.Contender.WHILE_VANISHED;
-import static dev.holdfast.redlock.Contender.nanos;
-
 import dev.holdfast.redlock.Acquisition.Holder;
 import dev.holdfast.redlock.Contender.Listener;
 import dev.holdfast.redlock.Lease.Departure;
@@ -16,20 +13,15 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The first attempt starts at once, so a free lock costs one round trip. If it is refused, the contender joins the
  * lock's queue. It subscribes to the lock's changes on every node, and tries again as soon as it can acquire a quorum
- * of nodes. Waiters try in the order of their rank, a little apart, so that a release causes one attempt and not a
- * hundred.
+ * of nodes, and it is its turn in the {@link WaitQueue}.
  */
 final class SlotContender {
 
-    /** In nanoseconds. Each waiter tries this much later than the one ahead of it, which is a few round trips. */
-    private static final long STEP = 2_000_000;
-
-    /** In nanoseconds. Nodes do not say when other waiters give up, so those ahead may be gone. */
-    private static final long LONGEST_TURN = 64 * STEP;
-
     private static final int MOST_SPLITS = 5;
 
-    private final Redlock redlock;
+    private final Contenders contenders;
+    private final Engine engine;
+    private final Claims claims;
     private final Lock lock;
     private final int slot;
     private final String name;
@@ -38,6 +30,7 @@ final class SlotContender {
     private final Serial notices;
     private final Executor callbacks;
     private final Tick startedAt;
+    private final Runnable end = this::end;
     private volatile Optional<Holder> holder = Optional.empty();
 
     // Only tasks of the engine use these fields.
@@ -80,40 +73,46 @@ final class SlotContender {
      * @param callbacks runs the listener
      */
     SlotContender(
-            Redlock redlock,
+            Contenders contenders,
             Lock lock,
             int slot,
-            Duration wait,
+            Patience patience,
             Tick startedAt,
             Listener listener,
             Serial notices,
             Executor callbacks) {
-        this.redlock = redlock;
+        this.contenders = contenders;
+        this.engine = contenders.engine;
+        this.claims = contenders.claims;
         this.lock = lock;
         this.slot = slot;
         this.name = lock.nameOf(slot);
-        this.timing = LeaseTiming.of(lock.leaseDuration(), redlock.environment.drift());
+        this.timing = LeaseTiming.of(lock.leaseDuration(), engine.environment.drift());
         this.listener = listener;
         this.callbacks = callbacks;
         this.notices = notices;
-        this.onlyFromVanished = wait.equals(WHILE_VANISHED);
-        this.wait = onlyFromVanished ? Long.MAX_VALUE : nanos(wait);
-        this.waiterId = onlyFromVanished ? redlock.newLastWaiterId() : wait.isPositive() ? redlock.newWaiterId() : "";
-        this.witness = new Witness(redlock.rules, redlock.nodes());
+        this.onlyFromVanished = patience instanceof Patience.WhileVanished;
+        this.wait = patience.longest();
+        this.waiterId = switch (patience) {
+            case Patience.Once _ -> "";
+            case Patience.For _, Patience.Forever _ -> claims.newWaiterId();
+            case Patience.WhileVanished _ -> claims.newLastWaiterId();
+        };
+        this.witness = new Witness(engine.rules, engine.nodes());
         this.startedAt = startedAt;
         this.backOffSince = startedAt;
-        this.queue = new WaitQueue(redlock, lock, name, timing, waiterId, this::onObserved);
+        this.queue = new WaitQueue(contenders, lock, name, timing, waiterId, onlyFromVanished, this::onObserved);
     }
 
     /** See {@link Contender#start(Duration)}. */
     void start(Duration standDown) {
-        long nanos = nanos(standDown);
-        redlock.run(() -> begin(nanos));
+        long nanos = Patience.nanosOf(standDown);
+        engine.run(() -> begin(nanos));
     }
 
     /** Stops contending. A lease that was acquired is released. */
     void withdraw() {
-        redlock.run(() -> {
+        engine.run(() -> {
             if (state == State.ACQUIRED && lease != null) {
                 lease.release();
             } else {
@@ -130,7 +129,7 @@ final class SlotContender {
     // Everything below runs in tasks of the engine.
 
     /** Stops contending, because the engine is closed. A lease that was acquired is lost. */
-    void end() {
+    private void end() {
         if (state == State.ACQUIRED && lease != null) {
             lease.lose();
         } else {
@@ -142,16 +141,16 @@ final class SlotContender {
         if (state != State.NEW) {
             return; // The caller has already withdrawn.
         }
-        if (!redlock.register(this)) {
+        if (!contenders.register(end)) {
             finish(new Acquisition.Cancelled());
             return;
         }
-        witness = redlock.witness(name, witness);
+        witness = contenders.witness(name, witness);
         if (!onlyFromVanished && wait > 0 && wait < Long.MAX_VALUE) {
-            waitEnd = redlock.after(wait, this::onWaitedLongEnough);
+            waitEnd = engine.after(wait, this::onWaitedLongEnough);
         }
         if (standDown > 0 && wait > 0) {
-            backOffSince = redlock.now();
+            backOffSince = engine.now();
             backOff = standDown;
             standingDown = true;
             waitOn();
@@ -165,13 +164,13 @@ final class SlotContender {
         takeableSince = null;
         standingDown = false;
         cancelNext();
-        if (!redlock.mayAcquire()) {
+        if (!claims.mayAcquire()) {
             finish(new Acquisition.Cancelled());
             return;
         }
-        Claim claim = redlock.newClaim(lock, slot, timing);
+        Claim claim = new Claim(engine, claims, lock, slot, timing);
         String waiter = queue.isJoined() ? waiterId : "";
-        new Attempt(redlock, claim, witness, startedAt, waiter, this::onAcquired, this::onRefused).start();
+        new Attempt(contenders, claim, witness, startedAt, waiter, this::onAcquired, this::onRefused).start();
     }
 
     private void onAcquired(Lease acquired, boolean dirty) {
@@ -183,12 +182,12 @@ final class SlotContender {
         acquired.keep(event -> onLease(acquired, event));
         if (dirty && lock.lockDelay().isPositive()) {
             state = State.DELAYING;
-            redlock.after(nanos(lock.lockDelay()), () -> onDelayOver(acquired));
+            engine.after(Patience.nanosOf(lock.lockDelay()), () -> onDelayOver(acquired));
             return;
         }
         if (!dirty && freeSince != null) {
-            long took = redlock.now().mostSince(freeSince);
-            redlock.outside(() -> redlock.observer.handedOver(lock.name(), took));
+            long took = engine.now().mostSince(freeSince);
+            engine.outside(() -> contenders.observer.handedOver(lock.name(), took));
         }
         report(acquired);
     }
@@ -209,7 +208,7 @@ final class SlotContender {
         if (state == State.ACQUIRED) {
             callListener(() -> listener.onLease(event));
             if (isOver) {
-                redlock.unregister(this);
+                contenders.unregister(end);
             }
         } else if (state == State.DELAYING && isOver && lease == of) {
             lease = null;
@@ -240,7 +239,7 @@ final class SlotContender {
     }
 
     private void waitOn() {
-        Tick now = redlock.now();
+        Tick now = engine.now();
         if (onlyFromVanished && wait == Long.MAX_VALUE) {
             boundWait(now);
         }
@@ -258,7 +257,7 @@ final class SlotContender {
         long until = witness.untilTakeable(waiterId, startedAt, now);
         wait = until == Long.MAX_VALUE ? 0 : now.mostSince(startedAt) + until + timing.pollEvery();
         if (wait > 0) {
-            waitEnd = redlock.after(until + timing.pollEvery(), this::onWaitedLongEnough);
+            waitEnd = engine.after(until + timing.pollEvery(), this::onWaitedLongEnough);
         }
     }
 
@@ -269,16 +268,21 @@ final class SlotContender {
         return witness.sawRenewal(startedAt) || (holding.isPresent() && !holding.equals(watched));
     }
 
+    private boolean isKept() {
+        return witness.keptMillis(startedAt, engine.environment.wallMicros() / 1000) > 0;
+    }
+
     /** Tries to acquire the lock, or sets the time of the next evaluation. */
     private void evaluate() {
         if (state != State.WAITING) {
             return;
         }
         cancelNext();
-        Tick now = redlock.now();
+        Tick now = engine.now();
         long until = witness.untilTakeable(waiterId, startedAt, now);
-        if (onlyFromVanished && until > 0 && (sawLiveHolder() || redlock.keptMillis(witness, startedAt) > 0)) {
-            finish(redlock.refusal(witness, startedAt, Duration.ofNanos(until)).orElse(lastRefusal));
+        if (onlyFromVanished && until > 0 && (sawLiveHolder() || isKept())) {
+            finish(Attempt.refusal(engine, witness, startedAt, Duration.ofNanos(until))
+                    .orElse(lastRefusal));
             return;
         }
         if (until > 0) {
@@ -287,24 +291,20 @@ final class SlotContender {
                 noteHolder();
             }
             if (until < Long.MAX_VALUE) {
-                next = redlock.after(until, this::evaluate);
+                next = engine.after(until, this::evaluate);
             }
             return;
         }
         Tick since = takeableSince == null ? now : takeableSince;
         takeableSince = since;
-        // A contender that waits only for vanished holders comes last, unless very many wait. Its rank does not include
-        // waiters that joined the queue since the last poll.
-        long behindQueue = onlyFromVanished ? 1 : 0;
-        long ahead = witness.isReservedFor(waiterId) ? 0 : queue.rank() + behindQueue;
-        long turn = Math.min(ahead * STEP, LONGEST_TURN) - now.leastSince(since);
+        long turn = (witness.isReservedFor(waiterId) ? 0 : queue.untilTurn()) - now.leastSince(since);
         long stayBack = backOff - now.leastSince(backOffSince);
         if ((!standingDown || stayBack <= 0) && sawHolder && freeSince == null) {
             freeSince = now;
         }
         long delay = Math.max(turn, stayBack);
         if (delay > 0) {
-            next = redlock.after(delay, this::evaluate);
+            next = engine.after(delay, this::evaluate);
         } else {
             attempt();
         }
@@ -318,15 +318,15 @@ final class SlotContender {
     /** After contenders have split the votes between them, they try again at different times. */
     private void backOff(long roundTrip) {
         splits = Math.min(splits + 1, MOST_SPLITS);
-        long step = Math.max(roundTrip, STEP / 4);
-        double steps = 1 + redlock.environment.random().nextDouble() * (1 << splits);
-        backOffSince = redlock.now();
+        long step = Math.max(roundTrip, WaitQueue.STEP / 4);
+        double steps = 1 + engine.environment.random().nextDouble() * (1 << splits);
+        backOffSince = engine.now();
         backOff = Math.min((long) (step * steps), timing.pollEvery());
     }
 
     private void onObserved(int node, Reply.Observed observed) {
-        redlock.releaseLeftover(node, lock, slot, observed.record());
-        witness.saw(node, observed.record(), observed.number(), redlock.now());
+        claims.releaseLeftover(node, lock, slot, observed.record());
+        witness.saw(node, observed.record(), observed.number(), engine.now());
         Optional<Holder> now = witness.holder(startedAt);
         if (!now.equals(holder) && state != State.OVER && state != State.ACQUIRED) {
             holder = now;
@@ -338,12 +338,12 @@ final class SlotContender {
     /** Ends the wait, but not during {@code lockDelay}. Otherwise the next holder would have to wait for it again. */
     private void onWaitedLongEnough() {
         if (state == State.WAITING) {
-            Tick now = redlock.now();
+            Tick now = engine.now();
             Duration until = Duration.ofNanos(witness.untilTakeable(waiterId, startedAt, now));
             finish(
-                    until.equals(Contender.FOREVER)
+                    until.equals(Patience.FOREVER)
                             ? lastRefusal
-                            : redlock.refusal(witness, startedAt, until).orElse(lastRefusal));
+                            : Attempt.refusal(engine, witness, startedAt, until).orElse(lastRefusal));
         }
     }
 
@@ -368,9 +368,9 @@ final class SlotContender {
             waitEnd = null;
         }
         if (!isAcquired) {
-            redlock.unregister(this);
+            contenders.unregister(end);
             if (hasLooked) { // Otherwise an empty witness would replace what earlier contenders saw.
-                redlock.remember(name, witness);
+                contenders.remember(name, witness);
             }
         }
         if (delayed != null) {
@@ -382,6 +382,6 @@ final class SlotContender {
 
     private void callListener(Runnable notice) {
         notices.add(notice);
-        redlock.outside(() -> callbacks.execute(notices::drain));
+        engine.outside(() -> callbacks.execute(notices::drain));
     }
 }

@@ -8,10 +8,17 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A waiter's place in the queue for a lock. Every node notifies the waiter of changes. The waiter also polls every node
- * from time to time, in case a notification was lost, and learns its rank. All of this only decides when the waiter
- * tries, so safety does not depend on it.
+ * from time to time, in case a notification was lost, and learns its rank. Waiters try in the order of their rank, a
+ * little apart, so that a release causes one attempt and not a hundred. All of this only decides when the waiter tries,
+ * so safety does not depend on it.
  */
 final class WaitQueue {
+
+    /** In nanoseconds. Each waiter tries this much later than the one ahead of it, which is a few round trips. */
+    static final long STEP = 2_000_000;
+
+    /** In nanoseconds. Nodes do not say when other waiters give up, so those ahead may be gone. */
+    private static final long LONGEST_TURN = 64 * STEP;
 
     /** Nodes remove a waiter from the queue after it has missed this many polls. */
     private static final int POLLS_TO_STAY = 3;
@@ -21,11 +28,13 @@ final class WaitQueue {
 
     private static final int MOST_STEPS = 7;
 
-    private final Redlock redlock;
+    private final Contenders contenders;
+    private final Engine engine;
     private final Lock lock;
     private final String name;
     private final LeaseTiming timing;
     private final String waiterId;
+    private final boolean comesLast;
     private final Observer observer;
     private final List<Subscription> subscriptions = new ArrayList<>(0);
     private final int[] ranks;
@@ -34,15 +43,25 @@ final class WaitQueue {
     private boolean joined;
     private long pollEvery;
 
-    WaitQueue(Redlock redlock, Lock lock, String name, LeaseTiming timing, String waiterId, Observer observer) {
-        this.redlock = redlock;
+    /** @param comesLast whether the waiter lets all others go first */
+    WaitQueue(
+            Contenders contenders,
+            Lock lock,
+            String name,
+            LeaseTiming timing,
+            String waiterId,
+            boolean comesLast,
+            Observer observer) {
+        this.contenders = contenders;
+        this.engine = contenders.engine;
+        this.comesLast = comesLast;
         this.lock = lock;
         this.name = name;
         this.timing = timing;
         this.waiterId = waiterId;
         this.observer = observer;
-        this.ranks = new int[redlock.nodes()];
-        this.attempts = new String[redlock.nodes()];
+        this.ranks = new int[engine.nodes()];
+        this.attempts = new String[engine.nodes()];
         Arrays.fill(attempts, LockRecord.FREE);
     }
 
@@ -56,11 +75,11 @@ final class WaitQueue {
             return;
         }
         joined = true;
-        redlock.queues().put(waiterId, this);
-        redlock.outside(() -> redlock.observer.joinedQueue(lock.name()));
+        contenders.joined(waiterId, this::poll);
+        engine.outside(() -> contenders.observer.joinedQueue(lock.name()));
         for (int node = 0; node < ranks.length; node++) {
             int at = node;
-            subscriptions.add(redlock.subscribe(node, name, () -> poll(at), change -> onChange(at, change)));
+            subscriptions.add(engine.subscribe(node, name, () -> poll(at), change -> onChange(at, change)));
         }
         poll();
     }
@@ -70,40 +89,47 @@ final class WaitQueue {
             return;
         }
         joined = false;
-        redlock.queues().remove(waiterId);
-        redlock.outside(() -> redlock.observer.leftQueue(lock.name()));
+        contenders.left(waiterId);
+        engine.outside(() -> contenders.observer.leftQueue(lock.name()));
         subscriptions.forEach(Subscription::cancel);
         subscriptions.clear();
         if (nextPoll != null) {
             nextPoll.cancel();
         }
         for (int node = 0; node < ranks.length; node++) {
-            redlock.ask(node, new Request.Withdraw(name, waiterId), _ -> {});
+            engine.ask(node, new Request.Withdraw(name, waiterId), _ -> {});
         }
     }
 
+    /** Nanoseconds from the moment when the lock can be taken until it is this waiter's turn. */
+    long untilTurn() {
+        // The rank does not include waiters that joined the queue since the last poll.
+        long ahead = rank() + (comesLast ? 1L : 0);
+        return Math.min(ahead * STEP, LONGEST_TURN);
+    }
+
     /** How many waiters are ahead of this one, as the median of the nodes' answers. */
-    int rank() {
+    private int rank() {
         int[] sorted = ranks.clone();
         Arrays.sort(sorted);
         return sorted[sorted.length / 2];
     }
 
     private void poll() {
-        double jitter = 0.75 + redlock.environment.random().nextDouble() / 2;
+        double jitter = 0.75 + engine.environment.random().nextDouble() / 2;
         // Each poll makes the node count all waiters, and only the first ones must notice soon that a holder has
         // vanished.
         pollEvery = timing.pollEvery() * (1 + Math.min(rank() / WAITERS_PER_STEP, MOST_STEPS));
-        nextPoll = redlock.after((long) (pollEvery * jitter), this::poll);
+        nextPoll = engine.after((long) (pollEvery * jitter), this::poll);
         for (int node = 0; node < ranks.length; node++) {
             poll(node);
         }
     }
 
-    void poll(int node) {
+    private void poll(int node) {
         if (joined) {
             long stays = POLLS_TO_STAY * pollEvery / 1_000_000;
-            redlock.ask(node, new Request.Observe(name, waiterId, stays), reply -> onPolled(node, reply));
+            engine.ask(node, new Request.Observe(name, waiterId, stays), reply -> onPolled(node, reply));
         }
     }
 

@@ -116,7 +116,7 @@ final class Witness {
             for (int node = 0; node < seen.length && token == 0; node++) {
                 token = numbers[node] > 0 && count(attempt, from, numbers[node]) >= quorum ? numbers[node] : 0;
             }
-            return new Holder(Redlock.holderOf(attempt), token);
+            return new Holder(attempt.substring(attempt.indexOf('@') + 1), token);
         });
     }
 

@@ -8,18 +8,21 @@
  * <p><b>Non-guarantee.</b> An application that was paused may still write after its lease has ended. Only a resource
  * that checks fencing tokens is safe from that.
  *
- * <p><b>Where to read.</b> {@link dev.holdfast.redlock.Attempt} is one acquisition, and
- * {@link dev.holdfast.redlock.SafetyRules} contains every rule that safety needs, one function each. Sixteen types
- * explain an acquisition. {@link dev.holdfast.redlock.Redlock} gives a {@link dev.holdfast.redlock.Lock} to a
- * {@link dev.holdfast.redlock.Contender}. Its {@link dev.holdfast.redlock.SlotContender} makes one
- * {@link dev.holdfast.redlock.Attempt} after the other. The attempt's {@link dev.holdfast.redlock.Claim} sends a
- * {@link dev.holdfast.redlock.Request} to each {@link dev.holdfast.redlock.LockNode}. Each
- * {@link dev.holdfast.redlock.Reply} may show another holder's {@link dev.holdfast.redlock.LockRecord}, which the
- * {@link dev.holdfast.redlock.Witness} watches. The rules decide by {@link dev.holdfast.redlock.LeaseTiming} and
- * {@link dev.holdfast.redlock.Tick}. The result is an {@link dev.holdfast.redlock.Acquisition}, with a
- * {@link dev.holdfast.redlock.Lease} if it succeeded.
+ * <p><b>Where to read.</b> {@code Attempt} is one acquisition, and {@code SafetyRules} contains every rule that safety
+ * needs, one function each. Each file knows only those before it in this order:
  *
- * <p>{@link dev.holdfast.redlock.Quarantine} decides which nodes may vote.
+ * <ol>
+ *   <li>Values: {@code Tick}, {@code LeaseTiming}, {@code Lock}, {@code Request}, {@code Reply}, and the port
+ *       {@code LockNode}.
+ *   <li>{@code Engine} runs tasks and timers, and asks the nodes. {@code Quarantine} decides which nodes may vote.
+ *   <li>A {@code Witness} watches another holder's record. A {@code Claim} is one attempt's identity on the nodes, and
+ *       {@code Claims} knows which of them are not released yet.
+ *   <li>{@code Lease}, {@code Acquisition} and {@code RedlockObserver} are what callers receive. Only these three know
+ *       each other.
+ *   <li>A {@code SlotContender} makes one {@code Attempt} after the other, when its {@code WaitQueue} gives it a turn.
+ *       A {@code Contender} has one for each slot.
+ *   <li>{@code Redlock} has the public calls.
+ * </ol>
  */
 @NullMarked
 package dev.holdfast.redlock;

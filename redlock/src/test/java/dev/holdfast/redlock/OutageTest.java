@@ -40,8 +40,9 @@ class OutageTest {
         ask(closed, LOCK, Duration.ZERO);
         nodes.time.pass(SECOND);
 
-        closed.run(() -> {
-            closed.ask(0, new Request.Observe(LOCK.name(), "", 0), _ -> {});
+        Engine engine = closed.contenders().engine;
+        engine.run(() -> {
+            engine.ask(0, new Request.Observe(LOCK.name(), "", 0), _ -> {});
             closed.close();
         });
         nodes.time.pass(SECOND);

@@ -266,7 +266,7 @@ final class SimHost {
 
     /** Whether the attempt belongs to the current process. */
     boolean isRunning(String attempt) {
-        String own = engine().newAttemptId();
+        String own = engine().contenders().claims.newAttemptId();
         return alive && attempt.startsWith(own.substring(0, own.indexOf('.') + 1));
     }
 

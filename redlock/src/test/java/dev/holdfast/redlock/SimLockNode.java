@@ -180,6 +180,8 @@ final class SimLockNode implements LockNode {
         if (reply instanceof Reply.Granted granted && call.request instanceof Request.Acquire acquire) {
             // In a separate task, because the engine may process the reply later.
             host.engine()
+                    .contenders()
+                    .engine
                     .run(() -> host.app(acquire.lock())
                             .granted(Settings.entry(acquire.lock()), acquire.attempt(), granted.dirty()));
         }

@@ -30,6 +30,15 @@ import org.jspecify.annotations.Nullable;
 /**
  * Campaigns for one lock until it is stopped. After a loss it campaigns again. Thread-safe.
  *
+ * <ol>
+ *   <li>Campaign: wait in the lock's queue. Only watch the lock while a {@link Condition} is not met.
+ *   <li>Lead: notify the observers, and promise the application a time with each answer.
+ *   <li>Hand over: promise no later moment, and wait until the last promise has run out. An application that resigns
+ *       skips this step, and a lost lease also skips the next one.
+ *   <li>Release: notify the observers, wait for them, and release the lease.
+ *   <li>Stand down for a moment, so that another process can acquire the lock. Then begin again.
+ * </ol>
+ *
  * <p>The election calls observers in order, on its own thread, and before it releases the lock. When they return from
  * {@link ElectionEvent.Lost}, everything that they do while leading must have ended.
  */

@@ -1,0 +1,138 @@
+package dev.holdfast.redlock;
+
+import dev.holdfast.redlock.Lease.Departure;
+import java.util.Base64;
+import java.util.HashSet;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicLong;
+
+/** The ids of this process's attempts and waiters, and which of the attempts are not released yet. */
+final class Claims {
+
+    /**
+     * How many releases may wait to be sent again to one node. While a node is down, an application may release a
+     * thousand keys a second. Those that are not sent again expire on that node.
+     */
+    private static final int MOST_REPEATED = 1000;
+
+    /** This process's name, as others see it. */
+    final String holder;
+
+    private final Engine engine;
+    private final String process;
+    private final AtomicLong ids = new AtomicLong();
+    private final CompletableFuture<Void> drained = new CompletableFuture<>();
+
+    // Only tasks use these fields.
+    private final Set<String> unreleased = new HashSet<>();
+    /** Attempts whose holder vanished. A node that still shows one missed its release, and gets another release. */
+    private final Map<String, Boolean> vanished = new Latest<>(1024);
+    /** For each node, how many releases wait to be sent again because it did not answer. */
+    private final int[] releasesToRepeat;
+
+    private boolean draining;
+
+    Claims(Engine engine, String holder) {
+        this.engine = engine;
+        this.holder = holder;
+        this.releasesToRepeat = new int[engine.nodes()];
+        byte[] bits = new byte[16];
+        engine.environment.random().nextBytes(bits);
+        this.process = Base64.getUrlEncoder().withoutPadding().encodeToString(bits);
+    }
+
+    // Any thread may call these methods.
+
+    private String newId() {
+        return process + '.' + Long.toString(ids.incrementAndGet(), 36);
+    }
+
+    String newAttemptId() {
+        return newId() + '@' + holder;
+    }
+
+    /** A waiter's id is its place in the queue. Ids sort by arrival if wall clocks agree, which only fairness needs. */
+    String newWaiterId() {
+        String micros = Long.toString(engine.environment.wallMicros());
+        return "0".repeat(Math.max(0, 16 - micros.length())) + micros + '.' + newAttemptId();
+    }
+
+    /** The id of a waiter behind all others. It contains no holder's name, so it is never a successor. */
+    String newLastWaiterId() {
+        return "9".repeat(16) + '.' + newId();
+    }
+
+    /** See {@link Redlock#drain}. */
+    CompletableFuture<Void> drain() {
+        engine.run(() -> {
+            draining = true;
+            completeDrain();
+        });
+        return drained.copy();
+    }
+
+    // Only tasks call these methods.
+
+    /** False if this process acquires no more leases. */
+    boolean mayAcquire() {
+        return !engine.isClosed() && !draining;
+    }
+
+    /** The id of a new attempt, which counts as unreleased from now on. */
+    String begin() {
+        assert engine.inTask();
+        String id = newAttemptId();
+        unreleased.add(id);
+        return id;
+    }
+
+    /** Each node that may have had the attempt has answered its release or timed out. */
+    void released(String id, Departure departure) {
+        assert engine.inTask();
+        unreleased.remove(id);
+        if (departure == Departure.VANISHED) {
+            vanished.put(id, true);
+        }
+        completeDrain();
+    }
+
+    private void completeDrain() {
+        if (draining && unreleased.isEmpty()) {
+            end();
+        }
+    }
+
+    /** No more releases follow. */
+    void end() {
+        engine.callBack(() -> drained.complete(null));
+    }
+
+    /** Sends a release again after this many nanoseconds, unless too many wait for the node already. */
+    void repeatRelease(int node, long nanos, Runnable release) {
+        if (releasesToRepeat[node] < MOST_REPEATED) {
+            releasesToRepeat[node]++;
+            engine.after(nanos, () -> {
+                releasesToRepeat[node]--;
+                release.run();
+            });
+        }
+    }
+
+    /** Releases what an ended attempt of this process left on a node that missed its release, or got it too early. */
+    void releaseLeftover(int node, Lock lock, int slot, LockRecord record) {
+        if (record.attempt().startsWith(process) && !unreleased.contains(record.attempt())) {
+            Departure departure = vanished.containsKey(record.attempt()) ? Departure.VANISHED : Departure.UNREPORTED;
+            var release = new Request.Release(
+                    lock.nameOf(slot),
+                    record.attempt(),
+                    Long.MAX_VALUE >> 11,
+                    lock.keepMillis(departure),
+                    departure,
+                    "",
+                    0);
+            engine.ask(node, release, _ -> {});
+        }
+    }
+}

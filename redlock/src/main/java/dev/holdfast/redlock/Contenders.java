@@ -1,0 +1,70 @@
+package dev.holdfast.redlock;
+
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.function.IntConsumer;
+
+/** What the contenders of one process share. Only tasks call its methods. */
+final class Contenders {
+
+    final Engine engine;
+    final Claims claims;
+    final RedlockObserver observer;
+
+    /** Ends each contender that waits or holds. */
+    private final Set<Runnable> ends = new HashSet<>();
+
+    /** As many as there are keys that callers may try in turn, because a try needs what the last one has seen. */
+    private final Map<String, Witness> witnesses = new Latest<>(8192);
+
+    /** Makes each waiter poll a node. By the waiters' ids, which is their order in the queues. */
+    private final Map<String, IntConsumer> polls = new TreeMap<>();
+
+    Contenders(Engine engine, Claims claims, RedlockObserver observer) {
+        this.engine = engine;
+        this.claims = claims;
+        this.observer = observer;
+    }
+
+    /** Runs {@code end} when the engine is closed. False if it is closed already. */
+    boolean register(Runnable end) {
+        return !engine.isClosed() && ends.add(end);
+    }
+
+    void unregister(Runnable end) {
+        ends.remove(end);
+    }
+
+    void end() {
+        List.copyOf(ends).forEach(Runnable::run);
+    }
+
+    /** The witness of earlier contenders for this lock, or else the given one. */
+    Witness witness(String lock, Witness otherwise) {
+        return witnesses.getOrDefault(lock, otherwise);
+    }
+
+    void remember(String lock, Witness witness) {
+        if (witness.isAnyTaken()) {
+            witnesses.put(lock, witness);
+        } else {
+            witnesses.remove(lock);
+        }
+    }
+
+    void joined(String waiter, IntConsumer poll) {
+        polls.put(waiter, poll);
+    }
+
+    void left(String waiter) {
+        polls.remove(waiter);
+    }
+
+    /** A node votes again. The waiters' last poll may have missed it, and the next is far away if leases are long. */
+    void poll(int node) {
+        List.copyOf(polls.values()).forEach(poll -> poll.accept(node));
+    }
+}

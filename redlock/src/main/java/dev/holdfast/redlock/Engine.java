@@ -1,0 +1,212 @@
+package dev.holdfast.redlock;
+
+import dev.holdfast.redlock.LockNode.Subscription;
+import java.time.Duration;
+import java.util.List;
+import java.util.function.Consumer;
+import java.util.function.IntConsumer;
+
+/**
+ * The tasks, timers, nodes and numbers of one node set in one process.
+ *
+ * <p>All calls, replies and timers enter the engine as tasks, which run one at a time. So the engine has no locks, and
+ * the simulation can produce every order in which the tasks may run. A task never writes to a socket and never runs
+ * callers' code.
+ */
+final class Engine {
+
+    final Duration longestLease;
+    final Environment environment;
+    final SafetyRules rules;
+    final int quorum;
+    private final List<LockNode> nodes;
+    private final Answers answers;
+    private final Serial tasks;
+
+    /** Whether a flush is due already. It also sends the requests that are queued until then. */
+    private volatile boolean flushIsDue;
+
+    // Set once, before the first task.
+    private IntConsumer onNoVote = _ -> {};
+    private Runnable onEnd = () -> {};
+
+    // Only tasks use these fields.
+    private boolean closed;
+    private long largestNumber;
+
+    Engine(List<LockNode> nodes, Duration longestLease, Environment environment, SafetyRules rules, Answers answers) {
+        this.nodes = List.copyOf(nodes);
+        this.longestLease = longestLease;
+        this.environment = environment;
+        this.rules = rules;
+        this.answers = answers;
+        this.quorum = rules.quorum(nodes.size());
+        this.tasks = new Serial(environment);
+    }
+
+    /** Receives each reply, on the node's thread. */
+    @FunctionalInterface
+    interface Answers {
+        void answered(int node, Request request, Reply reply, long took);
+    }
+
+    /** Sets what runs when a node gave no vote or no answer. */
+    void onNoVote(IntConsumer task) {
+        onNoVote = task;
+    }
+
+    /** Sets what runs when the engine is closed. */
+    void onEnd(Runnable task) {
+        onEnd = task;
+    }
+
+    // Any thread may call these methods.
+
+    int nodes() {
+        return nodes.size();
+    }
+
+    String address(int node) {
+        return nodes.get(node).address();
+    }
+
+    Tick now() {
+        return environment.now();
+    }
+
+    /** See {@link Redlock#check}. */
+    LeaseTiming timing(Lock lock) {
+        if (lock.leaseDuration().compareTo(longestLease) > 0) {
+            throw new IllegalArgumentException("leaseDuration " + lock.leaseDuration() + " of lock " + lock.name()
+                    + " is above the node set's maxLeaseDuration " + longestLease
+                    + "; shorten the one or raise the other");
+        }
+        return LeaseTiming.of(lock.leaseDuration(), environment.drift());
+    }
+
+    /** Runs a task after all earlier ones, on this thread or on the one that runs tasks already. */
+    void run(Runnable task) {
+        tasks.add(() -> {
+            try {
+                task.run();
+            } catch (RuntimeException | Error bug) {
+                end(); // The engine's state is unknown. Other processes wait until its leases expire.
+                throw bug;
+            }
+        });
+        environment.work(tasks::drain);
+    }
+
+    /** Runs a task whenever the connection to a node is lost or made. */
+    void onConnection(int node, Runnable task) {
+        nodes.get(node).observe(() -> run(task));
+    }
+
+    /** Whether the calling thread runs a task now. For assertions. */
+    boolean inTask() {
+        return tasks.inTask();
+    }
+
+    void close() {
+        run(this::end);
+    }
+
+    // Only tasks call these methods.
+
+    private void end() {
+        if (!closed) {
+            closed = true;
+            outside(() -> nodes.forEach(LockNode::close));
+            onEnd.run();
+        }
+    }
+
+    boolean isClosed() {
+        assert inTask();
+        return closed;
+    }
+
+    /** Runs code after the present task, outside of tasks. It must not block. See {@link Serial#afterwards}. */
+    void outside(Runnable next) {
+        assert inTask();
+        tasks.afterwards(next);
+    }
+
+    /** Runs callers' code. */
+    void callBack(Runnable code) {
+        outside(() -> environment.callbacks().execute(code));
+    }
+
+    /** Runs a task later, unless it was cancelled in a task or the engine was closed before. */
+    Environment.Timer after(long nanos, Runnable task) {
+        assert inTask();
+        boolean[] cancelled = {false};
+        Environment.Timer timer = environment.after(
+                nanos,
+                () -> run(() -> {
+                    if (!cancelled[0] && !closed) {
+                        task.run();
+                    }
+                }));
+        return () -> {
+            cancelled[0] = true;
+            timer.cancel();
+        };
+    }
+
+    /** Sends a request to a node. The reply arrives exactly once, in a separate task. */
+    void ask(int node, Request request, Consumer<Reply> onReply) {
+        if (isClosed()) { // Otherwise a release might still reach some nodes, with requests that were queued before.
+            run(() -> onReply.accept(new Reply.Unreachable("closed")));
+            return;
+        }
+        Tick sent = now();
+        nodes.get(node).send(request, reply -> {
+            answers.answered(node, request, reply, now().mostSince(sent));
+            run(() -> {
+                learn(node, reply);
+                onReply.accept(reply);
+            });
+        });
+        flushLater();
+    }
+
+    Subscription subscribe(int node, String lock, Runnable look, Consumer<Reply.Observed> onChange) {
+        flushLater();
+        return nodes.get(node).subscribe(lock, () -> run(look), change -> run(() -> onChange.accept(change)));
+    }
+
+    private void flushLater() {
+        if (!flushIsDue) {
+            flushIsDue = true;
+            outside(() -> {
+                flushIsDue = false; // First, because requests that are queued from now on need another flush.
+                nodes.forEach(LockNode::flush);
+            });
+        }
+    }
+
+    private void learn(int node, Reply reply) {
+        switch (reply) {
+            case Reply.Granted granted -> saw(granted.number());
+            case Reply.Held held -> saw(held.number());
+            case Reply.Observed observed -> saw(observed.number());
+            case Reply.Overtaken overtaken -> saw(overtaken.number());
+            case Reply.Admitted admitted -> saw(admitted.max());
+            case Reply.NoVote _, Reply.Unreachable _ -> onNoVote.accept(node);
+            case Reply.Done _, Reply.Stale _, Reply.Gone _, Reply.Forgotten _ -> {}
+        }
+    }
+
+    private void saw(long number) {
+        assert inTask();
+        largestNumber = Math.max(largestNumber, number);
+    }
+
+    /** The number that an attempt proposes to all nodes. It is above every number in any reply so far. */
+    long newHint() {
+        long hint = rules.hint(largestNumber, environment.wallMicros());
+        saw(hint);
+        return hint;
+    }
+}
