@@ -11,7 +11,7 @@ spec:
       - redis-1.redis.default.svc:6379
       - redis-2.redis.default.svc:6379
     credentialsSecret: redis-login
-  # The nodes vote after this time. The default is one minute.
+  # The nodes vote after twice this time. The default is one minute.
   maxLeaseDuration: 10s
 ---
 apiVersion: holdfast.dev/v1alpha1

@@ -32,14 +32,17 @@ public final class LockFile {
                     .put("period", health.periodSeconds() + "s")
                     .put("failureThreshold", health.failureThreshold());
         }
-        ArrayNode addresses = json.putObject("nodeSet")
+        ObjectNode nodeSet = json.putObject("nodeSet")
                 .put("name", nodes.name())
                 .put("uid", nodes.uid())
                 .put("maxLeaseDuration", DurationText.format(nodes.maxLeaseDuration()))
                 .put("durable", nodes.durable())
                 .put("tls", nodes.tls())
-                .put("functions", nodes.functions())
-                .putArray("nodes");
+                .put("functions", nodes.functions());
+        if (nodes.external()) {
+            nodeSet.put("external", true);
+        }
+        ArrayNode addresses = nodeSet.putArray("nodes");
         nodes.addresses().forEach(addresses::add);
         return json;
     }
@@ -51,6 +54,7 @@ public final class LockFile {
      * @param durable whether the nodes keep everything through a restart
      * @param functions whether sidecars call functions on the nodes, because they may not send scripts
      * @param addresses host:port, in order
+     * @param external whether people run the nodes, so that an address may lead to another server, or to several
      */
     public record Nodes(
             String name,
@@ -59,5 +63,19 @@ public final class LockFile {
             boolean durable,
             boolean tls,
             boolean functions,
-            List<String> addresses) {}
+            List<String> addresses,
+            boolean external) {
+
+        /** Nodes that the operator runs. */
+        public Nodes(
+                String name,
+                String uid,
+                Duration maxLeaseDuration,
+                boolean durable,
+                boolean tls,
+                boolean functions,
+                List<String> addresses) {
+            this(name, uid, maxLeaseDuration, durable, tls, functions, addresses, false);
+        }
+    }
 }

@@ -28,7 +28,7 @@ import org.junit.jupiter.api.condition.EnabledIf;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Installs the last release, upgrades it to this build, rolls it back and upgrades it again, while pods work under three
+ * Installs the last release, upgrades it to this build, rolls it back and upgrades it again, while pods work under four
  * locks. HOLDFAST_E2E_RELEASED names another release. The tests run in this order.
  */
 @OnCluster
@@ -51,6 +51,7 @@ class UpgradesE2eTest {
     private final Kube operator;
     private final Volumes volumes;
     private final List<RedisPods> nodeSets;
+    private final ExternalRedis external;
     private final List<Workers> workloads;
 
     UpgradesE2eTest(Installation installation, @TempDir Path scratch) throws IOException {
@@ -63,7 +64,9 @@ class UpgradesE2eTest {
         nodeSets = List.of(
                 isFormat0 ? new RedisPods(kube, "default") : new RedisPods(operator, "cluster"),
                 new RedisPods(kube, "vault"));
-        workloads = List.of(new Workers(shell, "payments", "orders"), new Workers(shell, "ledger"));
+        external = new ExternalRedis(kube);
+        workloads = List.of(
+                new Workers(shell, "payments", "orders"), new Workers(shell, "ledger"), new Workers(shell, "billing"));
     }
 
     static boolean hasHelm() {
@@ -86,6 +89,7 @@ class UpgradesE2eTest {
 
     /** Every released version accepts these. */
     private void applyTheLocks() {
+        external.apply(4);
         kube.apply(Images.into("""
                 apiVersion: holdfast.dev/v1alpha1
                 kind: RedisNodeSet
@@ -105,6 +109,11 @@ class UpgradesE2eTest {
                 kind: DistributedLock
                 metadata: {name: payments}
                 spec: {exposure: {service: {ports: [{port: 80}]}}}
+                ---
+                apiVersion: holdfast.dev/v1alpha1
+                kind: DistributedLock
+                metadata: {name: billing}
+                spec: {nodeSet: yours, exposure: {service: {ports: [{port: 80}]}}}
                 ---
                 apiVersion: holdfast.dev/v1alpha1
                 kind: DistributedLock
@@ -169,10 +178,16 @@ class UpgradesE2eTest {
     @Test
     @Order(3)
     void redisNodesRestartOneByOne() {
-        assertHoldersStay("each Redis node restarts", () -> {
+        assertHoldersStay("each Redis node restarts, and an external one is replaced", () -> {
+            external.lead(0, 3);
+            kube.deleteWithGrace("redis-0");
             for (int slot = 0; slot < 3; slot++) {
                 restart(slot);
             }
+            await("the new external server votes")
+                    .atMost(PATIENCE)
+                    .pollInterval(Duration.ofSeconds(1))
+                    .until(() -> external.hasLock(3, "billing"));
         });
     }
 

@@ -160,7 +160,8 @@ final class Attempt {
         int committed = votes(Vote.COMMITTED);
         if (committed >= quorum) {
             long remaining = claim.remaining(now, quorum);
-            if (engine.rules.acquiredInTime(timing, startedAt, now, remaining)) {
+            // A replaced server must not be among those that store the token.
+            if (!claim.sawReplaced() && engine.rules.acquiredInTime(timing, startedAt, now, remaining)) {
                 decided = true;
                 Lease acquired = new Lease(engine, observer, claim, witness, token);
                 lease = acquired;

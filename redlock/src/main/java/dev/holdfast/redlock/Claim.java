@@ -1,5 +1,6 @@
 package dev.holdfast.redlock;
 
+import dev.holdfast.redlock.ExternalNode.Voter;
 import dev.holdfast.redlock.Lease.Departure;
 import java.util.Arrays;
 import java.util.BitSet;
@@ -29,6 +30,7 @@ final class Claim {
     private final Engine engine;
     private final Claims claims;
     private long operation;
+    private boolean sawReplaced;
 
     /** How long the nodes refuse the lock after the release, and the wall time when that ends, both in milliseconds. */
     private long keptMillis;
@@ -66,16 +68,58 @@ final class Claim {
      * A node acknowledged a request. An older acknowledgement never replaces a newer one.
      *
      * @param asked the timing that the request was sent with
+     * @return whether that cancelled the acknowledgement of another node
      */
-    void acknowledge(int node, Tick sent, Tick received, LeaseTiming asked) {
+    boolean acknowledge(int node, Tick sent, Tick received, LeaseTiming asked) {
         assert engine.inTask();
         Tick counts = engine.rules.countsFrom(sent, received);
         Acknowledgement before = acknowledged[node];
-        if (before == null || counts.mostSince(before.since) > 0) {
-            @Nullable Acknowledgement[] next = acknowledged.clone();
-            next[node] = new Acknowledgement(counts, engine.rules.validity(asked));
-            acknowledged = next;
+        if (before != null && counts.mostSince(before.since) <= 0) {
+            return false;
         }
+        @Nullable Acknowledgement[] next = acknowledged.clone();
+        Voter voter = engine.voter(node).orElse(null);
+        boolean cancels = voter != null && cancelReplaced(voter, next, received);
+        if (voter != null && isReplaced(voter, next, received)) {
+            sawReplaced = true;
+        } else {
+            next[node] = new Acknowledgement(counts, engine.rules.validity(asked), voter);
+        }
+        sawReplaced |= cancels;
+        acknowledged = next;
+        return cancels;
+    }
+
+    /** Cancels the acknowledgements of servers that the voter shows as replaced. Returns whether there were any. */
+    private boolean cancelReplaced(Voter voter, @Nullable Acknowledgement[] all, Tick now) {
+        boolean cancels = false;
+        for (int node = 0; node < all.length; node++) {
+            if (showsReplaced(voter, voterOf(all[node], now))) {
+                all[node] = null;
+                cancels = true;
+            }
+        }
+        return cancels;
+    }
+
+    private boolean isReplaced(Voter voter, @Nullable Acknowledgement[] all, Tick now) {
+        return Arrays.stream(all).anyMatch(other -> showsReplaced(voterOf(other, now), voter));
+    }
+
+    private boolean showsReplaced(@Nullable Voter witness, @Nullable Voter server) {
+        return witness != null
+                && server != null
+                && witness.place() != server.place()
+                && engine.rules.isReplaced(server.member(), witness.members().at(server.place()));
+    }
+
+    private @Nullable Voter voterOf(@Nullable Acknowledgement acknowledgement, Tick now) {
+        return acknowledgement == null || remaining(acknowledgement, now) <= 0 ? null : acknowledgement.voter;
+    }
+
+    /** Whether a replaced server has acknowledged this claim. */
+    boolean sawReplaced() {
+        return sawReplaced;
     }
 
     /** How long the acknowledgements of {@code needed} nodes still count, in nanoseconds; at most 0 if they do not. */
@@ -121,8 +165,9 @@ final class Claim {
         new Release(concerned, departure, successor, decided).start();
     }
 
-    /** From when it counts, and for how long, in nanoseconds. */
-    private record Acknowledgement(Tick since, long validity) {}
+    /** From when it counts, and for how long, in nanoseconds. Only external nodes have a voter. */
+    private record Acknowledgement(
+            Tick since, long validity, @Nullable Voter voter) {}
 
     private final class Release {
         /** Nodes that have neither answered their first release nor timed out. */

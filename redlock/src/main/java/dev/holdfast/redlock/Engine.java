@@ -1,10 +1,16 @@
 package dev.holdfast.redlock;
 
+import dev.holdfast.redlock.ExternalNode.Change;
+import dev.holdfast.redlock.ExternalNode.Look;
+import dev.holdfast.redlock.ExternalNode.Sight;
+import dev.holdfast.redlock.ExternalNode.Voter;
 import dev.holdfast.redlock.LockNode.Subscription;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.function.IntConsumer;
+import java.util.stream.IntStream;
 
 /**
  * The tasks, timers, nodes and numbers of one node set in one process.
@@ -19,6 +25,9 @@ final class Engine {
     final Environment environment;
     final SafetyRules rules;
     final int quorum;
+    /** Absent unless the nodes are external. */
+    final Optional<Servers> servers;
+
     private final List<LockNode> nodes;
     private final Answers answers;
     private final Serial tasks;
@@ -27,7 +36,7 @@ final class Engine {
     private volatile boolean flushIsDue;
 
     // Set once, before the first task.
-    private IntConsumer onNoVote = _ -> {};
+    private IntConsumer onDoubt = _ -> {};
     private Runnable onEnd = () -> {};
 
     // Only tasks use these fields.
@@ -41,6 +50,9 @@ final class Engine {
         this.rules = rules;
         this.answers = answers;
         this.quorum = rules.quorum(nodes.size());
+        this.servers = nodes.stream().allMatch(ExternalNode.class::isInstance)
+                ? Optional.of(new Servers(rules, nodes.size(), longestLease.toNanos()))
+                : Optional.empty();
         this.tasks = new Serial(environment);
     }
 
@@ -50,9 +62,9 @@ final class Engine {
         void answered(int node, Request request, Reply reply, long took);
     }
 
-    /** Sets what runs when a node gave no vote or no answer. */
-    void onNoVote(IntConsumer task) {
-        onNoVote = task;
+    /** Sets what runs when the status of a node may have changed, as after a reply without a vote. */
+    void onDoubt(IntConsumer task) {
+        onDoubt = task;
     }
 
     /** Sets what runs when the engine is closed. */
@@ -117,6 +129,7 @@ final class Engine {
         if (!closed) {
             closed = true;
             outside(() -> nodes.forEach(LockNode::close));
+            servers.ifPresent(all -> IntStream.range(0, nodes()).forEach(all::letGo));
             onEnd.run();
         }
     }
@@ -160,15 +173,85 @@ final class Engine {
             run(() -> onReply.accept(new Reply.Unreachable("closed")));
             return;
         }
+        if (servers.isPresent()) {
+            askExternal(servers.get(), node, request, onReply);
+            return;
+        }
         Tick sent = now();
         nodes.get(node).send(request, reply -> {
             answers.answered(node, request, reply, now().mostSince(sent));
+            run(() -> deliver(node, reply, onReply));
+        });
+        flushLater();
+    }
+
+    private void askExternal(Servers all, int node, Request request, Consumer<Reply> onReply) {
+        if (all.holdBack(node, () -> ask(node, request, onReply))) {
+            onDoubt.accept(node); // Begins the first look, if the engine was not started.
+            return;
+        }
+        Tick sent = now();
+        boolean isVote = isVote(request);
+        String objection = isVote ? all.objection(node, sent) : "";
+        if (!objection.isEmpty()) {
+            Reply refusal = new Reply.NoVote(objection);
+            outside(() -> answers.answered(node, request, refusal, 0));
+            run(() -> deliver(node, refusal, onReply));
+            return;
+        }
+        external(node).vote(request, (reply, voter) -> {
+            answers.answered(node, request, reply, now().mostSince(sent));
             run(() -> {
-                learn(node, reply);
-                onReply.accept(reply);
+                boolean counts = voter.map(all::voted).orElse(true) || !isVote;
+                // Not NoVote, because the server has carried out the request, and needs the release.
+                deliver(node, counts ? reply : new Reply.Unreachable("another server answered"), onReply);
+                if (voter.isPresent()
+                        && !voter.get().members().equals(all.sights().at(node).members())) {
+                    onDoubt.accept(node);
+                }
             });
         });
         flushLater();
+    }
+
+    /** Whether the reply counts towards a quorum that a lease or a waiter relies on. */
+    private static boolean isVote(Request request) {
+        return request instanceof Request.Acquire
+                || request instanceof Request.Renew
+                || request instanceof Request.Commit
+                || request instanceof Request.Observe;
+    }
+
+    /** The server of the reply that the present task delivers; empty unless the nodes are external. */
+    Optional<Voter> voter(int node) {
+        return servers.isPresent() ? servers.get().voter(node) : Optional.empty();
+    }
+
+    /** Looks at an external node. The answer arrives in a separate task, unless the engine is closed. */
+    void look(int node, Look look, Consumer<Sight> onSight) {
+        Tick sent = now();
+        outside(() -> external(node).look(look, sight -> {
+            answers.answered(node, new Request.Status(look.nonce()), sight.status(), now().mostSince(sent));
+            run(() -> {
+                if (!closed) {
+                    saw(sight.max());
+                    onSight.accept(sight);
+                }
+            });
+        }));
+    }
+
+    /** Changes an external node, and runs a task if that had an effect. */
+    void change(int node, Change change, Runnable onChanged) {
+        outside(() -> external(node).change(change, changed -> {
+            if (changed) {
+                run(onChanged);
+            }
+        }));
+    }
+
+    private ExternalNode external(int node) {
+        return (ExternalNode) nodes.get(node);
     }
 
     Subscription subscribe(int node, String lock, Runnable look, Consumer<Reply.Observed> onChange) {
@@ -186,16 +269,17 @@ final class Engine {
         }
     }
 
-    private void learn(int node, Reply reply) {
+    private void deliver(int node, Reply reply, Consumer<Reply> onReply) {
         switch (reply) {
             case Reply.Granted granted -> saw(granted.number());
             case Reply.Held held -> saw(held.number());
             case Reply.Observed observed -> saw(observed.number());
             case Reply.Overtaken overtaken -> saw(overtaken.number());
             case Reply.Admitted admitted -> saw(admitted.max());
-            case Reply.NoVote _, Reply.Unreachable _ -> onNoVote.accept(node);
+            case Reply.NoVote _, Reply.Unreachable _ -> onDoubt.accept(node);
             case Reply.Done _, Reply.Stale _, Reply.Gone _, Reply.Forgotten _ -> {}
         }
+        onReply.accept(reply);
     }
 
     private void saw(long number) {

@@ -394,7 +394,10 @@ public final class Lease implements AutoCloseable {
         if (ending.get() != null || !engine.rules.mayStillRenew(remaining(now))) {
             return false;
         }
-        claim.acknowledge(node, sent, now, asked);
+        if (claim.acknowledge(node, sent, now, asked) && timer != null) { // The lease may end earlier now.
+            timer.cancel();
+            timer = engine.after(0, this::onTimer);
+        }
         if (atRisk && remaining(now) > timing.riskBudget()) {
             atRisk = false;
             listener.accept(new LeaseEvent.Recovered(Duration.ofNanos(remaining(now))));

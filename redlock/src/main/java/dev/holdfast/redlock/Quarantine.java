@@ -8,6 +8,7 @@ import java.util.Base64;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
@@ -25,6 +26,8 @@ import org.jspecify.annotations.Nullable;
  *       tokens then depends on the wall clocks. While another node is unreachable, the quarantine lasts twice as long,
  *       so that the unreachable node can come back and be read.
  * </ul>
+ *
+ * <p>On external nodes, {@link Membership} takes the place of (b) and (c).
  */
 final class Quarantine {
 
@@ -38,6 +41,7 @@ final class Quarantine {
     private final SafetyRules rules;
     private final Environment environment;
     private final List<Node> nodes = new ArrayList<>();
+    private final Optional<Membership> membership;
     private final IntConsumer onVoting;
     private final List<Consumer<List<NodeStatus>>> observers = new ArrayList<>(1);
     private final Serial notices;
@@ -50,9 +54,13 @@ final class Quarantine {
     /** Replaced with each change, for readers outside of tasks. */
     private volatile List<NodeStatus> status;
 
-    /** @param onVoting runs when a node begins to vote */
-    Quarantine(Engine engine, IntConsumer onVoting) {
+    /**
+     * @param clusters those that share external nodes, beginning with that of this process
+     * @param onVoting runs when a node begins to vote
+     */
+    Quarantine(Engine engine, List<String> clusters, IntConsumer onVoting) {
         this.engine = engine;
+        this.membership = engine.servers.map(servers -> new Membership(engine, servers, clusters, this::askAgain));
         this.onVoting = onVoting;
         this.notices = new Serial(engine.environment, Long.MAX_VALUE);
         this.rules = engine.rules;
@@ -100,7 +108,9 @@ final class Quarantine {
 
     /** A node gave no vote or did not answer. If it voted before, request its status now. */
     void recheck(int index) {
-        if (nodes.get(index).state == State.VOTING) {
+        if (!started && membership.isPresent()) {
+            ask(nodes.get(index)); // No vote of an external node counts before a look.
+        } else if (nodes.get(index).state == State.VOTING) {
             askAgain(index);
         }
     }
@@ -119,13 +129,21 @@ final class Quarantine {
         node.asked = true;
         node.next.cancel();
         Tick startedAt = engine.now();
-        engine.ask(node.index, new Request.Status(newNonce()), reply -> {
-            node.asked = false;
+        Consumer<Reply> onReply = reply -> {
             onStatus(node, reply);
-            long pause = node.state == State.VOTING ? EVERY_WHILE_VOTING : EVERY;
-            long left = (long) (pause * jitter) - engine.now().mostSince(startedAt);
+            node.asked = false;
+            long left = (long) (pause(node.state) * jitter) - engine.now().mostSince(startedAt);
             node.next = engine.after(Math.max(left, 0), () -> ask(node));
-        });
+        };
+        membership.ifPresentOrElse(
+                members -> members.look(node.index, newNonce(), onReply),
+                () -> engine.ask(node.index, new Request.Status(newNonce()), onReply));
+    }
+
+    private long pause(State state) {
+        return membership.isPresent()
+                ? membership.get().pause(state)
+                : state == State.VOTING ? EVERY_WHILE_VOTING : EVERY;
     }
 
     private void onStatus(Node node, Reply reply) {
@@ -156,6 +174,12 @@ final class Quarantine {
             String generation = node.remembered == null ? "" : node.remembered.generation();
             long max = node.remembered == null ? 0 : node.remembered.max();
             engine.ask(node.index, new Request.Readmit(generation, max), reply -> onAdmitted(node, reply));
+            return;
+        }
+        if (membership.isPresent()) {
+            Membership.Progress progress = membership.get().advance(node.index, loss);
+            node.state(State.QUARANTINED, progress.reason());
+            node.recoveredByClock += progress.admittedByClock() ? 1 : 0;
             return;
         }
         long longest = engine.longestLease.toNanos();

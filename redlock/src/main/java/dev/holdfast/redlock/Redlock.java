@@ -35,7 +35,7 @@ public final class Redlock implements AutoCloseable {
     /**
      * An engine that does not admit nodes before {@link #start}.
      *
-     * @param nodes in order; 1, 3, 5, 7 or 9
+     * @param nodes in order; 1, 3, 5, 7 or 9. The rules for external nodes apply if each is an {@link ExternalNode}
      * @param holder this process's name, as others see it
      * @param longestLease the longest lease that the node set allows
      * @throws IllegalArgumentException for another number of nodes, or a name that cannot be stored
@@ -46,16 +46,18 @@ public final class Redlock implements AutoCloseable {
             Duration longestLease,
             Environment environment,
             RedlockObserver observer) {
-        this(nodes, holder, longestLease, environment, observer, SafetyRules.ALL);
+        this(nodes, holder, longestLease, environment, observer, SafetyRules.ALL, Membership.ONE_CLUSTER);
     }
 
+    /** @param clusters those that share external nodes, beginning with that of this process */
     Redlock(
             List<LockNode> nodes,
             String holder,
             Duration longestLease,
             Environment environment,
             RedlockObserver observer,
-            SafetyRules rules) {
+            SafetyRules rules,
+            List<String> clusters) {
         if (nodes.size() % 2 == 0 || nodes.size() > 9) {
             throw new IllegalArgumentException(nodes.size() + " nodes; use 1, 3, 5, 7 or 9");
         }
@@ -67,8 +69,8 @@ public final class Redlock implements AutoCloseable {
         this.engine = new Engine(nodes, longestLease, environment, rules, observer::answered);
         this.claims = new Claims(engine, holder);
         this.contenders = new Contenders(engine, claims, observer);
-        this.quarantine = new Quarantine(engine, contenders::poll);
-        engine.onNoVote(quarantine::recheck);
+        this.quarantine = new Quarantine(engine, clusters, contenders::poll);
+        engine.onDoubt(quarantine::recheck);
         engine.onEnd(() -> {
             contenders.end();
             claims.end();

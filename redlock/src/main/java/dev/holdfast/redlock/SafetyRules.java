@@ -1,5 +1,6 @@
 package dev.holdfast.redlock;
 
+import dev.holdfast.redlock.Members.Member;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -126,6 +127,43 @@ class SafetyRules {
      */
     boolean mayAdmitByClock() {
         return true;
+    }
+
+    // The rules for external nodes. Membership says how they work together.
+
+    /** So many voters must record a new server that every quorum with the old one contains one of them. */
+    int recordsNeeded(int nodes) {
+        return nodes - quorum(nodes) + 1;
+    }
+
+    /** Until enough voters record a new server, the old one may still gather a quorum. */
+    Tick quarantineFrom(Tick lostAt, Tick recordedAt) {
+        return recordedAt;
+    }
+
+    /** A cluster that has not signed may count other servers, and no server of this set would know. */
+    boolean isAgreed(int signed, int clusters) {
+        return signed == clusters;
+    }
+
+    /** After its address has moved, a process may ask the old server for one longest lease, and count it for another. */
+    long quarantineToStart(long longestLease) {
+        return 2 * longestLease;
+    }
+
+    /** A voter that records a later member, or another one with the same turn, cancels the votes of a server. */
+    boolean isReplaced(Member server, Member recorded) {
+        return recorded.turn() >= server.turn() && !recorded.equals(server);
+    }
+
+    /** A process asks a server only while a new connection has reached it lately. The rest allows for drift. */
+    boolean isLookRecent(Tick lookedAt, Tick now, long longestLease) {
+        return now.mostSince(lookedAt) <= longestLease / 10 * 8;
+    }
+
+    /** The look and the vote use different connections, and each may have reached another server. */
+    boolean isSameServer(String lookedAt, String voted) {
+        return lookedAt.equals(voted);
     }
 
     /** A record on a node, and since when it has been seen unchanged. */

@@ -14,7 +14,8 @@
  * <ol>
  *   <li>Values: {@code Tick}, {@code LeaseTiming}, {@code Lock}, {@code Request}, {@code Reply}, and the port
  *       {@code LockNode}.
- *   <li>{@code Engine} runs tasks and timers, and asks the nodes. {@code Quarantine} decides which nodes may vote.
+ *   <li>{@code Engine} runs tasks and timers, and asks the nodes. {@code Quarantine} decides which nodes may vote,
+ *       and {@code Membership} which servers make up a set of external nodes.
  *   <li>A {@code Witness} watches another holder's record. A {@code Claim} is one attempt's identity on the nodes, and
  *       {@code Claims} knows which of them are not released yet.
  *   <li>{@code Lease}, {@code Acquisition} and {@code RedlockObserver} are what callers receive. Only these three know

@@ -9,6 +9,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.LongFunction;
 
 /** Runs many simulated schedules on a few threads, and summarizes the results. */
 final class Campaign {
@@ -24,7 +25,8 @@ final class Campaign {
 
     private Campaign() {}
 
-    static Campaign run(long first, long schedules, int threads) throws InterruptedException, ExecutionException {
+    static Campaign run(LongFunction<Settings> settings, long first, long schedules, int threads)
+            throws InterruptedException, ExecutionException {
         Campaign campaign = new Campaign();
         AtomicLong next = new AtomicLong(first);
         try (ExecutorService executor = Executors.newFixedThreadPool(threads)) {
@@ -34,7 +36,7 @@ final class Campaign {
                     for (long seed = next.getAndIncrement();
                             seed < first + schedules && campaign.mayContinue();
                             seed = next.getAndIncrement()) {
-                        campaign.add(seed);
+                        campaign.add(settings.apply(seed));
                     }
                 }));
             }
@@ -50,8 +52,8 @@ final class Campaign {
         return failures.size() < MOST_FAILURES;
     }
 
-    private void add(long seed) {
-        Simulation simulation = Simulation.of(seed);
+    private void add(Settings settings) {
+        Simulation simulation = Simulation.of(settings);
         String failure = "";
         try {
             simulation.run();
@@ -63,8 +65,13 @@ final class Campaign {
             schedulesByNodes.merge(simulation.settings.nodes, 1L, Long::sum);
             leases += (double) simulation.now / simulation.settings.lease;
             if (!failure.isEmpty()) {
-                failures.add("%s, at %.6f ms%n  %s%n  replay: -Dsimulation.seed=%d -Dtest=SimulationTest#oneSchedule"
-                        .formatted(failure, simulation.now / 1e6, simulation.settings, seed));
+                failures.add("%s, at %.6f ms%n  %s%n  replay: -Dsimulation.seed=%d -Dtest=SimulationTest#%s"
+                        .formatted(
+                                failure,
+                                simulation.now / 1e6,
+                                settings,
+                                settings.seed,
+                                settings.mistake.isPresent() ? "oneScheduleOnExternalNodes" : "oneSchedule"));
             }
         }
     }

@@ -197,7 +197,7 @@ final class Checker {
         if (before.departure == Departure.VANISHED && settings.rememberVanished()) {
             require(simulation.now - before.heldAt >= delay * 0.85, "lockDelay was skipped after a holder vanished");
         }
-        if (before.departure == Departure.IN_ORDER && settings.focus == Settings.Focus.CALM) {
+        if (before.departure == Departure.IN_ORDER && settings.focus == Settings.Focus.CALM && !settings.isMistaken()) {
             require(!isDirty, "lockDelay followed an orderly release");
         }
     }
@@ -226,7 +226,9 @@ final class Checker {
         double lease = settings.longest.toNanos(); // A renewal may have extended the lease.
         long delay = app.lock().lockDelay().toNanos();
         require(
-                settings.focus != Settings.Focus.CALM || took <= 1.25 * lease + 1.25 * delay,
+                settings.focus != Settings.Focus.CALM
+                        || settings.mistake.isPresent()
+                        || took <= 1.25 * lease + 1.25 * delay,
                 "a wait for a vanished holder took longer than a lease");
     }
 
@@ -350,6 +352,10 @@ final class Checker {
                     I14,
                     "lock" + lock + " was not acquired after the faults had stopped");
         }
+    }
+
+    boolean areAllHeldSince(long time) {
+        return Arrays.stream(observed).allMatch(seen -> seen.heldAt >= time);
     }
 
     boolean isHeldSince(int lock, long time) {

@@ -4,11 +4,32 @@ import dev.holdfast.redlock.Lease.Departure;
 import dev.holdfast.redlock.Settings.Focus;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/** The protocol with one rule broken. */
-record Mutant(String rule, Function<Settings, SafetyRules> client, Function<Settings, NodeRules> node) {
+/**
+ * The protocol with one rule broken.
+ *
+ * @param mistake what the random schedules need to reveal it; empty if their nodes are not external
+ */
+record Mutant(
+        String rule,
+        Function<Settings, SafetyRules> client,
+        Function<Settings, NodeRules> node,
+        Optional<Mistake> mistake) {
+
+    Mutant(String rule, Function<Settings, SafetyRules> client, Function<Settings, NodeRules> node) {
+        this(rule, client, node, Optional.empty());
+    }
+
+    Mutant after(Mistake made) {
+        return new Mutant(rule, client, node, Optional.of(made));
+    }
+
+    Settings settings(long seed) {
+        return mistake.map(made -> Settings.of(seed, made)).orElseGet(() -> Settings.of(seed));
+    }
 
     /** Whether a schedule is likely to reveal this mutant. Some rules matter only with certain faults. */
     boolean needs(Settings settings) {
@@ -41,6 +62,7 @@ record Mutant(String rule, Function<Settings, SafetyRules> client, Function<Sett
         quarantine(all);
         numbers(all);
         records(all);
+        all.addAll(ExternalMutants.all());
         return all;
     }
 

@@ -58,17 +58,19 @@ class MutationTest {
         }
         int schedules = 0;
         for (long seed = 1; schedules < MOST_SCHEDULES; seed++) {
-            Settings settings = Settings.of(seed);
+            Settings settings = mutant.settings(seed);
             if (mutant.needs(settings)) {
                 schedules++;
                 Simulation broken =
                         new Simulation(settings, mutant.client(), mutant.node().apply(settings));
                 String violation = violation(broken);
-                if (!violation.isEmpty()) {
-                    assertThat(violation(Simulation.of(seed)))
+                // The rules for external nodes must each prevent two holders, and not only a long wait.
+                if (mutant.mistake().isPresent() ? violation.startsWith("I1:") : !violation.isEmpty()) {
+                    assertThat(violation(Simulation.of(mutant.settings(seed))))
                             .as("seed %d with all rules", seed)
                             .isEmpty();
-                    return new Finding(mutant, at(schedules, seed), violation, harm(mutant));
+                    return new Finding(
+                            mutant, at(schedules, seed), violation, settings.isMistaken() ? "the same" : harm(mutant));
                 }
             }
         }
@@ -83,7 +85,7 @@ class MutationTest {
     private static String harm(Mutant mutant) {
         int schedules = 0;
         for (long seed = 1; schedules < MOST_SCHEDULES; seed++) {
-            Settings settings = Settings.of(seed);
+            Settings settings = mutant.settings(seed);
             if (mutant.needs(settings)) {
                 schedules++;
                 Simulation broken =
@@ -140,7 +142,7 @@ class MutationTest {
                 .map(Method::getName)
                 .distinct()
                 .toList();
-        List<String> broken = new ArrayList<>(List.of("keepMillis"));
+        List<String> broken = new ArrayList<>(List.of("keepMillis", "inUseMillis"));
         for (Mutant mutant : Mutant.all()) {
             for (var method : mutant.node().apply(Settings.of(1)).getClass().getDeclaredMethods()) {
                 broken.add(method.getName());

@@ -1,6 +1,7 @@
 package dev.holdfast.redlock;
 
 import dev.holdfast.redlock.Lease.Departure;
+import dev.holdfast.redlock.Members.Member;
 
 /**
  * Every rule of the protocol that a node must follow for safety, one function each. The scripts implement the same
@@ -90,6 +91,36 @@ class NodeRules {
     /** The client must have watched the current loss of memory. */
     boolean isWatchedLoss(String run, String nonce, Request.Admit admit) {
         return run.equals(admit.run()) && nonce.equals(admit.nonce());
+    }
+
+    /** An external server may have failed over and back, and lost writes, once its replication id has changed. */
+    boolean keepsVote(String admittedUnder, String replicationId) {
+        return admittedUnder.equals(replicationId);
+    }
+
+    /** A failover can bring back the nonce of an earlier loss of memory. */
+    boolean keepsNonce(String nonce, String replicationId) {
+        return nonce.startsWith(replicationId);
+    }
+
+    /** A server votes only with the turn for which its quarantine was watched. */
+    boolean isWatchedTurn(Member own, Member watched) {
+        return own.equals(watched);
+    }
+
+    /** With a greater turn, a server that votes would no longer count as replaced. */
+    boolean mayChangeOwnTurn(boolean votes) {
+        return !votes;
+    }
+
+    /** The predecessor may have been one of the voters whose records cancel a replaced server. */
+    boolean inheritsRecords() {
+        return true;
+    }
+
+    /** How long a member counts as in use. This is no safety rule, so the simulation often switches it off. */
+    long inUseMillis(long asked) {
+        return asked;
     }
 
     /**

@@ -4,6 +4,7 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.BiConsumer;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,6 +26,7 @@ final class NodeState {
     private final BiConsumer<String, Reply.Observed> publisher;
     private final Map<String, Entry> entries = new HashMap<>(4);
     private final Map<String, Waiters> queues = new HashMap<>(4);
+    final ExternalState external;
     String run;
     private @Nullable Marker marker;
     private long max;
@@ -34,6 +36,7 @@ final class NodeState {
         this.rules = rules;
         this.run = run;
         this.publisher = publisher;
+        this.external = new ExternalState(this, rules);
     }
 
     /** The marker of an admitted node. */
@@ -103,6 +106,7 @@ final class NodeState {
     /** Restarts the server with all its data. */
     void restart(String newRun) {
         run = newRun;
+        external.beginHistory();
     }
 
     void wipe() {
@@ -111,6 +115,17 @@ final class NodeState {
         marker = null;
         max = 0;
         nonce = null;
+        external.wipe();
+    }
+
+    /** Deletes only the marker. */
+    void endGeneration() {
+        marker = null;
+    }
+
+    /** Deletes the nonce, unless it passes this test. */
+    void keepNonceIf(Predicate<String> test) {
+        nonce = nonce != null && test.test(nonce) ? nonce : null;
     }
 
     /** A copy of the stored data. */
@@ -126,6 +141,7 @@ final class NodeState {
         marker = snapshot.marker;
         max = snapshot.max;
         nonce = snapshot.nonce;
+        external.restore(snapshot.external);
     }
 
     Reply apply(Request request, long now) {

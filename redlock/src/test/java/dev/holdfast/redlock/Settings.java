@@ -1,6 +1,7 @@
 package dev.holdfast.redlock;
 
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 
 /** The setup of one schedule, derived from its seed. Durations are in nanoseconds. */
@@ -32,6 +33,9 @@ final class Settings {
     }
 
     final long seed;
+    /** What is wrong with the addresses of external nodes; empty if the nodes are not external. */
+    final Optional<Mistake> mistake;
+
     final SimRandom random;
     final Focus focus;
     final Memory memory;
@@ -78,16 +82,16 @@ final class Settings {
     /** The longest promise that an application requests. */
     final Duration longestPromise;
 
-    private Settings(long seed) {
-        this(seed, new SimRandom(seed));
-    }
-
-    private Settings(long seed, SimRandom random) {
+    private Settings(long seed, Optional<Mistake> mistake, SimRandom random) {
+        this.mistake = mistake;
         this.seed = seed;
         this.random = random;
         this.focus = seed % 16 == 0 ? Focus.CALM : random.oneOf(Focus.values());
-        this.nodes = random.oneOf(1, 3, 3, 3, 3, 3, 3, 5, 5, 7);
-        this.memory = memory(nodes, random);
+        this.nodes = Math.max(
+                random.oneOf(1, 3, 3, 3, 3, 3, 3, 5, 5, 7),
+                mistake.map(Mistake::fewestNodes).orElse(1));
+        // After a mistake, nodes may have to be admitted by the clock.
+        this.memory = mistake.orElse(Mistake.NONE) != Mistake.NONE ? Memory.ALL_LOST : memory(nodes, random);
         this.clients = random.oneOf(2, 2, 3, 3, 3, 4);
         this.locks = random.oneOf(1, 1, 1, 2);
         this.holders = locks == 1 && seed % 8 == 3 ? 2 + (int) (seed / 8 % 2) : 1;
@@ -165,7 +169,22 @@ final class Settings {
     }
 
     static Settings of(long seed) {
-        return new Settings(seed);
+        return new Settings(seed, Optional.empty(), new SimRandom(seed));
+    }
+
+    /** A schedule on external nodes. */
+    static Settings of(long seed, Mistake mistake) {
+        return new Settings(seed, Optional.of(mistake), new SimRandom(seed));
+    }
+
+    /** A schedule on external nodes, with each mistake in turn. */
+    static Settings external(long seed) {
+        List<Mistake> all = List.of(Mistake.values());
+        return of(seed, all.get((int) (seed % all.size())));
+    }
+
+    boolean isMistaken() {
+        return mistake.orElse(Mistake.NONE) != Mistake.NONE;
     }
 
     private static Memory memory(int nodes, SimRandom random) {
@@ -177,7 +196,9 @@ final class Settings {
 
     @Override
     public String toString() {
-        return "seed " + seed + ": " + nodes + " nodes, " + clients + " clients, " + locks + " locks, " + holders
+        return "seed " + seed + ": " + nodes
+                + mistake.map(it -> " external nodes, mistake " + it + ", ").orElse(" nodes, ") + clients + " clients, "
+                + locks + " locks, " + holders
                 + " holders, lease "
                 + lease / 1_000_000 + " ms, longest " + longest.toMillis() + " ms, drift " + drift + ", focus " + focus
                 + ", memory " + memory + ", loss " + loss + " %, slow " + slow + " %, "

@@ -71,8 +71,11 @@ final class SimHost {
         boot++;
         alive = true;
         List<LockNode> nodes = new ArrayList<>();
-        for (SimNode node : simulation.nodes) {
-            nodes.add(new SimLockNode(simulation, this, node));
+        for (int place = 0; place < simulation.nodes.length; place++) {
+            nodes.add(
+                    simulation.settings.mistake.isPresent()
+                            ? new SimExternalNode(simulation, this, place)
+                            : new SimLockNode(simulation, this, simulation.nodes[place]));
         }
         recoveredByClock = new int[nodes.size()];
         engine = new Redlock(
@@ -81,7 +84,8 @@ final class SimHost {
                 simulation.settings.longest,
                 new World(this, new SimRandom(simulation.random.nextLong())),
                 RedlockObserver.NONE,
-                simulation.clientRules);
+                simulation.clientRules,
+                simulation.addresses.clusters(this));
         engine.start();
         for (SimApp app : apps) {
             app.start();

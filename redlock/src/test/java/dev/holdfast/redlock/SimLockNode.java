@@ -2,8 +2,11 @@ package dev.holdfast.redlock;
 
 import dev.holdfast.redlock.Statistics.Count;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 
 /**
  * One client's connection to one node. Requests and replies of one connection stay in order. If a request is not
@@ -14,40 +17,65 @@ final class SimLockNode implements LockNode {
 
     private final Simulation simulation;
     private final SimHost host;
-    private final SimNode node;
+    private final int slot;
+    /** The server that a new connection reaches. */
+    private final Supplier<SimNode> server;
+
+    private final Map<SimNode.SimSubscription, String> subscriptions = new LinkedHashMap<>();
     private final int boot;
     private final String address;
     private final List<Call> queued = new ArrayList<>(4);
-    private Connection connection = new Connection();
+    private Connection connection;
     private Runnable lost = () -> {};
 
     SimLockNode(Simulation simulation, SimHost host, SimNode node) {
+        this(simulation, host, () -> node);
+    }
+
+    SimLockNode(Simulation simulation, SimHost host, Supplier<SimNode> server) {
         this.simulation = simulation;
         this.host = host;
-        this.node = node;
+        this.server = server;
+        this.connection = new Connection(server.get());
+        this.slot = connection.node.slot;
         this.boot = host.boot;
-        this.address = "node" + node.slot;
+        this.address = "node" + slot;
     }
 
     private static final class Connection {
+        private final SimNode node;
         private final List<Call> open = new ArrayList<>(4);
         private boolean broken;
         private long lastArrival;
         private long lastReply;
+
+        Connection(SimNode node) {
+            this.node = node;
+        }
     }
+
+    /** What a server does with a request, at this true time of sending. It returns how the sender gets the answer. */
+    @FunctionalInterface
+    interface Step {
+        Answer on(SimNode node, long sentAt);
+    }
+
+    record Answer(Reply reply, Runnable delivery) {}
 
     private static final class Call {
         private final Request request;
-        private final Consumer<Reply> reply;
+        private final Step step;
+        private final Consumer<Reply> onFailure;
         private final Connection connection;
         private long sentAt;
         private long giveUpAt;
         private boolean timed;
         private boolean done;
 
-        Call(Request request, Consumer<Reply> reply, Connection connection) {
+        Call(Request request, Step step, Consumer<Reply> onFailure, Connection connection) {
             this.request = request;
-            this.reply = reply;
+            this.step = step;
+            this.onFailure = onFailure;
             this.connection = connection;
         }
     }
@@ -59,8 +87,28 @@ final class SimLockNode implements LockNode {
 
     @Override
     public void send(Request request, Consumer<Reply> reply) {
+        send(
+                request,
+                (node, sentAt) -> {
+                    Reply answer = node.apply(request, sentAt);
+                    return new Answer(answer, () -> reply.accept(answer));
+                },
+                reply);
+    }
+
+    void send(Request request, Step step, Consumer<Reply> onFailure) {
         host.sending(request);
-        queued.add(new Call(request, reply, connection));
+        queued.add(new Call(request, step, onFailure, connection));
+    }
+
+    /** The server of the present connection. */
+    SimNode server() {
+        return connection.node;
+    }
+
+    /** Ends the present connection, and makes a new one. */
+    void reconnect() {
+        end(connection);
     }
 
     @Override
@@ -74,8 +122,12 @@ final class SimLockNode implements LockNode {
     @Override
     public Subscription subscribe(String lock, Runnable active, Consumer<Reply.Observed> observer) {
         var subscription = new SimNode.SimSubscription(host, active, observer);
-        node.subscribe(lock, subscription);
-        return () -> node.cancel(lock, subscription);
+        subscriptions.put(subscription, lock);
+        connection.node.subscribe(lock, subscription);
+        return () -> {
+            subscriptions.remove(subscription);
+            connection.node.cancel(lock, subscription);
+        };
     }
 
     @Override
@@ -90,7 +142,7 @@ final class SimLockNode implements LockNode {
         call.sentAt = simulation.now;
         call.giveUpAt = simulation.now + simulation.settings.operationTimeout;
         call.connection.open.add(call);
-        if (host.cutTo[node.slot] || simulation.isLost()) {
+        if (host.cutTo[slot] || simulation.isLost()) {
             if (simulation.random.percent(50)) {
                 arriveLate(call);
             }
@@ -113,7 +165,7 @@ final class SimLockNode implements LockNode {
 
     private void arriveLate(Call call) {
         simulation.at(simulation.now + simulation.random.below(simulation.settings.longDelay), () -> {
-            if (node.up && !simulation.calm) {
+            if (call.connection.node.up && !simulation.calm) {
                 simulation.statistics.add(Count.LATE);
                 apply(call);
             }
@@ -121,6 +173,7 @@ final class SimLockNode implements LockNode {
     }
 
     private void arrive(Call call) {
+        SimNode node = call.connection.node;
         if (simulation.now < node.pausedUntil) {
             if (node.pausedUntil >= call.giveUpAt) {
                 timeOut(call);
@@ -142,31 +195,33 @@ final class SimLockNode implements LockNode {
         }
     }
 
-    private Reply apply(Call call) {
-        Reply reply = node.apply(call.request, call.sentAt);
+    private Answer apply(Call call) {
+        Answer answer = call.step.on(call.connection.node, call.sentAt);
+        Reply reply = answer.reply;
         if (reply instanceof Reply.Done && call.request instanceof Request.Readmit) {
             simulation.statistics.add(Count.RULE_A);
         } else if (reply instanceof Reply.Done && call.request instanceof Request.Admit) {
-            boolean byClock = host.boot == boot && host.admittedByClock(node.slot);
+            boolean byClock = host.boot == boot && host.admittedByClock(slot);
             simulation.statistics.add(byClock ? Count.RULE_C : Count.RULE_B);
         }
-        return reply;
+        return answer;
     }
 
-    private void reply(Call call, Reply reply) {
+    private void reply(Call call, Answer reply) {
         if (call.done || host.boot != boot) {
             return;
         }
         long arrival = Math.max(call.connection.lastReply, simulation.now + simulation.delay());
         call.connection.lastReply = arrival;
-        if (host.cutFrom[node.slot] || simulation.isLost() || arrival >= call.giveUpAt) {
+        if (host.cutFrom[slot] || simulation.isLost() || arrival >= call.giveUpAt) {
             timeOut(call);
         } else {
             simulation.at(arrival, () -> host.deliver(SimHost.Kind.REPLY, boot, () -> answer(call, reply)));
         }
     }
 
-    private void answer(Call call, Reply reply) {
+    private void answer(Call call, Answer answer) {
+        Reply reply = answer.reply;
         if (call.done) {
             return;
         }
@@ -185,7 +240,7 @@ final class SimLockNode implements LockNode {
                     .run(() -> host.app(acquire.lock())
                             .granted(Settings.entry(acquire.lock()), acquire.attempt(), granted.dirty()));
         }
-        call.reply.accept(reply);
+        answer.delivery.run();
     }
 
     private void timeOut(Call call) {
@@ -198,18 +253,23 @@ final class SimLockNode implements LockNode {
 
     /** Closes the connection, so that no late reply is matched to another request. */
     private void giveUp(Call call) {
-        if (call.done) {
-            return;
+        if (!call.done) {
+            end(call.connection);
         }
-        Connection broken = call.connection;
+    }
+
+    private void end(Connection broken) {
         broken.broken = true;
         if (connection == broken) {
-            connection = new Connection();
+            connection = new Connection(server.get());
+            if (connection.node != broken.node) {
+                subscriptions.forEach((subscription, lock) -> broken.node.move(lock, subscription, connection.node));
+            }
         }
         List<Call> unanswered = List.copyOf(broken.open);
         broken.open.clear();
         unanswered.forEach(each -> each.done = true);
-        unanswered.forEach(each -> each.reply.accept(new Reply.Unreachable("no answer in time")));
+        unanswered.forEach(each -> each.onFailure.accept(new Reply.Unreachable("no answer in time")));
         lost.run();
     }
 }

@@ -6,6 +6,7 @@ import static dev.holdfast.redlock.Invariant.I5;
 import static dev.holdfast.redlock.Invariant.I6;
 import static dev.holdfast.redlock.Invariant.I7;
 
+import dev.holdfast.redlock.ExternalNode.Change;
 import dev.holdfast.redlock.Lease.Departure;
 import dev.holdfast.redlock.Statistics.Count;
 import java.util.ArrayList;
@@ -20,6 +21,7 @@ final class SimNode {
 
     private final Simulation simulation;
     final int slot;
+    private final String name;
     final NodeState state;
     final boolean durableStorage;
     private final Map<String, LockState> observed = new HashMap<>(4);
@@ -34,9 +36,15 @@ final class SimNode {
     private @Nullable NodeState snapshot;
 
     SimNode(Simulation simulation, int slot, NodeRules rules) {
+        this(simulation, slot, String.valueOf(slot), rules);
+    }
+
+    /** @param name differs from that of every other server */
+    SimNode(Simulation simulation, int slot, String name, NodeRules rules) {
+        this.name = name;
         this.simulation = simulation;
         this.slot = slot;
-        this.state = new NodeState(rules, slot + ".1", this::publish);
+        this.state = new NodeState(rules, name + ".1", this::publish);
         this.durableStorage = simulation.random.percent(simulation.settings.durableNodes);
         state.beginGeneration("first", durableStorage);
     }
@@ -79,7 +87,7 @@ final class SimNode {
     // ------ faults
 
     void restartWithData() {
-        state.restart(slot + "." + ++runs);
+        state.restart(name + "." + ++runs);
         simulation.statistics.add(Count.RESTARTS);
     }
 
@@ -106,7 +114,7 @@ final class SimNode {
             }
             default -> forget(!markerIsVolatile);
         }
-        state.restart(slot + "." + ++runs);
+        state.restart(name + "." + ++runs);
     }
 
     /** Deletes all data, like FLUSHALL. */
@@ -146,6 +154,18 @@ final class SimNode {
         }
         simulation.trace(slot, reply.getClass().getSimpleName().hashCode());
         return reply;
+    }
+
+    /** Changes an external node. Returns whether that had an effect. */
+    boolean change(Change change) {
+        boolean changed = state.external.change(slot, change, clockMillis());
+        simulation.log("node", slot, change, changed);
+        if (changed && change instanceof Change.Admit admission) {
+            checkAdmit(admission.admit());
+        } else if (changed && change instanceof Change.Expel) {
+            simulation.statistics.add(Count.EXPELLED);
+        }
+        return changed;
     }
 
     private void checkAdmit(Request request) {
@@ -268,6 +288,12 @@ final class SimNode {
         if (all != null) {
             all.remove(subscription);
         }
+    }
+
+    /** The observer's connection leads to another server now. */
+    void move(String lock, SimSubscription subscription, SimNode to) {
+        subscriptions.getOrDefault(lock, new ArrayList<>()).remove(subscription);
+        to.subscribe(lock, subscription);
     }
 
     private void publish(String lock, Reply.Observed change) {

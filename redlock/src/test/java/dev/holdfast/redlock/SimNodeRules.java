@@ -6,9 +6,16 @@ import java.time.Duration;
 class SimNodeRules extends NodeRules {
 
     private final long keepMillis;
+    private final boolean protectsMembers;
 
     SimNodeRules(Settings settings) {
         this.keepMillis = settings.keepMillis;
+        this.protectsMembers = settings.mistake.orElse(Mistake.NONE) == Mistake.NONE || settings.seed % 3 == 0;
+    }
+
+    @Override
+    long inUseMillis(long asked) {
+        return protectsMembers ? asked : 0;
     }
 
     @Override

@@ -19,7 +19,10 @@ final class Simulation {
     final SafetyRules clientRules;
     final Statistics statistics = new Statistics();
     final Checker checker;
+    /** The server in each place. If hosts reach different ones, those of the first host. */
     final SimNode[] nodes;
+
+    final Addresses addresses;
     final SimHost[] hosts;
     private final EventQueue events = new EventQueue();
     final Faults faults;
@@ -44,6 +47,9 @@ final class Simulation {
         for (int slot = 0; slot < nodes.length; slot++) {
             nodes[slot] = new SimNode(this, slot, nodeRules);
         }
+        this.addresses = new Addresses(this, nodeRules);
+        // The rules of single nodes assume one server in each place.
+        this.onlyOutcomes = settings.isMistaken();
         this.hosts = new SimHost[settings.clients];
         for (int host = 0; host < hosts.length; host++) {
             hosts[host] = new SimHost(this, host);
@@ -53,7 +59,11 @@ final class Simulation {
 
     /** A schedule with all rules of the protocol. */
     static Simulation of(long seed) {
-        return new Simulation(Settings.of(seed), SimRules::new, new SimNodeRules(Settings.of(seed)));
+        return of(Settings.of(seed));
+    }
+
+    static Simulation of(Settings settings) {
+        return new Simulation(settings, SimRules::new, new SimNodeRules(settings));
     }
 
     void at(long time, Runnable event) {
@@ -98,19 +108,28 @@ final class Simulation {
     /** @throws Violation if an invariant of the protocol is broken */
     void run() {
         faults.start();
+        addresses.start();
         for (SimHost host : hosts) {
             host.start();
         }
         runUntil(settings.horizon);
         calm = true;
         long healed = now;
+        addresses.correct();
         faults.heal();
         for (SimHost host : hosts) {
             for (SimApp app : host.apps) {
                 app.wake();
             }
         }
-        runUntil(healed + timeToRecover());
+        long recovered = healed + timeToRecover();
+        if (settings.mistake.isEmpty()) {
+            runUntil(recovered);
+        }
+        // External nodes may take long, but seldom do. What follows a corrected mistake takes two longest leases.
+        while (now < recovered && !checker.areAllHeldSince(healed + 2 * settings.longest.toNanos())) {
+            runUntil(Math.min(now + settings.lease, recovered));
+        }
         checker.checkHeldSince(healed);
         ending = true;
         for (SimHost host : hosts) {
@@ -140,6 +159,11 @@ final class Simulation {
             if (!node.state.isAdmitted()) {
                 quarantine = (long) (2.5 * settings.longest.toNanos()) + 5_000_000_000L;
             }
+        }
+        if (settings.mistake.isPresent()) {
+            // At worst an address counts as one of several, its server is expelled, and the set starts again. A node's
+            // clock may have jumped back while a member was in use.
+            quarantine = 8 * settings.longest.toNanos() + (settings.nodeClockJumps ? 30 * settings.lease : 0);
         }
         long delay = settings.lockDelay().toNanos();
         return (long) (1.4 * ((settings.mixedLeases ? 4 : 2) * settings.lease + delay + quarantine))

@@ -19,18 +19,39 @@ class SimulationTest {
 
     @Test
     void invariantsHoldInEverySchedule() throws InterruptedException, ExecutionException {
-        Campaign campaign =
-                Campaign.run(Long.getLong("simulation.first", 1), Long.getLong("simulation.schedules", 4000), THREADS);
+        Campaign campaign = Campaign.run(
+                Settings::of, Long.getLong("simulation.first", 1), Long.getLong("simulation.schedules", 4000), THREADS);
+        System.out.println(campaign.summary());
+        assertThat(campaign.failures()).as("%s", campaign.summary()).isEmpty();
+    }
+
+    /** Each mistake also ends in its schedule, and the locks must then be held again. */
+    @Test
+    void noMistakeWithExternalNodesGivesTwoHolders() throws InterruptedException, ExecutionException {
+        Campaign campaign = Campaign.run(
+                Settings::external,
+                Long.getLong("simulation.first", 1),
+                Long.getLong("simulation.schedules", 700),
+                THREADS);
         System.out.println(campaign.summary());
         assertThat(campaign.failures()).as("%s", campaign.summary()).isEmpty();
     }
 
     @Test
     void everyKindOfFaultHappens() throws InterruptedException, ExecutionException {
-        Campaign campaign = Campaign.run(1, 200, THREADS);
+        Statistics own = Campaign.run(Settings::of, 1, 200, THREADS).statistics();
+        Statistics external = Campaign.run(Settings::external, 1, 70, THREADS).statistics();
         for (Count count : Count.values()) {
-            assertThat(campaign.statistics().get(count)).as(count.text).isPositive();
+            boolean isExternal = count == Count.MOVES || count == Count.FAILOVERS || count == Count.EXPELLED;
+            assertThat((isExternal ? external : own).get(count)).as(count.text).isPositive();
         }
+    }
+
+    @Test
+    void oneScheduleOnExternalNodes() {
+        Simulation simulation = Simulation.of(Settings.external(Long.getLong("simulation.seed", 1)));
+        simulation.run();
+        assertThat(simulation.statistics.get(Count.EVENTS)).isPositive();
     }
 
     @Test

@@ -32,6 +32,9 @@ final class Statistics {
         RULE_A("votes regained by rule a"),
         RULE_B("votes regained by rule b"),
         RULE_C("votes regained by rule c"),
+        MOVES("names of external nodes that moved"),
+        FAILOVERS("external nodes that failed over and back"),
+        EXPELLED("replaced servers that were expelled"),
         LATE("requests executed late or twice"),
         CLOCK_FAULTS("clock faults"),
         EVENTS("events");

@@ -55,11 +55,14 @@ final class TargetedSchedules {
     }
 
     static boolean has(String rule) {
-        return BY_RULE.containsKey(rule);
+        return BY_RULE.containsKey(rule) || ExternalSchedules.has(rule);
     }
 
     /** Runs the schedule of a rule. Returns the violation, or null if there was none. */
     static @Nullable String run(String rule, SafetyRules clientRules, NodeRules nodeRules) {
+        if (ExternalSchedules.has(rule)) {
+            return ExternalSchedules.run(rule, clientRules, nodeRules);
+        }
         Function<TargetedSchedules, @Nullable String> schedule = BY_RULE.get(rule);
         if (schedule == null) {
             throw new IllegalArgumentException("no schedule for: " + rule);

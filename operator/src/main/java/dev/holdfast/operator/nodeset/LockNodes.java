@@ -41,7 +41,8 @@ public sealed interface LockNodes {
                 set.getSpec().storage() != null,
                 NodeSetNames.usesTls(set),
                 functions,
-                NodeSetNames.addresses(set));
+                NodeSetNames.addresses(set),
+                set.getSpec().external() != null);
         int size = nodes.addresses().size();
         return new Ready(nodes, voting > size / 2, voting + " of " + size + " nodes vote");
     }

@@ -147,6 +147,8 @@ public final class RedisNodes implements Nodes, AutoCloseable {
                 NodeSetNames.addresses(set).stream().map(endpoints).toList(),
                 set.getSpec().maxLeaseDuration(),
                 set.getSpec().storage() != null,
-                new Security(() -> login, authority));
+                false,
+                new Security(() -> login, authority),
+                set.getSpec().external() != null);
     }
 }

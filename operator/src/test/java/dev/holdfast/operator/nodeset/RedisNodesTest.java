@@ -15,7 +15,9 @@ import dev.holdfast.crds.RedisNodeSetStatus.State;
 import dev.holdfast.operator.certificates.StoredCertificates;
 import dev.holdfast.operator.certificates.StoredCertificates.Purpose;
 import dev.holdfast.operator.nodeset.Nodes.Credentials;
+import dev.holdfast.redlock.redis.ExternalServers;
 import dev.holdfast.redlock.redis.Functions;
+import dev.holdfast.redlock.redis.NodeSet.Endpoint;
 import dev.holdfast.redlock.redis.NodeUser;
 import dev.holdfast.redlock.redis.NodeUser.Rights;
 import dev.holdfast.redlock.redis.RedisProcess;
@@ -89,16 +91,9 @@ class RedisNodesTest {
         return set;
     }
 
-    /** The same set with the local address of its node. */
-    private static RedisNodeSet local(RedisNodeSet managed, ConfiguredRedis node) {
-        RedisNodeSetSpec spec = managed.getSpec();
-        RedisNodeSet set = set(
-                spec.tls(),
-                Optional.of(new External(List.of("localhost:" + node.port()), null, spec.tls())),
-                spec.maxLeaseDuration(),
-                spec.storage());
-        set.getMetadata().setUid(managed.getMetadata().getUid());
-        return set;
+    /** Reaches the node at its local address. */
+    private static RedisNodes reaching(ConfiguredRedis node) {
+        return new RedisNodes(_ -> new Endpoint("localhost", node.port()));
     }
 
     /** The files that a node's pod mounts. */
@@ -148,12 +143,11 @@ class RedisNodesTest {
     @MethodSource("servers")
     void nodesRunWithTheOperatorsFiles(Path server) throws Exception {
         for (Tls tls : Tls.values()) {
-            RedisNodeSet managed = set(tls, Optional.empty());
-            NodeFiles secrets = secrets(managed, tls);
+            RedisNodeSet set = set(tls, Optional.empty());
+            NodeFiles secrets = secrets(set, tls);
             Credentials operator = secrets.credentials();
-            try (ConfiguredRedis node = new ConfiguredRedis(server, files(managed, secrets));
-                    RedisNodes nodes = new RedisNodes()) {
-                RedisNodeSet set = local(managed, node);
+            try (ConfiguredRedis node = new ConfiguredRedis(server, files(set, secrets));
+                    RedisNodes nodes = reaching(node)) {
                 await().atMost(SOON)
                         .untilAsserted(() -> assertThat(
                                         nodes.inspect(set, operator).getFirst().state())
@@ -176,13 +170,12 @@ class RedisNodesTest {
     @ParameterizedTest
     @MethodSource("servers")
     void anEmptyNodeVotesAgainWithoutAnySidecar(Path server) throws Exception {
-        RedisNodeSet managed = set(Tls.On, Optional.empty());
-        NodeFiles secrets = secrets(managed, Tls.On);
+        RedisNodeSet set = set(Tls.On, Optional.empty());
+        NodeFiles secrets = secrets(set, Tls.On);
         Credentials login = secrets.credentials();
-        Map<String, byte[]> files = files(managed, secrets);
+        Map<String, byte[]> files = files(set, secrets);
         try (ConfiguredRedis node = new ConfiguredRedis(server, files);
-                RedisNodes nodes = new RedisNodes()) {
-            RedisNodeSet set = local(managed, node);
+                RedisNodes nodes = reaching(node)) {
             await().atMost(SOON).until(() -> nodes.admitFresh(set, login).isEmpty());
 
             node.replace(files);
@@ -195,18 +188,39 @@ class RedisNodesTest {
         }
     }
 
+    @Test
+    void externalNodesStartWithoutAnySidecarAndAMistakeIsNamed() throws Exception {
+        try (ExternalServers servers = new ExternalServers(3, QUARANTINE);
+                RedisNodes nodes = new RedisNodes()) {
+            List<String> endpoints =
+                    servers.set().nodes().stream().map(Endpoint::toString).toList();
+            RedisNodeSet set = set(Tls.Off, Optional.of(new External(endpoints, null, Tls.Off)));
+            assertThat(LockNodes.ready(set, "uid", false, 3).nodes().external()).isTrue();
+
+            nodes.watchQuarantine(set, Set.of(set.getMetadata().getUid()), Credentials.NONE);
+            await().atMost(SOON)
+                    .untilAsserted(() -> assertThat(nodes.inspect(set, Credentials.NONE))
+                            .allMatch(node -> node.state() == State.Voting));
+            nodes.watchQuarantine(set, Set.of(), Credentials.NONE);
+
+            servers.address(0)
+                    .leadTo(servers.server(0).endpoint(), servers.newServer().endpoint());
+            Node several = inspect(nodes, set, Credentials.NONE);
+            assertThat(several.state()).isEqualTo(State.Quarantined);
+            assertThat(several.reason()).startsWith("its address leads to several servers");
+        }
+    }
+
     /** Namespaces without pods need this. The reconciler also repeats the call. */
     @ParameterizedTest
     @MethodSource("servers")
     void aNodeVotesAgainForHundredsOfNodeSetsAtOnce(Path server) throws Exception {
-        RedisNodeSet managed = set(Tls.Off, Optional.empty());
-        NodeFiles secrets = secrets(managed, Tls.Off);
+        RedisNodeSet set = set(Tls.Off, Optional.empty());
+        NodeFiles secrets = secrets(set, Tls.Off);
         Credentials login = secrets.credentials();
         Set<String> uids = IntStream.range(0, 500).mapToObj(i -> "uid-" + i).collect(Collectors.toSet());
-        try (ConfiguredRedis node = new ConfiguredRedis(server, files(managed, secrets));
-                RedisNodes nodes = new RedisNodes()) {
-            RedisNodeSet set = local(managed, node);
-
+        try (ConfiguredRedis node = new ConfiguredRedis(server, files(set, secrets));
+                RedisNodes nodes = reaching(node)) {
             await().atMost(SOON).pollInterval(QUARANTINE).until(() -> {
                 nodes.watchQuarantine(set, uids, login);
                 return nodes.shared(set, login, it -> it.voting(uids))
@@ -221,12 +235,11 @@ class RedisNodesTest {
     void aNodeWithStorageKeepsItsDataWhenItIsKilled(Path server) throws Exception {
         Duration quarantine = Duration.ofMinutes(10);
         Storage storage = new Storage("64Mi", null);
-        RedisNodeSet managed = set(Tls.Off, Optional.empty(), quarantine, storage);
-        NodeFiles secrets = secrets(managed, Tls.Off);
+        RedisNodeSet set = set(Tls.Off, Optional.empty(), quarantine, storage);
+        NodeFiles secrets = secrets(set, Tls.Off);
         Credentials login = secrets.credentials();
-        try (ConfiguredRedis node = new ConfiguredRedis(server, files(managed, secrets));
-                RedisNodes nodes = new RedisNodes()) {
-            RedisNodeSet set = local(managed, node);
+        try (ConfiguredRedis node = new ConfiguredRedis(server, files(set, secrets));
+                RedisNodes nodes = reaching(node)) {
             await().atMost(SOON).until(() -> nodes.admitFresh(set, login).isEmpty());
 
             node.restart();

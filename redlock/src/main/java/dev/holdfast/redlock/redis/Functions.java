@@ -13,7 +13,6 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Locale;
 import redis.clients.jedis.CommandArguments;
 import redis.clients.jedis.Protocol.Command;
 import redis.clients.jedis.Protocol.Keyword;
@@ -32,7 +31,7 @@ public final class Functions {
     private static final int NO_CHECKSUM = 0;
 
     private static final String NAMED = "#!lua name=";
-    private static final String TEXT = text();
+    private static final String TEXT = Script.asLocalFunctions() + new String(Scripts.resource("functions.lua"), UTF_8);
     private static final String VERSION = new String(Scripts.sha(TEXT.getBytes(UTF_8)), US_ASCII).substring(0, 8);
 
     /** This version's library. */
@@ -131,24 +130,11 @@ public final class Functions {
 
     /** This version's function for a script. */
     static String of(Script script) {
-        return "holdfast_" + name(script) + '_' + VERSION;
+        return "holdfast_" + script.title() + '_' + VERSION;
     }
 
     /** This version's function for requests on locks, on a full node. */
     static String onFullNode() {
         return "holdfast_full_" + VERSION;
-    }
-
-    private static String text() {
-        StringBuilder text = new StringBuilder();
-        for (Script script : Script.values()) {
-            text.append("local function ").append(name(script)).append("(KEYS, ARGV)\n");
-            text.append(new String(script.text, UTF_8)).append("\nend\n");
-        }
-        return text.append(new String(Scripts.resource("functions.lua"), UTF_8)).toString();
-    }
-
-    private static String name(Script script) {
-        return script.name().toLowerCase(Locale.ROOT);
     }
 }

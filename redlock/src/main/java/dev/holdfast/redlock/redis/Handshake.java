@@ -6,8 +6,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.stream.Stream;
 
-/** Checks a server before its connection is used. Not thread-safe, except for {@link #objection}. */
+/** Checks a server before its connection is used. Not thread-safe, except for {@link #objection} and {@link #runId}. */
 final class Handshake {
 
     static final String UNADMITTED = "it may have lost its memory and cannot vote until its quarantine is over";
@@ -32,6 +33,11 @@ final class Handshake {
     /** Why the node has no vote, if it has none. */
     String objection() {
         return objection;
+    }
+
+    /** The id of the server process that the last check reached. */
+    String runId() {
+        return runId;
     }
 
     /** Whether the node was out of memory at the last check. */
@@ -60,6 +66,13 @@ final class Handshake {
 
     /** Checks the server, loads the scripts, and returns the answer to a status request. */
     List<?> status(NodeConnection connection) {
+        check(connection);
+        scripts.load(connection);
+        return ask(connection, new Request.Status(UUID.randomUUID().toString()));
+    }
+
+    /** @throws RuntimeException of any kind if the server cannot be a node */
+    void check(NodeConnection connection) {
         Map<String, String> info = parse(connection.info());
         objection(info, set.durable()).ifPresent(reason -> {
             throw new IllegalStateException(reason);
@@ -67,8 +80,6 @@ final class Handshake {
         runId = info.getOrDefault("run_id", "");
         long limit = Long.parseLong(info.getOrDefault("maxmemory", "0"));
         full = limit > 0 && Long.parseLong(info.getOrDefault("used_memory", "0")) >= limit;
-        scripts.load(connection);
-        return ask(connection, new Request.Status(UUID.randomUUID().toString()));
     }
 
     List<?> ask(NodeConnection connection, Request request) {
@@ -105,16 +116,29 @@ final class Handshake {
 
     /** Why this server must not vote; empty if it may. */
     static Optional<String> objection(Map<String, String> info, boolean durable) {
-        if (!info.getOrDefault("role", "").equals("master")) {
-            return Optional.of("it is a replica; use an independent master");
-        }
-        if (!info.getOrDefault("connected_slaves", "").equals("0")) {
-            return Optional.of("it has replicas; remove them");
-        }
-        // Redis calls it redis_mode, Valkey server_mode.
+        // Redis calls it redis_mode, Valkey server_mode. The mode comes first, because a Sentinel has no role.
         String mode = info.getOrDefault("redis_mode", info.getOrDefault("server_mode", ""));
+        if (mode.equals("sentinel")) {
+            return Optional.of(
+                    "it is a Sentinel, not a Redis server; list independent masters that no Sentinel manages");
+        }
+        if (mode.isEmpty()) {
+            return Optional.of(unreported("mode"));
+        }
         if (!mode.equals("standalone")) {
             return Optional.of("it runs in " + mode + " mode; use a standalone server");
+        }
+        Optional<String> missing = Stream.of("role", "connected_slaves", "maxmemory_policy", "run_id")
+                .filter(field -> info.getOrDefault(field, "").isEmpty())
+                .findFirst();
+        if (missing.isPresent()) {
+            return missing.map(Handshake::unreported);
+        }
+        if (!"master".equals(info.get("role"))) {
+            return Optional.of("it is a replica; use an independent master");
+        }
+        if (!"0".equals(info.get("connected_slaves"))) {
+            return Optional.of("it has replicas; remove them");
         }
         String policy = info.getOrDefault("maxmemory_policy", "");
         if (!policy.equals("noeviction")) {
@@ -127,6 +151,10 @@ final class Handshake {
         return Optional.empty();
     }
 
+    private static String unreported(String field) {
+        return "its INFO does not report " + field + ", so Holdfast cannot use it; some managed services hide this";
+    }
+
     /**
      * The marker that an admitted node stores.
      *
@@ -135,7 +163,7 @@ final class Handshake {
      * @param boot the run_id of the process that was admitted
      * @param floor no number of the node is below it
      */
-    record Marker(String text, String id, String boot, String floor, long longestLeaseMillis) {
+    record Marker(String text, String id, String boot, String generation, String floor, long longestLeaseMillis) {
 
         private static final int FIELDS = 6;
 
@@ -144,7 +172,7 @@ final class Handshake {
             if (fields.length != FIELDS) {
                 throw new IllegalArgumentException("not a node's marker: \"" + text + "\"");
             }
-            return new Marker(text, fields[0], fields[1], fields[3], Long.parseLong(fields[4]));
+            return new Marker(text, fields[0], fields[1], fields[2], fields[3], Long.parseLong(fields[4]));
         }
     }
 }

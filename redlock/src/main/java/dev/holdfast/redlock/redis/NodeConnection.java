@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
+import redis.clients.jedis.ClientSetInfoConfig;
 import redis.clients.jedis.CommandArguments;
 import redis.clients.jedis.Connection;
 import redis.clients.jedis.DefaultJedisClientConfig;
@@ -58,6 +59,8 @@ final class NodeConnection extends Connection {
                 .resp3()
                 .connectionTimeoutMillis(CONNECT_MILLIS)
                 .socketTimeoutMillis(HANDSHAKE_MILLIS)
+                // Users may not send CLIENT SETINFO, and each denial would appear in the server's ACL LOG.
+                .clientSetInfoConfig(ClientSetInfoConfig.DISABLED)
                 .clientName("holdfast");
         Optional<NodeSet.Credentials> credentials = security.credentials().get();
         credentials.ifPresent(login -> config.user(login.user()).password(login.password()));

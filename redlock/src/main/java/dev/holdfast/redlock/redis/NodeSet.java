@@ -24,6 +24,10 @@ import java.util.stream.Stream;
  * @param durable whether nodes keep everything through a restart ({@code appendfsync always} on real storage)
  * @param functions whether to call functions that {@link NodeSetAdmin#loadFunctions} has loaded (Redis 7, Valkey), and
  *     not scripts by {@code EVALSHA}
+ * @param external whether an address may lead to another server while the old one still runs, or to several. Then the
+ *     servers record each other, and a process counts only those that it reaches over new connections too. A set
+ *     starts, and recovers from the loss of most memories, only while all nodes answer, and after twice
+ *     {@code maxLease}. Use false only if nothing can run two servers for one address
  */
 public record NodeSet(
         String name,
@@ -32,7 +36,8 @@ public record NodeSet(
         Duration maxLease,
         boolean durable,
         boolean functions,
-        Security security) {
+        Security security,
+        boolean external) {
 
     private static final Duration MAX_LEASE = Duration.ofMinutes(1);
     private static final Pattern UID = Pattern.compile("[A-Za-z0-9._-]{1,253}");
@@ -42,16 +47,31 @@ public record NodeSet(
         if (!UID.matcher(uid).matches()) {
             throw new IllegalArgumentException("node set uid \"" + uid + "\": use letters, digits, '.', '_' and '-'");
         }
+        if (external && functions) {
+            throw new IllegalArgumentException("external nodes run scripts, not functions");
+        }
     }
 
-    /** A set whose scripts are called by {@code EVALSHA}. */
+    /** A set that is not external. */
+    public NodeSet(
+            String name,
+            String uid,
+            List<Endpoint> nodes,
+            Duration maxLease,
+            boolean durable,
+            boolean functions,
+            Security security) {
+        this(name, uid, nodes, maxLease, durable, functions, security, false);
+    }
+
+    /** A set that is not external, and whose scripts are called by {@code EVALSHA}. */
     public NodeSet(
             String name, String uid, List<Endpoint> nodes, Duration maxLease, boolean durable, Security security) {
         this(name, uid, nodes, maxLease, durable, false, security);
     }
 
     /**
-     * Servers without storage, users and TLS, with leases of a minute at most.
+     * External servers without storage, users and TLS, with leases of a minute at most.
      *
      * @param name also part of every key. Use another name for another set on the same servers
      * @param addresses {@code host:port} each; 1, 3, 5, 7 or 9
@@ -59,7 +79,7 @@ public record NodeSet(
      */
     public static NodeSet of(String name, String... addresses) {
         List<Endpoint> nodes = Stream.of(addresses).map(Endpoint::parse).toList();
-        return new NodeSet(name, name, nodes, MAX_LEASE, false, Security.none());
+        return new NodeSet(name, name, nodes, MAX_LEASE, false, false, Security.none(), true);
     }
 
     /**
@@ -78,7 +98,9 @@ public record NodeSet(
 
     List<LockNode> connect(Environment environment) {
         return IntStream.range(0, nodes.size())
-                .<LockNode>mapToObj(node -> new RedisLockNode(this, node, environment))
+                .<LockNode>mapToObj(node -> external
+                        ? new RedisExternalNode(this, node, environment)
+                        : new RedisLockNode(this, node, environment))
                 .toList();
     }
 

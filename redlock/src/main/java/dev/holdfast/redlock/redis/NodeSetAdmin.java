@@ -1,17 +1,26 @@
 package dev.holdfast.redlock.redis;
 
+import dev.holdfast.redlock.ExternalNode.Look;
+import dev.holdfast.redlock.ExternalNode.Sight;
 import dev.holdfast.redlock.NodeStatus;
 import dev.holdfast.redlock.NodeStatus.State;
+import dev.holdfast.redlock.Reply;
 import dev.holdfast.redlock.Request;
+import dev.holdfast.redlock.Sights;
 import dev.holdfast.redlock.SystemEnvironment;
+import dev.holdfast.redlock.Tick;
+import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
+import java.util.UUID;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 
 /** Creates node sets, loads their functions, and reads their status. Each call blocks for some round trips. */
@@ -19,6 +28,11 @@ public final class NodeSetAdmin {
 
     /** Each read may take a second, so an answer that arrives byte by byte could take days. */
     private static final int PATIENCE_SECONDS = 5;
+
+    /** An inspection opens so many connections to an external node, unless they take longer than this. */
+    private static final int PROBES = 8;
+
+    private static final Duration PROBING = Duration.ofMillis(1500);
 
     private NodeSetAdmin() {}
 
@@ -89,14 +103,54 @@ public final class NodeSetAdmin {
 
     /** Reads the status of all nodes without taking part in the set. Takes up to five seconds if one is silent. */
     public static List<NodeStatus> inspect(NodeSet set) {
-        List<Callable<NodeStatus>> looks = IntStream.range(0, set.nodes().size())
-                .<Callable<NodeStatus>>mapToObj(node -> () -> inspect(set, node))
+        if (!set.external()) {
+            return onEachNode(
+                    set, node -> inspect(set, node), node -> status(set, node, State.UNREACHABLE, "no answer in time"));
+        }
+        List<Sight> seen = onEachNode(
+                set, node -> probe(set, node), _ -> Sight.without(new Reply.Unreachable("no answer in time")));
+        Sights sights = new Sights(seen);
+        return IntStream.range(0, seen.size())
+                .mapToObj(node -> {
+                    String objection = sights.objection(node);
+                    State state = seen.get(node).status() instanceof Reply.Unreachable
+                            ? State.UNREACHABLE
+                            : objection.isEmpty() ? State.VOTING : State.QUARANTINED;
+                    return status(set, node, state, objection);
+                })
+                .toList();
+    }
+
+    /** Looks at an external node over several connections, because each may reach another server. */
+    private static Sight probe(NodeSet set, int node) {
+        List<String> nobody = Collections.nCopies(set.nodes().size(), Look.NOBODY);
+        Look look = new Look(UUID.randomUUID().toString(), true, nobody, 0, "", List.of());
+        SystemEnvironment environment = new SystemEnvironment();
+        Tick began = environment.now();
+        try (Lookout lookout = new Lookout(set, node, environment)) {
+            Sight first = lookout.look(look);
+            for (int i = 1; i < PROBES && !first.run().isEmpty(); i++) {
+                if (environment.now().mostSince(began) > PROBING.toNanos()) {
+                    break;
+                }
+                String run = lookout.look(look).run();
+                if (!run.isEmpty() && !run.equals(first.run())) {
+                    return Sight.without(new Reply.NoVote(Sights.SEVERAL_SERVERS));
+                }
+            }
+            return first;
+        }
+    }
+
+    private static <T> List<T> onEachNode(NodeSet set, IntFunction<T> call, IntFunction<T> ifSilent) {
+        List<Callable<T>> calls = IntStream.range(0, set.nodes().size())
+                .<Callable<T>>mapToObj(node -> () -> call.apply(node))
                 .toList();
         try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
-            List<Future<NodeStatus>> seen = threads.invokeAll(looks, PATIENCE_SECONDS, TimeUnit.SECONDS);
+            List<Future<T>> seen = threads.invokeAll(calls, PATIENCE_SECONDS, TimeUnit.SECONDS);
             return IntStream.range(0, seen.size())
                     .mapToObj(node -> seen.get(node).state() == Future.State.CANCELLED
-                            ? status(set, node, State.UNREACHABLE, "no answer in time")
+                            ? ifSilent.apply(node)
                             : seen.get(node).resultNow())
                     .toList();
         } catch (InterruptedException e) {

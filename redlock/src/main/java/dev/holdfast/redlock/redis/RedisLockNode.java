@@ -1,7 +1,9 @@
 package dev.holdfast.redlock.redis;
 
 import dev.holdfast.redlock.Environment;
+import dev.holdfast.redlock.ExternalNode.Voter;
 import dev.holdfast.redlock.LockNode;
+import dev.holdfast.redlock.Members;
 import dev.holdfast.redlock.Reply;
 import dev.holdfast.redlock.Request;
 import dev.holdfast.redlock.Serial;
@@ -15,6 +17,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import redis.clients.jedis.CommandArguments;
@@ -50,7 +53,8 @@ final class RedisLockNode implements LockNode {
 
     private static final long LONGEST_PAUSE = 1_000_000_000;
 
-    private final NodeSet.Endpoint endpoint;
+    private final NodeSet set;
+    private final int node;
     private final Environment environment;
     private final Handshake handshake;
     private final Scripts scripts;
@@ -84,7 +88,8 @@ final class RedisLockNode implements LockNode {
     private boolean gaveReaderTime;
 
     RedisLockNode(NodeSet set, int node, Environment environment) {
-        this.endpoint = set.nodes().get(node);
+        this.set = set;
+        this.node = node;
         this.environment = environment;
         this.handshake = new Handshake(set, node);
         this.scripts = new Scripts(set, node);
@@ -96,13 +101,27 @@ final class RedisLockNode implements LockNode {
 
     @Override
     public String address() {
-        return endpoint.toString();
+        return set.nodes().get(node).toString();
     }
 
     @Override
     public void send(Request request, Consumer<Reply> reply) {
+        vote(request, (answer, _) -> reply.accept(answer));
+    }
+
+    /** See {@link dev.holdfast.redlock.ExternalNode#vote}. */
+    void vote(Request request, BiConsumer<Reply, Optional<Voter>> reply) {
         Pending pending = new Pending(request, reply, environment.now());
         tasks.add(() -> queue(pending));
+    }
+
+    /** The address leads to the server process with this id now. Connects again if the connection leads elsewhere. */
+    void follow(String run) {
+        tasks.run(() -> {
+            if (connection != null && !handshake.runId().equals(run)) {
+                disconnect("its address leads to another server now");
+            }
+        });
     }
 
     @Override
@@ -222,9 +241,13 @@ final class RedisLockNode implements LockNode {
     }
 
     private void answer(Pending pending, Reply reply) {
+        answer(pending, reply, Optional.empty());
+    }
+
+    private void answer(Pending pending, Reply reply, Optional<Voter> voter) {
         if (!pending.answered) {
             pending.answered = true;
-            deliver(() -> pending.reply.accept(reply));
+            deliver(() -> pending.reply.accept(reply, voter));
         }
     }
 
@@ -331,15 +354,29 @@ final class RedisLockNode implements LockNode {
             // The node has carried out nothing of the call.
             askFullNode(call.requests, call.marker);
         } else if (call.channel == null) {
-            // Parses the whole answer first, because a call with a malformed answer counts as unanswered.
-            List<Reply> replies = replies(call.requests, answer);
-            for (int i = 0; i < replies.size(); i++) {
-                answer(call.requests.get(i), replies.get(i));
-            }
+            onReplies(call, answer);
         } else if (!(answer instanceof JedisDataException)) {
             throw new IllegalStateException("unexpected answer to a subscription: " + answer);
         } // Otherwise the user may not subscribe. Waiters still poll from time to time.
         inFlight.remove();
+    }
+
+    private void onReplies(Call call, Object answer) {
+        Object answers = answer;
+        Optional<Voter> voter = Optional.empty();
+        if (set.external() && call.isOnLocks() && call.marker != null && answer instanceof List<?> vote) {
+            // Requests on locks take effect only if the server has the marker that they carry.
+            Members members = Replies.members(Replies.text(vote, 0), set.nodes().size());
+            voter = Optional.of(new Voter(node, call.marker.generation(), members));
+            answers = (List<?>) vote.get(1);
+        } else if (set.external() && call.isOnLocks() && !(answer instanceof JedisDataException)) {
+            throw new IllegalArgumentException("a vote without its members: " + answer);
+        }
+        // Parses the whole answer first, because a call with a malformed answer counts as unanswered.
+        List<Reply> replies = replies(call.requests, answers);
+        for (int i = 0; i < replies.size(); i++) {
+            answer(call.requests.get(i), replies.get(i), voter);
+        }
     }
 
     /** Sends the requests again that a full node still carries out, in a separate call. The others get no vote. */
@@ -502,11 +539,11 @@ final class RedisLockNode implements LockNode {
     /** One request, until it is answered. */
     private static final class Pending {
         private Request request;
-        private final Consumer<Reply> reply;
+        private final BiConsumer<Reply, Optional<Voter>> reply;
         private final Tick sent;
         private boolean answered;
 
-        Pending(Request request, Consumer<Reply> reply, Tick sent) {
+        Pending(Request request, BiConsumer<Reply, Optional<Voter>> reply, Tick sent) {
             this.request = request;
             this.reply = reply;
             this.sent = sent;
@@ -537,6 +574,10 @@ final class RedisLockNode implements LockNode {
             this.marker = null;
             this.command = command;
             this.channel = channel;
+        }
+
+        boolean isOnLocks() {
+            return !requests.isEmpty() && requests.getFirst().request instanceof Request.OnLock;
         }
 
         CommandArguments command(Scripts scripts) {

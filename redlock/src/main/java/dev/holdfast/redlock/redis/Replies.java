@@ -2,11 +2,18 @@ package dev.holdfast.redlock.redis;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.holdfast.redlock.ExternalNode.Sight;
 import dev.holdfast.redlock.LockRecord;
+import dev.holdfast.redlock.Members;
+import dev.holdfast.redlock.Members.Member;
 import dev.holdfast.redlock.Reply;
 import dev.holdfast.redlock.Request;
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * Parses the answers of the scripts. An exception of any kind means that no script answers like that. The engine relies
@@ -77,6 +84,36 @@ final class Replies {
             case Request.Status _ -> List.of("ADMITTED", "FORGOTTEN", "REFUSED");
             case Request.Readmit _, Request.Admit _ -> List.of("REFUSED");
         };
+    }
+
+    /** The answer to a look at an external node of a set with this many nodes. */
+    static Sight sight(String run, List<?> answer, int nodes) {
+        Reply status = parse(new Request.Status(""), (List<?>) answer.getFirst());
+        if (status instanceof Reply.NoVote) {
+            return Sight.refused(run, status);
+        }
+        Set<Integer> inUse = words(text(answer, 2)).map(Integer::valueOf).collect(Collectors.toSet());
+        Set<String> signed = words(text(answer, 3)).collect(Collectors.toSet());
+        return new Sight(run, status, members(text(answer, 1), nodes), inUse, signed);
+    }
+
+    /** What an external node records. The text is empty before the first look at it. */
+    static Members members(String text, int nodes) {
+        List<Member> members = text.isEmpty()
+                ? Collections.nCopies(nodes, Member.UNRECORDED)
+                : words(text)
+                        .map(member -> member.split("\\.", 2))
+                        .map(parts -> new Member(number(parts[0]), parts[1]))
+                        .toList();
+        if (members.size() != nodes) {
+            throw new IllegalStateException(
+                    "its node set has " + members.size() + " nodes, not " + nodes + "; use the same list everywhere");
+        }
+        return new Members(members);
+    }
+
+    private static Stream<String> words(String text) {
+        return text.isEmpty() ? Stream.empty() : Stream.of(text.split(",", -1));
     }
 
     /** The lock's entry in a notification. Absent for any other text, because every client can publish any text. */

@@ -3,7 +3,10 @@ package dev.holdfast.redlock.redis;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.holdfast.redlock.ExternalNode.Change;
+import dev.holdfast.redlock.ExternalNode.Look;
 import dev.holdfast.redlock.Lease.Departure;
+import dev.holdfast.redlock.Members;
 import dev.holdfast.redlock.Request;
 import dev.holdfast.redlock.redis.Handshake.Marker;
 import java.io.IOException;
@@ -15,6 +18,7 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
+import java.util.stream.Collectors;
 import redis.clients.jedis.CommandArguments;
 import redis.clients.jedis.Protocol.Command;
 import redis.clients.jedis.Protocol.Keyword;
@@ -53,7 +57,10 @@ final class Scripts {
 
     /** Loads the scripts, so that the node knows them by their SHA-1. Functions are loaded already. */
     void load(NodeConnection connection) {
-        if (!set.functions()) {
+        if (set.external()) {
+            connection.call(
+                    new CommandArguments(Command.SCRIPT).add(Keyword.LOAD).add(External.TEXT));
+        } else if (!set.functions()) {
             for (Script script : Script.values()) {
                 connection.write(
                         new CommandArguments(Command.SCRIPT).add(Keyword.LOAD).add(script.text));
@@ -67,27 +74,68 @@ final class Scripts {
         if (set.functions()) {
             return new CommandArguments(Command.FCALL).add(Functions.of(script)).add(keys);
         }
+        byte[] text = set.external() ? External.TEXT : script.text;
+        byte[] sha = set.external() ? External.SHA : script.sha;
         return new CommandArguments(whole ? Command.EVAL : Command.EVALSHA)
-                .add(whole ? script.text : script.sha)
+                .add(whole ? text : sha)
                 .add(keys);
+    }
+
+    private CommandArguments step(Script script, CommandArguments command) {
+        return set.external() ? command.add(script.title()) : command;
     }
 
     /** A request about the node itself and its vote. */
     CommandArguments onNode(Request request, boolean whole) {
         return switch (request) {
-            case Request.Status(var nonce) -> onNode(Script.STATUS, whole).add(nonce);
+            case Request.Status(var nonce) ->
+                step(Script.STATUS, onNode(Script.STATUS, whole).add(nonce));
             case Request.Readmit(var generation, var most) ->
-                onNode(Script.READMIT, whole).add(generation).add(most);
-            case Request.Admit admit ->
-                onNode(Script.ADMIT, whole)
-                        .add(admit.run())
-                        .add(admit.nonce())
-                        .add(digits(admit.floor()))
-                        .add(admit.longestLeaseMillis())
-                        // The node's lost marker cannot tell whether the node is durable, but the set's settings can.
-                        .add(admit.durable() || set.durable() ? ONE : ZERO);
+                step(
+                        Script.READMIT,
+                        onNode(Script.READMIT, whole).add(generation).add(most));
+            case Request.Admit admit -> step(Script.ADMIT, admit(admit, whole));
             case Request.OnLock _ -> throw new IllegalArgumentException("not on the node itself: " + request);
         };
+    }
+
+    private CommandArguments admit(Request.Admit admit, boolean whole) {
+        return onNode(Script.ADMIT, whole)
+                .add(admit.run())
+                .add(admit.nonce())
+                .add(digits(admit.floor()))
+                .add(admit.longestLeaseMillis())
+                // The node's lost marker cannot tell whether the node is durable, but the set's settings can.
+                .add(admit.durable() || set.durable() ? ONE : ZERO);
+    }
+
+    /** A look at an external node. */
+    CommandArguments look(Look look, boolean whole) {
+        return onNode(Script.STATUS, whole)
+                .add(look.nonce())
+                .add(String.join(",", look.reached()))
+                .add(look.inUseMillis())
+                .add(look.signature())
+                .add(String.join(",", look.clusters()))
+                .add("look");
+    }
+
+    /** A change of an external node. */
+    CommandArguments change(Change change, boolean whole) {
+        return switch (change) {
+            case Change.Enter(var members) ->
+                onNode(Script.STATUS, whole).add(text(members)).add("enter");
+            case Change.Admit(var admit, var members) ->
+                admit(admit, whole).add(text(members)).add("admit");
+            case Change.Expel(var generation) ->
+                onNode(Script.STATUS, whole).add(generation).add("expel");
+        };
+    }
+
+    private static String text(Members members) {
+        return members.places().stream()
+                .map(member -> member.turn() + "." + member.generation())
+                .collect(Collectors.joining(","));
     }
 
     private CommandArguments onNode(Script script, boolean whole) {
@@ -144,7 +192,7 @@ final class Scripts {
         for (Request.OnLock request : requests) {
             arguments(request, command);
         }
-        return command;
+        return step(Script.LOCK, command);
     }
 
     private static boolean concernsWaiters(Request.OnLock request) {
@@ -265,8 +313,29 @@ final class Scripts {
         READMIT,
         ADMIT;
 
-        final byte[] text = resource(name().toLowerCase(Locale.ROOT) + ".lua");
+        final byte[] text = resource(title() + ".lua");
         private final byte[] sha = sha(text);
+
+        String title() {
+            return name().toLowerCase(Locale.ROOT);
+        }
+
+        /** All scripts as Lua functions, for a text that calls them. */
+        static String asLocalFunctions() {
+            StringBuilder all = new StringBuilder();
+            for (Script script : values()) {
+                all.append("local function ").append(script.title()).append("(KEYS, ARGV)\n");
+                all.append(new String(script.text, UTF_8)).append("\nend\n");
+            }
+            return all.toString();
+        }
+    }
+
+    /** On external nodes, one script contains all others. Its last argument names the step. */
+    private static final class External {
+        static final byte[] TEXT =
+                (Script.asLocalFunctions() + new String(resource("external.lua"), UTF_8)).getBytes(UTF_8);
+        static final byte[] SHA = sha(TEXT);
     }
 
     static byte[] resource(String name) {

@@ -70,6 +70,9 @@ public final class SharedQuarantine implements AutoCloseable {
     }
 
     private Redlock open(String uid) {
+        if (nodes.external()) { // Only the set itself is on such nodes, and its looks need connections of their own.
+            return nodes.open("operator", environment, RedlockObserver.NONE).start();
+        }
         NodeSet set = set(uid);
         List<LockNode> members = servers.stream()
                 .<LockNode>map(server -> new Member(server, new Scripts(set, server.node)))

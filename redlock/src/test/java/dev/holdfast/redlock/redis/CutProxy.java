@@ -8,15 +8,18 @@ import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.UnaryOperator;
 
 /** A proxy between a client and a server. It can drop or delay data, break connections, or answer instead of the server. */
 public final class CutProxy implements AutoCloseable {
 
     private volatile ServerSocket server = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
-    private final Endpoint target;
+    private volatile List<Endpoint> targets;
+    private final AtomicInteger connections = new AtomicInteger();
     private final Set<Socket> sockets = ConcurrentHashMap.newKeySet();
     private final Set<Socket> forgotten = ConcurrentHashMap.newKeySet();
     private volatile boolean swallowing;
@@ -24,12 +27,17 @@ public final class CutProxy implements AutoCloseable {
     private volatile UnaryOperator<byte[]> answer = real -> real;
 
     public CutProxy(Endpoint target) throws IOException {
-        this.target = target;
+        this.targets = List.of(target);
         accept(server);
     }
 
     public Endpoint endpoint() {
         return new Endpoint("127.0.0.1", server.getLocalPort());
+    }
+
+    /** New connections lead to these servers in turn, as after a change in DNS. Open connections stay as they are. */
+    public void leadTo(Endpoint... servers) {
+        targets = List.of(servers);
     }
 
     /** Drops all data from now on, but keeps connections open, like a network partition. */
@@ -89,6 +97,8 @@ public final class CutProxy implements AutoCloseable {
         while (!on.isClosed()) {
             try {
                 Socket near = on.accept();
+                List<Endpoint> all = targets;
+                Endpoint target = all.get(connections.getAndIncrement() % all.size());
                 Socket far = new Socket(InetAddress.getLoopbackAddress(), target.port());
                 near.setTcpNoDelay(true);
                 far.setTcpNoDelay(true);

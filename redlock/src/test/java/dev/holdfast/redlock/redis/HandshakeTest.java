@@ -2,11 +2,15 @@ package dev.holdfast.redlock.redis;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.util.Optional;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class HandshakeTest {
 
-    private static final String REST = "role:master\r\nconnected_slaves:0\r\nmaxmemory_policy:noeviction\r\n";
+    private static final String REST =
+            "role:master\r\nconnected_slaves:0\r\nmaxmemory_policy:noeviction\r\nrun_id:1\r\n";
 
     @Test
     void serverModeIsReadFromRedisAndFromValkey() {
@@ -18,5 +22,17 @@ class HandshakeTest {
         assertThat(Handshake.objection(Handshake.parse("server_mode:cluster\r\n" + REST), false))
                 .hasValue("it runs in cluster mode; use a standalone server");
         assertThat(Handshake.objection(Handshake.parse(REST), false)).isPresent();
+    }
+
+    /** Azure's Redis hides its replication, and Redis Enterprise its policy. */
+    @ParameterizedTest
+    @ValueSource(strings = {"redis_mode", "role", "connected_slaves", "maxmemory_policy", "run_id"})
+    void missingFieldIsNotTakenForAWrongValue(String field) {
+        var info = Handshake.parse("redis_mode:standalone\r\n" + REST);
+        info.remove(field);
+
+        Optional<String> objection = Handshake.objection(info, false);
+
+        assertThat(objection.orElseThrow()).startsWith("its INFO does not report " + field.replace("redis_", ""));
     }
 }

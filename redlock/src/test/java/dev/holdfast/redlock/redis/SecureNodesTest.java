@@ -33,7 +33,7 @@ class SecureNodesTest {
     private static final String PASSWORD = "correct horse battery staple".replace(' ', '-');
 
     /** Keep this the same as the list in the README beside the scripts. */
-    private static final List<String> RULES = List.of(
+    static final List<String> RULES = List.of(
             "on",
             ">" + PASSWORD,
             "~holdfast:*",

@@ -34,7 +34,8 @@ public record LockConfig(Mode mode, Lock lock, NodeSet nodeSet, Optional<AppHeal
 
     /**
      * Whether both configurations have the same nodes and the same connection settings. Credentials and the CA may
-     * differ, because each new connection reads them again.
+     * differ, because each new connection reads them again. An upgrade or a rollback of the operator changes
+     * whether the file calls them external.
      */
     boolean hasTheNodesOf(LockConfig other) {
         return nodeSet.name().equals(other.nodeSet.name())
@@ -93,8 +94,9 @@ public record LockConfig(Mode mode, Lock lock, NodeSet nodeSet, Optional<AppHeal
         Security security = new Security(
                 () -> credentials(folder),
                 tls ? Optional.of(() -> certificateAuthority(folder.resolve("ca.crt"))) : Optional.empty());
-        return new NodeSet(
-                name, text(json, "uid"), nodes, duration(json, "maxLeaseDuration"), durable, functions, security);
+        boolean external = Boolean.TRUE.equals(json.getBoolean("external", false));
+        Duration longest = duration(json, "maxLeaseDuration");
+        return new NodeSet(name, text(json, "uid"), nodes, longest, durable, functions, security, external);
     }
 
     private static AppHealth appHealth(JsonObject json) {

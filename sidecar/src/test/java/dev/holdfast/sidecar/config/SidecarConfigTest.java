@@ -82,6 +82,19 @@ class SidecarConfigTest {
         assertThat(read(shared).locks().getFirst().nodeSet().functions()).isTrue();
     }
 
+    /** An upgrade of the operator adds the field while the pod runs. That is no move to other nodes. */
+    @Test
+    void readsWhetherTheNodesAreExternal() throws Exception {
+        LockConfig released = read(LOCK).locks().getFirst();
+        LockConfig external = read(LOCK.replace("\"tls\":false", "\"tls\":false,\"external\":true"))
+                .locks()
+                .getFirst();
+
+        assertThat(released.nodeSet().external()).isFalse();
+        assertThat(external.nodeSet().external()).isTrue();
+        assertThat(external.hasTheNodesOf(released)).isTrue();
+    }
+
     @Test
     void readsThePodWhoseStatusItMayPatch() throws Exception {
         read(LOCK);

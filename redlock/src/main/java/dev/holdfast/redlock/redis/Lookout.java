@@ -1,0 +1,170 @@
+package dev.holdfast.redlock.redis;
+
+import dev.holdfast.redlock.Environment;
+import dev.holdfast.redlock.ExternalNode.Change;
+import dev.holdfast.redlock.ExternalNode.Look;
+import dev.holdfast.redlock.ExternalNode.Sight;
+import dev.holdfast.redlock.Reply;
+import dev.holdfast.redlock.redis.Handshake.Marker;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+import redis.clients.jedis.CommandArguments;
+import redis.clients.jedis.exceptions.JedisDataException;
+
+/**
+ * Looks at an external node and changes it, over a connection that carries no requests on locks. So a look can replace
+ * the connection, and no renewal waits for that. Calls block for some seconds at most. Thread-safe.
+ */
+final class Lookout implements AutoCloseable {
+
+    /** In nanoseconds. Each read may take a second, so an answer that arrives byte by byte could take days. */
+    private static final long PATIENCE = Duration.ofSeconds(3).toNanos();
+
+    // Answers of the script to a change.
+    private static final Long CHANGED = 1L;
+    private static final Long IN_USE = 2L;
+
+    private final int nodes;
+    private final Environment environment;
+    private final Handshake handshake;
+    private final Scripts scripts;
+    private volatile @Nullable NodeConnection connection;
+    private volatile boolean closed;
+
+    /** The generation that voted at the last look. */
+    private Optional<String> voting = Optional.empty();
+
+    private volatile @Nullable Former former;
+
+    /** The server that voted before the last new connection, and the connection that still leads to it. */
+    private record Former(NodeConnection connection, String run, String generation) {}
+
+    Lookout(NodeSet set, int node, Environment environment) {
+        this.nodes = set.nodes().size();
+        this.environment = environment;
+        this.handshake = new Handshake(set, node);
+        this.scripts = new Scripts(set, node);
+    }
+
+    synchronized Sight look(Look look) {
+        try {
+            if (look.afresh()) {
+                connect();
+            }
+            List<?> answer = (List<?>) call(connection, whole -> scripts.look(look, whole));
+            Sight sight = Replies.sight(handshake.runId(), answer, nodes);
+            voting = sight.status() instanceof Reply.Admitted admitted
+                    ? Optional.of(admitted.generation())
+                    : Optional.empty();
+            expelFormer();
+            boolean isRefused = sight.status() instanceof Reply.Admitted
+                    && handshake
+                            .accept(Marker.parse(Replies.text((List<?>) answer.getFirst(), 4)))
+                            .isEmpty();
+            return isRefused ? Sight.refused(sight.run(), new Reply.NoVote(handshake.objection())) : sight;
+        } catch (RuntimeException e) {
+            disconnect();
+            return Sight.without(new Reply.Unreachable(Failures.describe(e)));
+        }
+    }
+
+    /** Whether the change certainly had an effect. */
+    synchronized boolean change(Change change) {
+        try {
+            return call(connection, whole -> scripts.change(change, whole)).equals(CHANGED);
+        } catch (RuntimeException _) {
+            disconnect(); // The next look finds the reason.
+            return false;
+        }
+    }
+
+    private void connect() {
+        NodeConnection before = connection;
+        if (before != null && voting.isPresent()) {
+            forgetFormer();
+            former = new Former(before, handshake.runId(), voting.get());
+            connection = null;
+        }
+        disconnect();
+        connection = handshake.open();
+        within(connection, open -> {
+            handshake.check(open);
+            return open;
+        });
+    }
+
+    /**
+     * Ends the vote of a server that the address has left, as soon as no process uses it. Otherwise it would vote again
+     * at once if the address moved back, and a majority of such servers would be a second set.
+     */
+    private void expelFormer() {
+        Former left = former;
+        if (left == null) {
+            return;
+        }
+        try {
+            Change expel = new Change.Expel(left.generation);
+            if (left.run.equals(handshake.runId())
+                    || !call(left.connection, whole -> scripts.change(expel, whole))
+                            .equals(IN_USE)) {
+                forgetFormer();
+            }
+        } catch (RuntimeException _) {
+            forgetFormer(); // It has probably ended, as in a restart.
+        }
+    }
+
+    private void forgetFormer() {
+        Former left = former;
+        former = null;
+        abort(left == null ? null : left.connection);
+    }
+
+    /** @param command takes whether to send the script's whole text */
+    private Object call(@Nullable NodeConnection on, Function<Boolean, CommandArguments> command) {
+        return within(on, open -> {
+            try {
+                return open.call(command.apply(false));
+            } catch (JedisDataException e) {
+                if (!Failures.isNoScript(e)) {
+                    throw e;
+                }
+                return open.call(command.apply(true));
+            }
+        });
+    }
+
+    private Object within(@Nullable NodeConnection open, Function<NodeConnection, Object> work) {
+        if (open == null || closed) {
+            throw new IllegalStateException(closed ? "closed" : "it closed the connection");
+        }
+        Environment.Timer limit = environment.after(PATIENCE, open::abort);
+        try {
+            return work.apply(open);
+        } finally {
+            limit.cancel();
+        }
+    }
+
+    private void disconnect() {
+        NodeConnection open = connection;
+        connection = null;
+        abort(open);
+    }
+
+    private static void abort(@Nullable NodeConnection open) {
+        if (open != null) {
+            open.abort();
+        }
+    }
+
+    @Override
+    public void close() {
+        closed = true;
+        disconnect();
+        forgetFormer();
+    }
+}

@@ -1,0 +1,74 @@
+package dev.holdfast.redlock.redis;
+
+import dev.holdfast.redlock.Environment;
+import dev.holdfast.redlock.ExternalNode;
+import dev.holdfast.redlock.Reply;
+import dev.holdfast.redlock.Request;
+import java.util.Optional;
+import java.util.function.BiConsumer;
+import java.util.function.Consumer;
+
+/** One external node on Redis. Requests on locks have one connection, and looks have another. Thread-safe. */
+final class RedisExternalNode implements ExternalNode {
+
+    private final RedisLockNode locks;
+    private final Lookout lookout;
+
+    RedisExternalNode(NodeSet set, int node, Environment environment) {
+        this.locks = new RedisLockNode(set, node, environment);
+        this.lookout = new Lookout(set, node, environment);
+    }
+
+    @Override
+    public void look(Look look, Consumer<Sight> onSight) {
+        Thread.ofVirtual().name("holdfast-look").start(() -> {
+            Sight sight = lookout.look(look);
+            if (!sight.run().isEmpty()) {
+                locks.follow(sight.run());
+            }
+            if (sight.status() instanceof Reply.Admitted) {
+                // Gives the other connection the present marker, and notices if a network has dropped it silently.
+                locks.send(new Request.Status(look.nonce()), _ -> onSight.accept(sight));
+                locks.flush();
+            } else {
+                onSight.accept(sight);
+            }
+        });
+    }
+
+    @Override
+    public void change(Change change, Consumer<Boolean> changed) {
+        Thread.ofVirtual().name("holdfast-look").start(() -> changed.accept(lookout.change(change)));
+    }
+
+    @Override
+    public void vote(Request request, BiConsumer<Reply, Optional<Voter>> reply) {
+        locks.vote(request, reply);
+    }
+
+    @Override
+    public String address() {
+        return locks.address();
+    }
+
+    @Override
+    public void flush() {
+        locks.flush();
+    }
+
+    @Override
+    public Subscription subscribe(String lock, Runnable missed, Consumer<Reply.Observed> observer) {
+        return locks.subscribe(lock, missed, observer);
+    }
+
+    @Override
+    public void observe(Runnable changed) {
+        locks.observe(changed);
+    }
+
+    @Override
+    public void close() {
+        locks.close();
+        lookout.close();
+    }
+}

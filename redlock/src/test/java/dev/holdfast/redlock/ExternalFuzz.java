@@ -1,0 +1,135 @@
+package dev.holdfast.redlock;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.holdfast.redlock.ExternalNode.Change;
+import dev.holdfast.redlock.ExternalNode.Look;
+import dev.holdfast.redlock.ExternalNode.Sight;
+import dev.holdfast.redlock.Members.Member;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Random;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
+import java.util.stream.IntStream;
+
+/**
+ * Sends the same random looks and changes to an external node and to the simulation's model, and compares the answers.
+ * The node has place 1 of 3.
+ */
+public final class ExternalFuzz {
+
+    private static final int OWN = 1;
+    private static final List<String> SERVERS = List.of("-", "x", "y.1.2", "own", "own");
+    private static final long LONG = 600_000;
+
+    private final long seed;
+    private final Random random;
+    private final ExternalNode node;
+    private final Runnable wipe;
+    private final NodeState model = new NodeState(NodeRules.ALL, "1", (_, _) -> {});
+    private Sight expected = Sight.without(new Reply.Stale());
+    private Sight actual = expected;
+    /** Each server has its own nonces. Both lists have them in the same order. */
+    private final List<String> modelNonces = new ArrayList<>();
+
+    private final List<String> nodeNonces = new ArrayList<>();
+
+    /** @param wipe deletes all data of the node */
+    public ExternalFuzz(long seed, ExternalNode node, Runnable wipe) {
+        this.seed = seed;
+        this.random = new Random(seed);
+        this.node = node;
+        this.wipe = wipe;
+    }
+
+    /** Returns how many changes had an effect. */
+    public int run(int steps) {
+        int changes = 0;
+        for (int step = 0; step < steps; step++) {
+            if (random.nextInt(25) == 0) {
+                wipe.run();
+                model.wipe();
+            }
+            look(step);
+            changes += change(step) ? 1 : 0;
+        }
+        return changes;
+    }
+
+    private void look(int step) {
+        List<String> reached = IntStream.range(0, 3)
+                .mapToObj(_ -> random.nextInt(8) == 0 ? anyServer() : Look.NOBODY)
+                .toList();
+        String signature = List.of("", "s", "t").get(random.nextInt(3));
+        List<String> clusters = random.nextBoolean() ? List.of("a", "b") : List.of("b", "a");
+        Function<Sight, Look> look = last -> new Look(
+                "n" + step,
+                true,
+                reached.stream().map(server -> named(server, last)).toList(),
+                LONG,
+                signature,
+                clusters);
+        CompletableFuture<Sight> answer = new CompletableFuture<>();
+        node.look(look.apply(actual), answer::complete);
+        expected = model.external.look(look.apply(expected), 0);
+        actual = answer.join();
+        assertThat(comparable(actual, nodeNonces))
+                .as("seed %d, step %d: %s", seed, step, actual)
+                .isEqualTo(comparable(expected, modelNonces));
+    }
+
+    private boolean change(int step) {
+        int kind = random.nextInt(5);
+        List<Member> any = IntStream.range(0, 3)
+                .mapToObj(_ -> new Member(random.nextInt(6), anyServer()))
+                .toList();
+        boolean fits = random.nextInt(4) > 0;
+        Function<Sight, Change> change = last -> {
+            Members members = new Members(any.stream()
+                    .map(member -> new Member(member.turn(), named(member.generation(), last)))
+                    .toList());
+            return switch (kind) {
+                case 0 -> new Change.Expel(fits ? last.generation() : "other");
+                case 1, 2 ->
+                    new Change.Admit(
+                            new Request.Admit(last.run(), last.generation(), 40, 60_000, false),
+                            fits ? members.with(OWN, last.members().at(OWN)) : members);
+                default -> new Change.Enter(members);
+            };
+        };
+        CompletableFuture<Boolean> changed = new CompletableFuture<>();
+        node.change(change.apply(actual), changed::complete);
+        assertThat(changed.join())
+                .as("seed %d, step %d: %s after %s", seed, step, change.apply(actual), actual)
+                .isEqualTo(model.external.change(OWN, change.apply(expected), 0));
+        return changed.join();
+    }
+
+    private String anyServer() {
+        return SERVERS.get(random.nextInt(SERVERS.size()));
+    }
+
+    private static String named(String server, Sight last) {
+        return server.equals("own") && !last.generation().isEmpty() ? last.generation() : server;
+    }
+
+    private static List<Object> comparable(Sight sight, List<String> nonces) {
+        if (!nonces.contains(sight.generation())) {
+            nonces.add(sight.generation());
+        }
+        List<String> members = sight.members().places().stream()
+                .map(member -> member.turn() + "."
+                        + (nonces.contains(member.generation())
+                                ? "nonce" + nonces.indexOf(member.generation())
+                                : member.generation()))
+                .toList();
+        return List.of(
+                sight.status().getClass(),
+                nonces.indexOf(sight.generation()),
+                sight.max(),
+                members,
+                sight.inUse(),
+                sight.signed());
+    }
+}

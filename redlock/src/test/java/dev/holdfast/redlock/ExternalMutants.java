@@ -1,0 +1,96 @@
+package dev.holdfast.redlock;
+
+import static dev.holdfast.redlock.Mutant.ofClient;
+import static dev.holdfast.redlock.Mutant.ofNode;
+
+import dev.holdfast.redlock.Members.Member;
+import java.util.List;
+
+/**
+ * The protocol with one rule for external nodes broken. Each then gives two holders, after a mistake or in one of the
+ * {@link ExternalSchedules}.
+ */
+final class ExternalMutants {
+
+    private ExternalMutants() {}
+
+    static List<Mutant> all() {
+        return List.of(
+                ofClient("enough voters record a new server", s -> new SimRules(s) {
+                    @Override
+                    int recordsNeeded(int nodes) {
+                        return 1;
+                    }
+                }),
+                ofClient("the quarantine of a new server begins with its records", s -> new SimRules(s) {
+                    @Override
+                    Tick quarantineFrom(Tick lostAt, Tick recordedAt) {
+                        return lostAt;
+                    }
+                }),
+                ofClient("a set starts only if every cluster has signed", s -> new SimRules(s) {
+                            @Override
+                            boolean isAgreed(int signed, int clusters) {
+                                return signed > 0;
+                            }
+                        })
+                        .after(Mistake.LISTS_DIFFER),
+                ofClient("a set starts after two quarantines", s -> new SimRules(s) {
+                    @Override
+                    long quarantineToStart(long longestLease) {
+                        return longestLease;
+                    }
+                }),
+                ofClient("a replaced server does not count", s -> new SimRules(s) {
+                            @Override
+                            boolean isReplaced(Member server, Member recorded) {
+                                return false;
+                            }
+                        })
+                        .after(Mistake.ONE_DIFFERS),
+                ofClient("a server counts only after a recent look", s -> new SimRules(s) {
+                    @Override
+                    boolean isLookRecent(Tick lookedAt, Tick now, long longestLease) {
+                        return true;
+                    }
+                }),
+                ofClient("a vote comes from the server of the look", s -> new SimRules(s) {
+                    @Override
+                    boolean isSameServer(String lookedAt, String voted) {
+                        return true;
+                    }
+                }),
+                ofNode("a new replication id ends the vote", s -> new SimNodeRules(s) {
+                            @Override
+                            boolean keepsVote(String admittedUnder, String replicationId) {
+                                return true;
+                            }
+                        })
+                        .after(Mistake.REPLICA),
+                ofNode("a new replication id ends the nonce", s -> new SimNodeRules(s) {
+                            @Override
+                            boolean keepsNonce(String nonce, String replicationId) {
+                                return true;
+                            }
+                        })
+                        .after(Mistake.REPLICA),
+                ofNode("a server is admitted with the turn that was watched", s -> new SimNodeRules(s) {
+                    @Override
+                    boolean isWatchedTurn(Member own, Member watched) {
+                        return true;
+                    }
+                }),
+                ofNode("a server that votes keeps its turn", s -> new SimNodeRules(s) {
+                    @Override
+                    boolean mayChangeOwnTurn(boolean votes) {
+                        return true;
+                    }
+                }),
+                ofNode("a new server inherits the records of the others", s -> new SimNodeRules(s) {
+                    @Override
+                    boolean inheritsRecords() {
+                        return false;
+                    }
+                }));
+    }
+}

@@ -1,0 +1,159 @@
+package dev.holdfast.redlock;
+
+import dev.holdfast.redlock.ExternalNode.Change;
+import dev.holdfast.redlock.ExternalNode.Look;
+import dev.holdfast.redlock.ExternalNode.Sight;
+import dev.holdfast.redlock.ExternalNode.Voter;
+import dev.holdfast.redlock.Members.Member;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.IntPredicate;
+import org.jspecify.annotations.Nullable;
+
+/** What an external node adds to {@link NodeState}, as in external.lua, step for step. Not thread-safe. */
+final class ExternalState {
+
+    private final NodeState node;
+    private final NodeRules rules;
+    private final Map<Integer, Use> used = new HashMap<>();
+    private final Map<String, String> signed = new HashMap<>();
+    private Members members = new Members(List.of());
+    private @Nullable History history;
+    private int histories;
+
+    ExternalState(NodeState node, NodeRules rules) {
+        this.node = node;
+        this.rules = rules;
+    }
+
+    private record Use(String generation, long until) {}
+
+    /** The replication id under which a server process began to vote. */
+    private record History(String run, String replicationId) {}
+
+    private String replicationId() {
+        return node.run + "/" + histories + "/";
+    }
+
+    /** Changes the replication id, as a restart, the first replica and each promotion do. */
+    void beginHistory() {
+        histories++;
+    }
+
+    void wipe() {
+        used.clear();
+        signed.clear();
+        members = new Members(List.of());
+        history = null;
+    }
+
+    void restore(ExternalState snapshot) {
+        used.putAll(snapshot.used);
+        signed.putAll(snapshot.signed);
+        members = snapshot.members;
+        history = snapshot.history;
+    }
+
+    /** Comes before every step. */
+    void guard() {
+        if (node.isAdmitted()) {
+            if (history == null || !history.run.equals(node.run)) {
+                history = new History(node.run, replicationId());
+            } else if (!rules.keepsVote(history.replicationId, replicationId())) {
+                endGeneration();
+            }
+        }
+        node.keepNonceIf(nonce -> rules.keepsNonce(nonce, replicationId()));
+    }
+
+    private void endGeneration() {
+        node.endGeneration();
+        history = null;
+    }
+
+    /** What the server shows with a vote; empty if it has none. */
+    Optional<Voter> voter(int place, int places) {
+        Members shown = members.places().isEmpty() ? Members.unrecorded(places) : members;
+        return node.isAdmitted() ? Optional.of(new Voter(place, node.generation(), shown)) : Optional.empty();
+    }
+
+    Sight look(Look look, long now) {
+        guard();
+        Reply status = node.apply(new Request.Status(replicationId() + look.nonce()), now);
+        if (members.places().isEmpty()) {
+            members = Members.unrecorded(look.reached().size());
+        }
+        Set<Integer> inUse = new HashSet<>();
+        for (int place = 0; place < members.places().size(); place++) {
+            String reached = look.reached().get(place);
+            if (reached.equals(members.at(place).generation()) && look.inUseMillis() > 0) {
+                used.put(place, new Use(reached, now + rules.inUseMillis(look.inUseMillis())));
+            }
+            if (isInUse(place, now)) {
+                inUse.add(place);
+            }
+        }
+        Set<String> clusters = new HashSet<>();
+        if (!look.signature().isEmpty()) {
+            signed.put(look.clusters().getFirst(), look.signature());
+            look.clusters().stream()
+                    .filter(cluster -> look.signature().equals(signed.get(cluster)))
+                    .forEach(clusters::add);
+        }
+        return new Sight(node.run, status, members, inUse, clusters);
+    }
+
+    private boolean isInUse(int place, long now) {
+        Use use = used.get(place);
+        return use != null
+                && use.until > now
+                && use.generation.equals(members.at(place).generation());
+    }
+
+    /** @param own the place of this server */
+    boolean change(int own, Change change, long now) {
+        guard();
+        return switch (change) {
+            case Change.Enter(var given) ->
+                merge(
+                        given,
+                        place -> (place != own || rules.mayChangeOwnTurn(node.isAdmitted()))
+                                && (isSameServer(given.at(place), members.at(place)) || !isInUse(place, now)));
+            case Change.Expel(var generation) -> {
+                boolean may = node.isAdmitted() && node.generation().equals(generation) && !isInUse(own, now);
+                if (may) {
+                    endGeneration();
+                }
+                yield may;
+            }
+            case Change.Admit(var admit, var given) -> {
+                boolean admitted = !members.places().isEmpty()
+                        && rules.isWatchedTurn(members.at(own), given.at(own))
+                        && node.apply(admit, now) instanceof Reply.Done;
+                if (admitted) {
+                    history = new History(node.run, replicationId());
+                    merge(given, _ -> rules.inheritsRecords());
+                }
+                yield admitted;
+            }
+        };
+    }
+
+    private static boolean isSameServer(Member one, Member other) {
+        return one.generation().equals(other.generation());
+    }
+
+    private boolean merge(Members given, IntPredicate may) {
+        Members before = members;
+        for (int place = 0; place < members.places().size(); place++) {
+            if (given.at(place).turn() > members.at(place).turn() && may.test(place)) {
+                members = members.with(place, given.at(place));
+            }
+        }
+        return !members.equals(before);
+    }
+}
