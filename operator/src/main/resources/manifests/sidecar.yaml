@@ -9,6 +9,9 @@ env:
     valueFrom: {fieldRef: {apiVersion: v1, fieldPath: metadata.namespace}}
   - name: HOLDFAST_POD_UID
     valueFrom: {fieldRef: {apiVersion: v1, fieldPath: metadata.uid}}
+  # Empty in a copy by kubectl debug, which keeps the sidecar and drops the labels. That sidecar takes no lock.
+  - name: HOLDFAST_INJECT_LABEL
+    valueFrom: {fieldRef: {apiVersion: v1, fieldPath: "metadata.labels['holdfast.dev/inject']"}}
   # Explicit, because a Service named holdfast would set HOLDFAST_PORT.
   - {name: HOLDFAST_PORT, value: "4040"}
   - {name: HOLDFAST_HEALTH_PORT, value: "4041"}

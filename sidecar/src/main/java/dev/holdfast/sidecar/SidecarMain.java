@@ -64,6 +64,10 @@ public final class SidecarMain {
     /** How often Vert.x checks for a blocked event loop. By default it would wake up every second to do so. */
     private static final int BLOCKED_CHECK_SECONDS = 10;
 
+    private static final String COPY =
+            "this pod takes no lock, because it lacks the label holdfast.dev/inject: \"true\","
+                    + " as a copy by kubectl debug does; to debug a pod with its locks, run kubectl debug without --copy-to";
+
     private final SidecarConfig config;
 
     /** Callbacks run on the engine's own threads, because none of them blocks here. */
@@ -181,10 +185,8 @@ public final class SidecarMain {
     }
 
     private void serve() throws InterruptedException {
-        Future<?> api = new ApiServer(vertx, config.pod(), elections, mutexes, leases).listen(config.port());
-        List<Election> awaited = config.start() == SidecarConfig.Start.WHEN_HELD ? elections : List.of();
-        Future<?> health =
-                new HealthServer(vertx, awaited, metrics::scrape).listen(config.healthAddress(), config.healthPort());
+        Future<?> api = apiServer().listen(config.port());
+        Future<?> health = healthServer().listen(config.healthAddress(), config.healthPort());
         try {
             Future.all(api, health).toCompletionStage().toCompletableFuture().get(10, TimeUnit.SECONDS);
         } catch (ExecutionException | TimeoutException e) {
@@ -196,6 +198,10 @@ public final class SidecarMain {
                     PORT_TAKEN);
             return;
         }
+        if (config.isCopy()) {
+            log.warn(startsWhenHeld() ? COPY + "; with WhenHeld, the containers of this pod never start" : COPY);
+            return;
+        }
         serving.complete(null);
         settings.begin(config.locks());
         elections.forEach(Election::start);
@@ -203,6 +209,25 @@ public final class SidecarMain {
         conditions.ifPresent(PodConditions::start);
         watch.start();
         UntouchedPages.giveBackAfter(START);
+    }
+
+    private ApiServer apiServer() {
+        return config.isCopy()
+                ? ApiServer.withoutLocks(vertx, config.pod(), leases, COPY)
+                : new ApiServer(vertx, config.pod(), elections, mutexes, leases);
+    }
+
+    private HealthServer healthServer() {
+        if (!startsWhenHeld()) {
+            return new HealthServer(vertx, List.of(), metrics::scrape);
+        }
+        return config.isCopy()
+                ? HealthServer.neverStarting(vertx, COPY, metrics::scrape)
+                : new HealthServer(vertx, elections, metrics::scrape);
+    }
+
+    private boolean startsWhenHeld() {
+        return config.start() == SidecarConfig.Start.WHEN_HELD;
     }
 
     /** Hands over all locks, and the keys that this process renews, while no container of the application runs. */

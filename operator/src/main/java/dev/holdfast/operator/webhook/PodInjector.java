@@ -126,7 +126,7 @@ final class PodInjector {
         List<Addition> patch = Patch.to(
                 pod,
                 SidecarContainer.of(settings, start.get(), pod.getSpec()),
-                SidecarVolumes.of(wanted, credentials),
+                SidecarVolumes.of(wanted, credentials, start.get()),
                 wanted);
         return patch.isEmpty()
                 ? new Skip(Skip.Reason.ALREADY_INJECTED)

@@ -5,6 +5,7 @@ import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.crds.RedisNodeSetSpec.External;
 import dev.holdfast.crds.RedisNodeSetSpec.Tls;
 import dev.holdfast.operator.webhook.PodInjector.WantedLock;
+import dev.holdfast.operator.webhook.SidecarContainer.Start;
 import io.fabric8.kubernetes.api.model.KeyToPath;
 import io.fabric8.kubernetes.api.model.Volume;
 import io.fabric8.kubernetes.api.model.VolumeBuilder;
@@ -40,12 +41,15 @@ final class SidecarVolumes {
 
     private SidecarVolumes() {}
 
-    static List<Volume> of(List<WantedLock> locks, Collection<WantedCredentials> credentials) {
+    static List<Volume> of(List<WantedLock> locks, Collection<WantedCredentials> credentials, Start start) {
         List<VolumeProjection> sources = new ArrayList<>();
         credentials.forEach(wanted -> sources.add(credentialFiles(wanted)));
         sources.add(token());
         sources.add(authority());
         locks.stream().filter(lock -> !lock.isMutex()).forEach(lock -> sources.add(resignAnnotation(lock)));
+        if (start == Start.WhenHeld) {
+            sources.add(whenHeldMark());
+        }
         return List.of(
                 volume(PodContract.SIDECAR, sources),
                 volume(LOCKS, locks.stream().map(SidecarVolumes::lockFile).toList()));
@@ -125,6 +129,21 @@ final class SidecarVolumes {
                 .addNewItem()
                 .withPath("resign/" + lock.name())
                 .withNewFieldRef("v1", "metadata.annotations['" + PodContract.resignAnnotation(lock.name()) + "']")
+                .endItem()
+                .endDownwardAPI()
+                .build();
+    }
+
+    /**
+     * No process reads this file. A copy by {@code kubectl debug} may lose its annotations and its sidecar, but keeps
+     * its volumes. By this entry, the policy {@code holdfast-pod-mistakes} knows that the copy must not run.
+     */
+    private static VolumeProjection whenHeldMark() {
+        return new VolumeProjectionBuilder()
+                .withNewDownwardAPI()
+                .addNewItem()
+                .withPath("when-held")
+                .withNewFieldRef("v1", "metadata.annotations['" + PodContract.START_ANNOTATION + "']")
                 .endItem()
                 .endDownwardAPI()
                 .build();

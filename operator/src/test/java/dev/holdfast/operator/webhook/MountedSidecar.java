@@ -47,6 +47,8 @@ record MountedSidecar(Map<String, String> environment) {
                         case "metadata.name" -> POD;
                         case "metadata.namespace" -> Scenario.NAMESPACE;
                         case "metadata.uid" -> "8f3c";
+                        case "metadata.labels['holdfast.dev/inject']" ->
+                            pod.at("/metadata/labels/holdfast.dev~1inject").asText();
                         default -> throw new IllegalStateException("no field of a pod: " + field);
                     });
         }
@@ -71,7 +73,8 @@ record MountedSidecar(Map<String, String> environment) {
         for (JsonNode item : source.path("downwardAPI").path("items")) {
             String field = item.path("fieldRef").path("fieldPath").asText();
             String lock = item.path("path").asText().replace("resign/", "");
-            if (!field.equals("metadata.annotations['resign.holdfast.dev/" + lock + "']")) {
+            String annotation = lock.equals("when-held") ? "holdfast.dev/start" : "resign.holdfast.dev/" + lock;
+            if (!field.equals("metadata.annotations['" + annotation + "']")) {
                 throw new IllegalStateException("no field that the sidecar reads: " + field);
             }
             write(folder, item.path("path").asText(), "");

@@ -16,6 +16,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.StreamSupport;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -123,6 +124,22 @@ class ScenariosTest {
         assertThat(config.port()).isEqualTo(4040);
         assertThat(config.healthPort()).isEqualTo(4041);
         assertThat(config.locks()).allSatisfy(lock -> assertHasCredentials(lock));
+    }
+
+    @Test
+    void sidecarOfACopyWithoutLabelsHasNoLocks(@TempDir Path folder) throws Exception {
+        // Given
+        Scenario scenario = new Scenario(Scenario.FOLDERS.resolve("deployment-pod"));
+        JsonNode copy = scenario.outcome();
+        copy.withObject("/metadata").remove("labels");
+
+        // When
+        SidecarConfig config = SidecarConfig.read(
+                MountedSidecar.of(copy, scenario.locks(), folder).environment());
+
+        // Then
+        assertThat(config.isCopy()).isTrue();
+        assertThat(config.locks()).isEmpty();
     }
 
     /** The credentials are where the sidecar reads them. */

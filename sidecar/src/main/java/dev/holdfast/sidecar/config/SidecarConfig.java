@@ -18,6 +18,8 @@ import java.util.stream.Stream;
  *     the pod's own
  * @param healthPort of probes and metrics
  * @param start when the application may start
+ * @param isCopy whether the pod has this sidecar without the label that asks for it, as a copy by {@code kubectl debug}
+ *     has. The operator does not see such a pod, so it has no {@code locks} and no {@code cluster}
  * @param directory the directory of the mounted files
  * @param lockFolder the directory with the files of the locks
  * @param cluster the cluster in which this process maintains the pod's conditions
@@ -29,6 +31,7 @@ public record SidecarConfig(
         int healthPort,
         List<LockConfig> locks,
         Start start,
+        boolean isCopy,
         Cluster cluster,
         Path directory,
         Path lockFolder) {
@@ -53,14 +56,18 @@ public record SidecarConfig(
         int healthPort = port(environment, "HOLDFAST_HEALTH_PORT", port + 1);
         Path directory = Path.of(environment.getOrDefault("HOLDFAST_CONFIG", DIRECTORY));
         Path lockFolder = Path.of(environment.getOrDefault("HOLDFAST_LOCKS", directory + "/locks"));
+        // Older webhooks do not set the variable, and there is no label outside Kubernetes.
+        boolean isCopy =
+                !environment.getOrDefault("HOLDFAST_INJECT_LABEL", "true").equals("true");
         return new SidecarConfig(
                 pod,
                 port,
                 environment.getOrDefault("HOLDFAST_HEALTH_ADDRESS", "0.0.0.0"),
                 healthPort,
-                locks(directory, lockFolder),
+                isCopy ? List.of() : locks(directory, lockFolder),
                 start(environment),
-                cluster(environment, pod, directory),
+                isCopy,
+                isCopy ? new Cluster.None("this pod takes no lock") : cluster(environment, pod, directory),
                 directory,
                 lockFolder);
     }

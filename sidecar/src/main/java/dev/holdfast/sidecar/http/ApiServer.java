@@ -16,6 +16,7 @@ import java.net.URI;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /** The API for the application, on loopback only. */
@@ -27,6 +28,10 @@ public final class ApiServer {
     private static final String LOOPBACK = "127.0.0.1";
     private static final Set<String> LOCAL = Set.of("localhost", LOOPBACK, "::1", "[::1]");
     private static final String DESCRIPTION = "openapi.yaml";
+
+    /** Dapr's SDKs do not let the application start before its two paths answer. */
+    private static final Set<String> NOT_ABOUT_LOCKS =
+            Set.of("/" + DESCRIPTION, DaprRoutes.METADATA, DaprRoutes.HEALTH);
 
     private final Connections connections;
     private final Routes routes;
@@ -41,8 +46,19 @@ public final class ApiServer {
     }
 
     ApiServer(Vertx vertx, String pod, List<Election> elections, List<Mutex> mutexes, Leases leases, int mostWaiting) {
+        this(vertx, pod, elections, mutexes, leases, mostWaiting, ApiServer::refusal);
+    }
+
+    private ApiServer(
+            Vertx vertx,
+            String pod,
+            List<Election> elections,
+            List<Mutex> mutexes,
+            Leases leases,
+            int mostWaiting,
+            Function<HttpServerRequest, Optional<Problem>> guard) {
         this.connections = new Connections(vertx, 2 * MOST_WAITING, mostWaiting, Connections.PATIENCE);
-        this.routes = new Routes(vertx, connections, ApiServer::refusal);
+        this.routes = new Routes(vertx, connections, guard);
         Locks locks = Locks.of(elections, mutexes);
         new LeaderRoutes(locks).addTo(routes);
         new MutexRoutes(locks).addTo(routes);
@@ -57,6 +73,25 @@ public final class ApiServer {
                 call -> call.response()
                         .putHeader(HttpHeaders.CONTENT_TYPE, "application/yaml")
                         .end(description()));
+    }
+
+    /**
+     * Creates the server of a pod that takes no lock. It answers calls about locks with status 503 and the reason.
+     * Clients know that status from a lost quorum, so the application keeps running.
+     */
+    public static ApiServer withoutLocks(Vertx vertx, String pod, Leases leases, String reason) {
+        Optional<Problem> unavailable = Optional.of(Problem.unavailable(reason));
+        return new ApiServer(
+                vertx,
+                pod,
+                List.of(),
+                List.of(),
+                leases,
+                MOST_WAITING,
+                request -> refusal(request)
+                        .or(() -> NOT_ABOUT_LOCKS.contains(String.valueOf(request.path()))
+                                ? Optional.empty()
+                                : unavailable));
     }
 
     /** All routes, such as {@code GET /v1/locks/:lock}. */

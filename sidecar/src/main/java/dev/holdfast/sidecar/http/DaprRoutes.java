@@ -28,6 +28,9 @@ import java.util.function.Consumer;
  */
 final class DaprRoutes {
 
+    static final String METADATA = "/v1.0/metadata";
+    static final String HEALTH = "/v1.0/healthz/outbound";
+
     private static final int SUCCESS = 0;
     private static final int NOT_FOUND = 1;
     private static final int BELONGS_TO_OTHERS = 2;
@@ -46,10 +49,8 @@ final class DaprRoutes {
         routes.post("/v1.0-alpha1/lock/:lock", onStore(this::lock))
                 .post("/v1.0-alpha1/unlock/:lock", onStore(this::unlock))
                 // Dapr's SDKs call one of these before anything else.
-                .get("/v1.0/metadata", this::metadata)
-                .get(
-                        "/v1.0/healthz/outbound",
-                        call -> call.response().setStatusCode(204).end());
+                .get(METADATA, this::metadata)
+                .get(HEALTH, call -> call.response().setStatusCode(204).end());
     }
 
     private void metadata(Call call) {

@@ -28,6 +28,7 @@ public final class HealthServer {
     private static final Duration LONGEST_WAIT = Duration.ofSeconds(25);
 
     private final List<LockEvents> awaited;
+    private final Optional<String> obstacle;
     private final Routes routes;
 
     /**
@@ -37,6 +38,16 @@ public final class HealthServer {
      * @param metrics returns the current metrics in the Prometheus text format
      */
     public HealthServer(Vertx vertx, List<Election> awaited, Supplier<String> metrics) {
+        this(vertx, awaited, Optional.empty(), metrics);
+    }
+
+    /** Creates the server of a pod whose application waits for locks that the pod does not take, for this reason. */
+    public static HealthServer neverStarting(Vertx vertx, String reason, Supplier<String> metrics) {
+        return new HealthServer(vertx, List.of(), Optional.of(reason), metrics);
+    }
+
+    private HealthServer(Vertx vertx, List<Election> awaited, Optional<String> obstacle, Supplier<String> metrics) {
+        this.obstacle = obstacle;
         this.awaited = awaited.stream().map(LockEvents::new).toList();
         Connections connections = new Connections(vertx, MOST_CONNECTIONS, MOST_WAITING, Connections.PATIENCE);
         // No probe reports unreachable nodes, because they are no reason to restart this process or to stop a rollout.
@@ -67,7 +78,9 @@ public final class HealthServer {
      * kubelet that polls every second would start it up to a second late.
      */
     private void start(Call call) {
-        if (mayStart() || !call.request().params().contains("wait")) {
+        if (obstacle.isPresent()) {
+            call.response().setStatusCode(503).end(obstacle.get() + '\n');
+        } else if (mayStart() || !call.request().params().contains("wait")) {
             answerStart(call);
         } else if (call.mayWait()) {
             LockEvents.await(call, awaited, this::mayStart, LONGEST_WAIT, () -> answerStart(call));

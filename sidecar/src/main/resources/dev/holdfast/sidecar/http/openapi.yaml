@@ -13,6 +13,9 @@ info:
 
     At most 2000 connections are open at once. For a new one, the one that has been idle longest is closed. If all have a call under
     way, the new one is closed. A connection that is idle for two minutes is closed as well.
+
+    A copy of a pod by `kubectl debug` takes no lock. Its sidecar answers each call about a lock, a key or a lease with status 503 and a
+    problem that says so.
 servers:
   - url: http://127.0.0.1:4040
 tags:

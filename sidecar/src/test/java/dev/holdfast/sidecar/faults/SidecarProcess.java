@@ -165,6 +165,17 @@ public final class SidecarProcess implements AutoCloseable {
                 .body();
     }
 
+    /** Sends a GET request to the API. */
+    HttpResponse<String> ask(String path) throws IOException, InterruptedException {
+        return client.send(HttpRequest.newBuilder(api(path)).build(), HttpResponse.BodyHandlers.ofString());
+    }
+
+    /** Sends a probe, as the kubelet does. */
+    HttpResponse<String> probe(String path) throws IOException, InterruptedException {
+        URI uri = URI.create("http://127.0.0.1:" + (port + 1) + path);
+        return client.send(HttpRequest.newBuilder(uri).build(), HttpResponse.BodyHandlers.ofString());
+    }
+
     public String log() throws IOException {
         return Files.readString(log);
     }

@@ -34,6 +34,11 @@ spec:
         fieldRef:
           apiVersion: "v1"
           fieldPath: "metadata.uid"
+    - name: "HOLDFAST_INJECT_LABEL"
+      valueFrom:
+        fieldRef:
+          apiVersion: "v1"
+          fieldPath: "metadata.labels['holdfast.dev/inject']"
     - name: "HOLDFAST_PORT"
       value: "4040"
     - name: "HOLDFAST_HEALTH_PORT"

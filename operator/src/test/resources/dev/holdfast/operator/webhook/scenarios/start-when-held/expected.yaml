@@ -46,6 +46,11 @@ spec:
         fieldRef:
           apiVersion: "v1"
           fieldPath: "metadata.uid"
+    - name: "HOLDFAST_INJECT_LABEL"
+      valueFrom:
+        fieldRef:
+          apiVersion: "v1"
+          fieldPath: "metadata.labels['holdfast.dev/inject']"
     - name: "HOLDFAST_PORT"
       value: "4040"
     - name: "HOLDFAST_HEALTH_PORT"
@@ -128,6 +133,12 @@ spec:
               apiVersion: "v1"
               fieldPath: "metadata.annotations['resign.holdfast.dev/nightly']"
             path: "resign/nightly"
+      - downwardAPI:
+          items:
+          - fieldRef:
+              apiVersion: "v1"
+              fieldPath: "metadata.annotations['holdfast.dev/start']"
+            path: "when-held"
   - name: "holdfast-locks"
     projected:
       defaultMode: 292
