@@ -19,9 +19,9 @@ spec:
       matchLabels:
         holdfast.dev/inject: "true"
   validations:
+    # Only a native sidecar counts, because the pod may have its own container of that name.
     - expression: >-
-        object.spec.?initContainers.orValue([]).exists(c, c.name == 'holdfast') ||
-        object.spec.containers.exists(c, c.name == 'holdfast')
+        object.spec.?initContainers.orValue([]).exists(c, c.name == 'holdfast' && c.?restartPolicy.orValue('') == 'Always')
       message: >-
         this pod has the label holdfast.dev/inject but no Holdfast sidecar;
         check that the operator runs (kubectl -n {{ .Release.Namespace }} get deployment holdfast-operator)

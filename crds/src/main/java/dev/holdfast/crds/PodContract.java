@@ -3,7 +3,7 @@ package dev.holdfast.crds;
 /** The names that users, webhook, reconcilers and sidecars share. */
 public final class PodContract {
 
-    /** With the value {@code true}, the pod gets a sidecar. */
+    /** With the value {@code true}, the pod gets a sidecar. With {@code false}, it may name locks and run without. */
     public static final String INJECT_LABEL = "holdfast.dev/inject";
 
     /** The names of the pod's locks, separated by commas. */

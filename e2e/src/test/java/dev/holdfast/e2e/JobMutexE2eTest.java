@@ -54,6 +54,39 @@ class JobMutexE2eTest {
         assertOneAfterAnother(awaitRuns("nightly", 2));
     }
 
+    @Test
+    void jobWithTheLabelOutsideItsTemplateGetsNoPod() {
+        kube.apply("""
+                apiVersion: batch/v1
+                kind: Job
+                metadata:
+                  name: misplaced
+                  labels: {holdfast.dev/inject: "true"}
+                spec:
+                  template:
+                    metadata:
+                      labels: {app: misplaced}
+                      annotations: {holdfast.dev/locks: nightly, holdfast.dev/start: WhenHeld}
+                    spec:
+                      restartPolicy: Never
+                      containers: [{name: work, image: never-pulled}]
+                """);
+
+        await("an Event with the reason")
+                .atMost(PATIENCE)
+                .until(() -> kube
+                        .client()
+                        .v1()
+                        .events()
+                        .inNamespace(kube.namespace())
+                        .withField("involvedObject.name", "misplaced")
+                        .list()
+                        .getItems()
+                        .stream()
+                        .anyMatch(event -> event.getMessage().contains("but no label holdfast.dev/inject")));
+        assertThat(kube.pods("app", "misplaced")).isEmpty();
+    }
+
     /** One pod is killed, so it cannot release its slot. */
     @Test
     void threeOfTenPodsRunAtATime() {

@@ -103,7 +103,8 @@ class LeaderElectionE2eTest {
         Kube plain = installation.namespace("plain");
         long began = System.nanoTime();
         Example.named("leader-election")
-                .applyTo(plain, yaml -> yaml.replace("holdfast.dev/inject: \"true\"", "plain: \"true\""));
+                .applyTo(
+                        plain, yaml -> yaml.replace("holdfast.dev/inject: \"true\"", "holdfast.dev/inject: \"false\""));
         await("an answer")
                 .atMost(PATIENCE)
                 .pollInterval(Duration.ofMillis(20))
@@ -173,6 +174,34 @@ class LeaderElectionE2eTest {
             assertThat(state.at("/holder/pod").asText()).isEqualTo(holder.pod());
             assertThat(payments.heldStatusIn(name)).isEqualTo(holds ? "200" : "423");
         });
+    }
+
+    @Test
+    @Order(3)
+    void debugCopyTakesNoLock() {
+        Kubectl.find(installation.kubeconfig(), kube.namespace())
+                .orElseThrow()
+                .run(
+                        "debug",
+                        payments.holder().pod(),
+                        "--copy-to=copy",
+                        "--profile=restricted",
+                        "--container=app",
+                        "--",
+                        "sleep",
+                        "600")
+                .orThrow();
+        try {
+            JsonNode answer = await("an answer of the copy's sidecar")
+                    .atMost(PATIENCE)
+                    .ignoreExceptions()
+                    .until(() -> payments.stateIn("copy"), JsonNode::isObject);
+
+            assertThat(answer.at("/status").asInt()).isEqualTo(503);
+            assertThat(answer.at("/detail").asText()).contains("this pod takes no lock");
+        } finally {
+            kube.deleteAtOnce("copy");
+        }
     }
 
     @Test

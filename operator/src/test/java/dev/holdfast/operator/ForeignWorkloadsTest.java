@@ -84,11 +84,13 @@ class ForeignWorkloadsTest {
             kind: Pod
             metadata:
               name: mysql-0
-              labels: {app: mysql}
+              labels: {app: mysql, holdfast: db, holdfast.io/team: db, holdfast.example.com/locks: rows}
+              annotations: {sidecar.istio.io/inject: "true", example.com/start: WhenHeld}
             spec:
               serviceAccountName: mysql-sidecar
               readinessGates: [{conditionType: mysql.oracle.com/configured}]
               containers: [{name: mysql, image: mysql}]
+              volumes: [{name: holdfast, emptyDir: {}}]
             ---
             apiVersion: apps/v1
             kind: Deployment

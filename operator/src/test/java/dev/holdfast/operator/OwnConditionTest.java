@@ -46,6 +46,7 @@ class OwnConditionTest {
             kind: Pod
             metadata:
               name: own
+              labels: {holdfast.dev/inject: "false"}
               annotations:
                 holdfast.dev/locks: payments, reports
                 team: shop
@@ -59,6 +60,7 @@ class OwnConditionTest {
             kind: Pod
             metadata:
               name: other
+              labels: {holdfast.dev/inject: "false"}
               annotations:
                 holdfast.dev/locks: payments
             spec:

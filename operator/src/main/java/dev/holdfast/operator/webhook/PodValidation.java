@@ -19,7 +19,8 @@ import org.jspecify.annotations.Nullable;
 
 /** Finds reasons to refuse a pod, and warnings for its creator. */
 final class PodValidation {
-    private static final String OR_OPT_OUT = ", or remove the label holdfast.dev/inject";
+    private static final String OR_OPT_OUT =
+            ", or set the label holdfast.dev/inject to \"false\" to run without a lock";
 
     private PodValidation() {}
 

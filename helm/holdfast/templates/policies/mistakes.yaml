@@ -1,0 +1,99 @@
+{{- if .Values.policies.injected.enabled }}
+{{- /* The webhook sees only pods with the exact label. These policies find the pods that meant to have it, and other mistakes
+after which a pod would work without its lock. They run in the API server, so they need no operator. */}}
+{{- $ofPod := dict "pod" "dyn(object)" "around" "[]" }}
+{{- $ofWorkload := dict
+  "pod" "dyn(object).spec.?jobTemplate.orValue(dyn(object)).spec.template"
+  "around" "[dyn(object).metadata, dyn(dyn(object).spec.?jobTemplate.?metadata.orValue({}))]" }}
+{{- range $name := list "holdfast-pod-mistakes" "holdfast-pod-warnings" "holdfast-workload-warnings" }}
+{{- $refuses := eq $name "holdfast-pod-mistakes" }}
+{{- $isWorkload := eq $name "holdfast-workload-warnings" }}
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: {{ $name }}
+  labels:
+    {{- include "holdfast.labels" $ | nindent 4 }}
+spec:
+  # The policy reads the keys of every pod. If a pod has too many for CEL's cost limit, Holdfast must not stop it.
+  failurePolicy: Ignore
+  matchConstraints:
+    resourceRules:
+      {{- if $isWorkload }}
+      - apiGroups: [apps]
+        apiVersions: [v1]
+        operations: [CREATE, UPDATE]
+        resources: [deployments, statefulsets, daemonsets, replicasets]
+        scope: Namespaced
+      - apiGroups: [batch]
+        apiVersions: [v1]
+        operations: [CREATE, UPDATE]
+        resources: [jobs, cronjobs]
+        scope: Namespaced
+      {{- else }}
+      - apiGroups: [""]
+        apiVersions: [v1]
+        operations: [CREATE]
+        resources: [pods]
+        scope: Namespaced
+      {{- end }}
+  {{- include "holdfast.mistakes" (ternary $ofWorkload $ofPod $isWorkload) | nindent 2 }}
+  {{- if $refuses }}
+  validations:
+    - expression: variables.mistake == ''
+      messageExpression: variables.subject + ' ' + variables.mistake
+      reason: Forbidden
+  {{- else }}
+    # The operator's own keys on Redis nodes differ between versions.
+    - name: isRedisNode
+      expression: "'holdfast.dev/node-set' in variables.labels && 'holdfast.dev/slot' in variables.labels"
+    - name: ignored
+      expression: variables.unknown.filter(it, it.meant == '').map(it, it.name)
+    {{- if $isWorkload }}
+    # Kubernetes and Kustomize repeat the keys of a template around it, which does no harm.
+    - name: misplaced
+      expression: >-
+        (variables.keys[1] + variables.keys[2]).filter(it, !(it in variables.keys[0])).map(it, string(it.kind + ' ' + it.key))
+    {{- end }}
+  validations:
+    {{- if $isWorkload }}
+    - expression: variables.mistake == ''
+      messageExpression: "'pods will be refused: ' + variables.subject + ' ' + variables.mistake"
+    - expression: variables.mistake != '' || variables.label != 'true' || size(variables.locks) > 0
+      messageExpression: >-
+        'pods will be refused: ' + variables.subject + ' names no lock; set the annotation holdfast.dev/locks there'
+    - expression: variables.label != 'true' || variables.start in ['Always', 'WhenHeld']
+      messageExpression: >-
+        'pods will be refused: ' + variables.subject + ' has an unknown value in holdfast.dev/start; write Always or WhenHeld'
+    - expression: variables.isRedisNode || size(variables.misplaced) == 0
+      messageExpression: >-
+        request.kind.kind + ' ' + object.metadata.name + ' has the ' + variables.misplaced.join(' and the ') +
+        ' outside its pod template, where Holdfast reads nothing; use spec.' +
+        (request.kind.kind == 'CronJob' ? 'jobTemplate.spec.' : '') + 'template.metadata'
+    {{- end }}
+    - expression: variables.isRedisNode || size(variables.ignored) == 0
+      messageExpression: >-
+        variables.subject + ' has the ' + variables.ignored.join(' and the ') + ', which this version of Holdfast ignores; ' +
+        'it reads the label holdfast.dev/inject and the annotations holdfast.dev/locks and holdfast.dev/start'
+    - expression: variables.isCopy || !variables.optsOut || variables.start != 'WhenHeld'
+      messageExpression: >-
+        variables.subject + ' has holdfast.dev/start: WhenHeld, but its label holdfast.dev/inject is "' + variables.label +
+        '", so it works without the lock'
+    - expression: "!variables.isCopy || variables.mistake != ''"
+      messageExpression: >-
+        variables.subject + ' has a copied sidecar without the label holdfast.dev/inject: "true", so it takes no lock' +
+        (variables.sidecarWaits ? ', and with WhenHeld its containers never start; run kubectl debug without --copy-to' : '')
+  {{- end }}
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: {{ $name }}
+  labels:
+    {{- include "holdfast.labels" $ | nindent 4 }}
+spec:
+  policyName: {{ $name }}
+  validationActions: [{{ ternary "Deny" "Warn" $refuses }}]
+{{- end }}
+{{- end }}
