@@ -3408,15 +3408,461 @@ spec:
       matchLabels:
         holdfast.dev/inject: "true"
   validations:
+    # Only a native sidecar counts, because the pod may have its own container of that name.
     - expression: >-
-        object.spec.?initContainers.orValue([]).exists(c, c.name == 'holdfast') ||
-        object.spec.containers.exists(c, c.name == 'holdfast')
+        object.spec.?initContainers.orValue([]).exists(c, c.name == 'holdfast' && c.?restartPolicy.orValue('') == 'Always')
       message: >-
         this pod has the label holdfast.dev/inject but no Holdfast sidecar;
         check that the operator runs (kubectl -n holdfast-system get deployment holdfast-operator)
         and that the API server reaches its pods on port 9443.
         Pods outside the namespaces shop, billing never get a sidecar
       reason: Forbidden
+---
+# Source: holdfast/templates/policies/mistakes.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: holdfast-pod-mistakes
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "VERSION"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-VERSION
+spec:
+  # The policy reads the keys of every pod. If a pod has too many for CEL's cost limit, Holdfast must not stop it.
+  failurePolicy: Ignore
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [""]
+        apiVersions: [v1]
+        operations: [CREATE]
+        resources: [pods]
+        scope: Namespaced
+  matchConditions:
+    # A copy by kubectl debug may have neither labels nor annotations, but it has the volumes.
+    - name: mentions-holdfast
+      expression: >-
+        ([dyn(dyn(object).?metadata.orValue({}))] + []).exists(m,
+          [m.?labels.orValue({}), m.?annotations.orValue({})].exists(keys, keys.exists(key,
+            key.matches('(?i)^([^/]*[.])?holdfast[.]dev/|^((sidecar[.])?holdfast([.][a-z]+)?/|holdfast.dev/.|.?oldfast.dev/|.holdfast.dev/|ohldfast.dev/|h.?ldfast.dev/|h.oldfast.dev/|hlodfast.dev/|ho.?dfast.dev/|ho.ldfast.dev/|hodlfast.dev/|hol.?fast.dev/|hol.dfast.dev/|holfdast.dev/|hold.?ast.dev/|hold.fast.dev/|holdafst.dev/|holdf.?st.dev/|holdf.ast.dev/|holdfsat.dev/|holdfa.?t.dev/|holdfa.st.dev/|holdfats.dev/|holdfas.?.dev/|holdfas.t.dev/|holdfas.tdev/|holdfast.?dev/|holdfast..dev/|holdfastd.ev/|holdfast..?ev/|holdfast.edv/|holdfast.d.?v/|holdfast.d.ev/|holdfast.dve/|holdfast.de.?/|holdfast.de.v/|holdfast.de/v|holdfast.dev.?|holdfast.dev./)(inject.|.?nject|.inject|niject|i.?ject|i.nject|ijnect|in.?ect|in.ject|inejct|inj.?ct|inj.ect|injcet|inje.?t|inje.ct|injetc|injec.?|injec.t|injection|locks.|.?ocks|.locks|olcks|l.?cks|l.ocks|lcoks|lo.?ks|lo.cks|lokcs|loc.?s|loc.ks|locsk|lock.?|lock.s|start.|.?tart|.start|tsart|s.?art|s.tart|satrt|st.?rt|st.art|strat|sta.?t|sta.rt|statr|star.?|star.t)$')))) ||
+        dyn(object).spec.?volumes.orValue([]).exists(v, v.name == 'holdfast' &&
+          v.?projected.?sources.orValue([]).exists(s, s.?serviceAccountToken.?path.orValue('') == 'kubernetes/token'))
+  variables:
+    - name: pod
+      expression: >-
+        dyn(object)
+    - name: subject
+      expression: >-
+        request.kind.kind == 'Pod' ? 'this pod' : 'the pod template of ' + request.kind.kind + ' ' + object.metadata.name
+    - name: labels
+      expression: dyn(variables.pod.?metadata.?labels.orValue({}))
+    - name: annotations
+      expression: dyn(variables.pod.?metadata.?annotations.orValue({}))
+    - name: label
+      expression: string(variables.labels[?'holdfast.dev/inject'].orValue(''))
+    - name: locks
+      expression: >-
+        string(variables.annotations[?'holdfast.dev/locks'].orValue('')).split(',').map(lock, lock.trim()).filter(lock, lock != '')
+    - name: start
+      expression: string(variables.annotations[?'holdfast.dev/start'].orValue('Always'))
+    - name: refusals
+      expression: "['false', 'disabled', 'no', 'off', '0']"
+    - name: optsOut
+      expression: variables.label.lowerAscii() in variables.refusals
+    # The keys that are meant for Holdfast, on the pod first and then around it.
+    - name: keys
+      expression: >-
+        ([dyn(variables.pod.?metadata.orValue({}))] + []).map(m,
+          m.?labels.orValue({}).map(key, {'kind': 'label', 'key': string(key), 'value': string(m.labels[key])}) +
+          m.?annotations.orValue({}).map(key, {'kind': 'annotation', 'key': string(key), 'value': string(m.annotations[key])})
+        ).map(found, found.filter(it, it.key.matches('(?i)^([^/]*[.])?holdfast[.]dev/|^((sidecar[.])?holdfast([.][a-z]+)?/|holdfast.dev/.|.?oldfast.dev/|.holdfast.dev/|ohldfast.dev/|h.?ldfast.dev/|h.oldfast.dev/|hlodfast.dev/|ho.?dfast.dev/|ho.ldfast.dev/|hodlfast.dev/|hol.?fast.dev/|hol.dfast.dev/|holfdast.dev/|hold.?ast.dev/|hold.fast.dev/|holdafst.dev/|holdf.?st.dev/|holdf.ast.dev/|holdfsat.dev/|holdfa.?t.dev/|holdfa.st.dev/|holdfats.dev/|holdfas.?.dev/|holdfas.t.dev/|holdfas.tdev/|holdfast.?dev/|holdfast..dev/|holdfastd.ev/|holdfast..?ev/|holdfast.edv/|holdfast.d.?v/|holdfast.d.ev/|holdfast.dve/|holdfast.de.?/|holdfast.de.v/|holdfast.de/v|holdfast.dev.?|holdfast.dev./)(inject.|.?nject|.inject|niject|i.?ject|i.nject|ijnect|in.?ect|in.ject|inejct|inj.?ct|inj.ect|injcet|inje.?t|inje.ct|injetc|injec.?|injec.t|injection|locks.|.?ocks|.locks|olcks|l.?cks|l.ocks|lcoks|lo.?ks|lo.cks|lokcs|loc.?s|loc.ks|locsk|lock.?|lock.s|start.|.?tart|.start|tsart|s.?art|s.tart|satrt|st.?rt|st.art|strat|sta.?t|sta.rt|statr|star.?|star.t)$')))
+    - name: known
+      expression: >-
+        '^label (holdfast[.]dev/inject|holder[.]holdfast[.]dev/.+)$|' +
+        '^annotation (holdfast[.]dev/(locks|start|node-sets)|(fencing-token|resign)[.]holdfast[.]dev/.+)$'
+    # `meant` is set if the key asks for something that the pod does not get by the right key. Any other key may be one of a
+    # newer version, so it must not stop a pod after a rollback.
+    - name: unknown
+      expression: >-
+        variables.keys[0].filter(it, !(it.kind + ' ' + it.key).matches(variables.known)).map(it, {
+          'name': string(it.kind + ' ' + it.key),
+          'meant':
+            it.key.matches('(?i)(/|^holdfast.dev.?)(locks.|.?ocks|.locks|olcks|l.?cks|l.ocks|lcoks|lo.?ks|lo.cks|lokcs|loc.?s|loc.ks|locsk|lock.?|lock.s)$') &&
+            it.value.split(',').exists(lock, lock.trim() != '' && !(lock.trim() in variables.locks))
+            ? 'annotation holdfast.dev/locks'
+            : variables.start != 'WhenHeld' && (it.value.matches('(?i)^when.?held$') ||
+              variables.label == 'true' && it.value.lowerAscii() != 'always' &&
+              it.key.matches('(?i)(/|^holdfast.dev.?)(start.|.?tart|.start|tsart|s.?art|s.tart|satrt|st.?rt|st.art|strat|sta.?t|sta.rt|statr|star.?|star.t)$'))
+            ? 'annotation holdfast.dev/start'
+            : variables.label != 'true' && it.value != '' && !(it.value.lowerAscii() in variables.refusals) &&
+              it.key.matches('(?i)(/|^holdfast.dev.?)(inject.|.?nject|.inject|niject|i.?ject|i.nject|ijnect|in.?ect|in.ject|inejct|inj.?ct|inj.ect|injcet|inje.?t|inje.ct|injetc|injec.?|injec.t|injection)$')
+            ? 'label holdfast.dev/inject'
+            : ''})
+    - name: misspelled
+      expression: variables.unknown.filter(it, it.meant != '')
+    # What an earlier injection has left in a pod that was copied.
+    - name: sidecars
+      expression: >-
+        variables.pod.spec.?initContainers.orValue([]).filter(c,
+          c.name == 'holdfast' && c.?volumeMounts.orValue([]).exists(m, m.mountPath == '/etc/holdfast'))
+    - name: environment
+      expression: dyn(variables.sidecars[?0].?env.orValue([]))
+    - name: sidecarWaits
+      expression: variables.environment.exists(e, e.name == 'HOLDFAST_START' && e.?value.orValue('') == 'WhenHeld')
+    - name: isCopy
+      expression: size(variables.sidecars) > 0 && variables.label != 'true'
+    - name: volumes
+      expression: variables.pod.spec.?volumes.orValue([]).filter(v, has(v.projected) && has(v.projected.sources))
+    - name: wasWhenHeld
+      expression: >-
+        variables.volumes.exists(v, v.name == 'holdfast' &&
+          v.projected.sources.exists(s, s.?downwardAPI.?items.orValue([]).exists(item, item.path == 'when-held')))
+    - name: mountsOtherLocks
+      expression: >-
+        variables.volumes.exists(v, v.name == 'holdfast-locks' && variables.locks.exists(lock,
+          !v.projected.sources.exists(s, s.?secret.?name.orValue('') == 'holdfast-' + lock + '-lock')))
+    # Why the pod must not be created; empty if it may. The first reason counts, because one mistake often causes several.
+    - name: mistake
+      expression: >-
+        variables.isCopy
+        ? (variables.environment.exists(e, e.name == 'HOLDFAST_INJECT_LABEL') ? '' :
+          'is a copy of a pod with the sidecar of an older version, which would take the lock unseen; ' +
+          'recreate the original first, or run kubectl debug without --copy-to')
+        : variables.optsOut
+        ? ''
+        : size(variables.misspelled) > 0
+        ? 'has the ' + variables.misspelled[0].name + ', which Holdfast does not read; write the ' + variables.misspelled[0].meant
+        : variables.label != '' && variables.label != 'true'
+        ? 'has the label holdfast.dev/inject: "' + variables.label + '"; write "true", or "false" to run without a lock'
+        : variables.label == '' && variables.wasWhenHeld
+        ? 'is a copy of a pod with holdfast.dev/start: WhenHeld and has no sidecar, so it would work without the lock; ' +
+          'run kubectl debug without --copy-to'
+        : variables.label == '' && (size(variables.locks) > 0 || !(variables.start in ['', 'Always']))
+        ? 'has the annotation holdfast.dev/' + (size(variables.locks) > 0 ? 'locks' : 'start') + ' but no label holdfast.dev/inject; ' +
+          'set that label to "true" beside the annotation, on the pod template, or to "false" to run without a lock'
+        : size(variables.sidecars) > 0 && (variables.mountsOtherLocks || variables.start == 'WhenHeld' && !variables.sidecarWaits)
+        ? 'has a copied sidecar that does not match holdfast.dev/locks or holdfast.dev/start; ' +
+          'remove the init container "holdfast" and the volumes "holdfast" and "holdfast-locks"'
+        : ''
+  validations:
+    - expression: variables.mistake == ''
+      messageExpression: variables.subject + ' ' + variables.mistake
+      reason: Forbidden
+---
+# Source: holdfast/templates/policies/mistakes.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: holdfast-pod-warnings
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "VERSION"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-VERSION
+spec:
+  # The policy reads the keys of every pod. If a pod has too many for CEL's cost limit, Holdfast must not stop it.
+  failurePolicy: Ignore
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [""]
+        apiVersions: [v1]
+        operations: [CREATE]
+        resources: [pods]
+        scope: Namespaced
+  matchConditions:
+    # A copy by kubectl debug may have neither labels nor annotations, but it has the volumes.
+    - name: mentions-holdfast
+      expression: >-
+        ([dyn(dyn(object).?metadata.orValue({}))] + []).exists(m,
+          [m.?labels.orValue({}), m.?annotations.orValue({})].exists(keys, keys.exists(key,
+            key.matches('(?i)^([^/]*[.])?holdfast[.]dev/|^((sidecar[.])?holdfast([.][a-z]+)?/|holdfast.dev/.|.?oldfast.dev/|.holdfast.dev/|ohldfast.dev/|h.?ldfast.dev/|h.oldfast.dev/|hlodfast.dev/|ho.?dfast.dev/|ho.ldfast.dev/|hodlfast.dev/|hol.?fast.dev/|hol.dfast.dev/|holfdast.dev/|hold.?ast.dev/|hold.fast.dev/|holdafst.dev/|holdf.?st.dev/|holdf.ast.dev/|holdfsat.dev/|holdfa.?t.dev/|holdfa.st.dev/|holdfats.dev/|holdfas.?.dev/|holdfas.t.dev/|holdfas.tdev/|holdfast.?dev/|holdfast..dev/|holdfastd.ev/|holdfast..?ev/|holdfast.edv/|holdfast.d.?v/|holdfast.d.ev/|holdfast.dve/|holdfast.de.?/|holdfast.de.v/|holdfast.de/v|holdfast.dev.?|holdfast.dev./)(inject.|.?nject|.inject|niject|i.?ject|i.nject|ijnect|in.?ect|in.ject|inejct|inj.?ct|inj.ect|injcet|inje.?t|inje.ct|injetc|injec.?|injec.t|injection|locks.|.?ocks|.locks|olcks|l.?cks|l.ocks|lcoks|lo.?ks|lo.cks|lokcs|loc.?s|loc.ks|locsk|lock.?|lock.s|start.|.?tart|.start|tsart|s.?art|s.tart|satrt|st.?rt|st.art|strat|sta.?t|sta.rt|statr|star.?|star.t)$')))) ||
+        dyn(object).spec.?volumes.orValue([]).exists(v, v.name == 'holdfast' &&
+          v.?projected.?sources.orValue([]).exists(s, s.?serviceAccountToken.?path.orValue('') == 'kubernetes/token'))
+  variables:
+    - name: pod
+      expression: >-
+        dyn(object)
+    - name: subject
+      expression: >-
+        request.kind.kind == 'Pod' ? 'this pod' : 'the pod template of ' + request.kind.kind + ' ' + object.metadata.name
+    - name: labels
+      expression: dyn(variables.pod.?metadata.?labels.orValue({}))
+    - name: annotations
+      expression: dyn(variables.pod.?metadata.?annotations.orValue({}))
+    - name: label
+      expression: string(variables.labels[?'holdfast.dev/inject'].orValue(''))
+    - name: locks
+      expression: >-
+        string(variables.annotations[?'holdfast.dev/locks'].orValue('')).split(',').map(lock, lock.trim()).filter(lock, lock != '')
+    - name: start
+      expression: string(variables.annotations[?'holdfast.dev/start'].orValue('Always'))
+    - name: refusals
+      expression: "['false', 'disabled', 'no', 'off', '0']"
+    - name: optsOut
+      expression: variables.label.lowerAscii() in variables.refusals
+    # The keys that are meant for Holdfast, on the pod first and then around it.
+    - name: keys
+      expression: >-
+        ([dyn(variables.pod.?metadata.orValue({}))] + []).map(m,
+          m.?labels.orValue({}).map(key, {'kind': 'label', 'key': string(key), 'value': string(m.labels[key])}) +
+          m.?annotations.orValue({}).map(key, {'kind': 'annotation', 'key': string(key), 'value': string(m.annotations[key])})
+        ).map(found, found.filter(it, it.key.matches('(?i)^([^/]*[.])?holdfast[.]dev/|^((sidecar[.])?holdfast([.][a-z]+)?/|holdfast.dev/.|.?oldfast.dev/|.holdfast.dev/|ohldfast.dev/|h.?ldfast.dev/|h.oldfast.dev/|hlodfast.dev/|ho.?dfast.dev/|ho.ldfast.dev/|hodlfast.dev/|hol.?fast.dev/|hol.dfast.dev/|holfdast.dev/|hold.?ast.dev/|hold.fast.dev/|holdafst.dev/|holdf.?st.dev/|holdf.ast.dev/|holdfsat.dev/|holdfa.?t.dev/|holdfa.st.dev/|holdfats.dev/|holdfas.?.dev/|holdfas.t.dev/|holdfas.tdev/|holdfast.?dev/|holdfast..dev/|holdfastd.ev/|holdfast..?ev/|holdfast.edv/|holdfast.d.?v/|holdfast.d.ev/|holdfast.dve/|holdfast.de.?/|holdfast.de.v/|holdfast.de/v|holdfast.dev.?|holdfast.dev./)(inject.|.?nject|.inject|niject|i.?ject|i.nject|ijnect|in.?ect|in.ject|inejct|inj.?ct|inj.ect|injcet|inje.?t|inje.ct|injetc|injec.?|injec.t|injection|locks.|.?ocks|.locks|olcks|l.?cks|l.ocks|lcoks|lo.?ks|lo.cks|lokcs|loc.?s|loc.ks|locsk|lock.?|lock.s|start.|.?tart|.start|tsart|s.?art|s.tart|satrt|st.?rt|st.art|strat|sta.?t|sta.rt|statr|star.?|star.t)$')))
+    - name: known
+      expression: >-
+        '^label (holdfast[.]dev/inject|holder[.]holdfast[.]dev/.+)$|' +
+        '^annotation (holdfast[.]dev/(locks|start|node-sets)|(fencing-token|resign)[.]holdfast[.]dev/.+)$'
+    # `meant` is set if the key asks for something that the pod does not get by the right key. Any other key may be one of a
+    # newer version, so it must not stop a pod after a rollback.
+    - name: unknown
+      expression: >-
+        variables.keys[0].filter(it, !(it.kind + ' ' + it.key).matches(variables.known)).map(it, {
+          'name': string(it.kind + ' ' + it.key),
+          'meant':
+            it.key.matches('(?i)(/|^holdfast.dev.?)(locks.|.?ocks|.locks|olcks|l.?cks|l.ocks|lcoks|lo.?ks|lo.cks|lokcs|loc.?s|loc.ks|locsk|lock.?|lock.s)$') &&
+            it.value.split(',').exists(lock, lock.trim() != '' && !(lock.trim() in variables.locks))
+            ? 'annotation holdfast.dev/locks'
+            : variables.start != 'WhenHeld' && (it.value.matches('(?i)^when.?held$') ||
+              variables.label == 'true' && it.value.lowerAscii() != 'always' &&
+              it.key.matches('(?i)(/|^holdfast.dev.?)(start.|.?tart|.start|tsart|s.?art|s.tart|satrt|st.?rt|st.art|strat|sta.?t|sta.rt|statr|star.?|star.t)$'))
+            ? 'annotation holdfast.dev/start'
+            : variables.label != 'true' && it.value != '' && !(it.value.lowerAscii() in variables.refusals) &&
+              it.key.matches('(?i)(/|^holdfast.dev.?)(inject.|.?nject|.inject|niject|i.?ject|i.nject|ijnect|in.?ect|in.ject|inejct|inj.?ct|inj.ect|injcet|inje.?t|inje.ct|injetc|injec.?|injec.t|injection)$')
+            ? 'label holdfast.dev/inject'
+            : ''})
+    - name: misspelled
+      expression: variables.unknown.filter(it, it.meant != '')
+    # What an earlier injection has left in a pod that was copied.
+    - name: sidecars
+      expression: >-
+        variables.pod.spec.?initContainers.orValue([]).filter(c,
+          c.name == 'holdfast' && c.?volumeMounts.orValue([]).exists(m, m.mountPath == '/etc/holdfast'))
+    - name: environment
+      expression: dyn(variables.sidecars[?0].?env.orValue([]))
+    - name: sidecarWaits
+      expression: variables.environment.exists(e, e.name == 'HOLDFAST_START' && e.?value.orValue('') == 'WhenHeld')
+    - name: isCopy
+      expression: size(variables.sidecars) > 0 && variables.label != 'true'
+    - name: volumes
+      expression: variables.pod.spec.?volumes.orValue([]).filter(v, has(v.projected) && has(v.projected.sources))
+    - name: wasWhenHeld
+      expression: >-
+        variables.volumes.exists(v, v.name == 'holdfast' &&
+          v.projected.sources.exists(s, s.?downwardAPI.?items.orValue([]).exists(item, item.path == 'when-held')))
+    - name: mountsOtherLocks
+      expression: >-
+        variables.volumes.exists(v, v.name == 'holdfast-locks' && variables.locks.exists(lock,
+          !v.projected.sources.exists(s, s.?secret.?name.orValue('') == 'holdfast-' + lock + '-lock')))
+    # Why the pod must not be created; empty if it may. The first reason counts, because one mistake often causes several.
+    - name: mistake
+      expression: >-
+        variables.isCopy
+        ? (variables.environment.exists(e, e.name == 'HOLDFAST_INJECT_LABEL') ? '' :
+          'is a copy of a pod with the sidecar of an older version, which would take the lock unseen; ' +
+          'recreate the original first, or run kubectl debug without --copy-to')
+        : variables.optsOut
+        ? ''
+        : size(variables.misspelled) > 0
+        ? 'has the ' + variables.misspelled[0].name + ', which Holdfast does not read; write the ' + variables.misspelled[0].meant
+        : variables.label != '' && variables.label != 'true'
+        ? 'has the label holdfast.dev/inject: "' + variables.label + '"; write "true", or "false" to run without a lock'
+        : variables.label == '' && variables.wasWhenHeld
+        ? 'is a copy of a pod with holdfast.dev/start: WhenHeld and has no sidecar, so it would work without the lock; ' +
+          'run kubectl debug without --copy-to'
+        : variables.label == '' && (size(variables.locks) > 0 || !(variables.start in ['', 'Always']))
+        ? 'has the annotation holdfast.dev/' + (size(variables.locks) > 0 ? 'locks' : 'start') + ' but no label holdfast.dev/inject; ' +
+          'set that label to "true" beside the annotation, on the pod template, or to "false" to run without a lock'
+        : size(variables.sidecars) > 0 && (variables.mountsOtherLocks || variables.start == 'WhenHeld' && !variables.sidecarWaits)
+        ? 'has a copied sidecar that does not match holdfast.dev/locks or holdfast.dev/start; ' +
+          'remove the init container "holdfast" and the volumes "holdfast" and "holdfast-locks"'
+        : ''
+    # The operator's own keys on Redis nodes differ between versions.
+    - name: isRedisNode
+      expression: "'holdfast.dev/node-set' in variables.labels && 'holdfast.dev/slot' in variables.labels"
+    - name: ignored
+      expression: variables.unknown.filter(it, it.meant == '').map(it, it.name)
+  validations:
+    - expression: variables.isRedisNode || size(variables.ignored) == 0
+      messageExpression: >-
+        variables.subject + ' has the ' + variables.ignored.join(' and the ') + ', which this version of Holdfast ignores; ' +
+        'it reads the label holdfast.dev/inject and the annotations holdfast.dev/locks and holdfast.dev/start'
+    - expression: variables.isCopy || !variables.optsOut || variables.start != 'WhenHeld'
+      messageExpression: >-
+        variables.subject + ' has holdfast.dev/start: WhenHeld, but its label holdfast.dev/inject is "' + variables.label +
+        '", so it works without the lock'
+    - expression: "!variables.isCopy || variables.mistake != ''"
+      messageExpression: >-
+        variables.subject + ' has a copied sidecar without the label holdfast.dev/inject: "true", so it takes no lock' +
+        (variables.sidecarWaits ? ', and with WhenHeld its containers never start; run kubectl debug without --copy-to' : '')
+---
+# Source: holdfast/templates/policies/mistakes.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: holdfast-workload-warnings
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "VERSION"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-VERSION
+spec:
+  # The policy reads the keys of every pod. If a pod has too many for CEL's cost limit, Holdfast must not stop it.
+  failurePolicy: Ignore
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [apps]
+        apiVersions: [v1]
+        operations: [CREATE, UPDATE]
+        resources: [deployments, statefulsets, daemonsets, replicasets]
+        scope: Namespaced
+      - apiGroups: [batch]
+        apiVersions: [v1]
+        operations: [CREATE, UPDATE]
+        resources: [jobs, cronjobs]
+        scope: Namespaced
+  matchConditions:
+    # A copy by kubectl debug may have neither labels nor annotations, but it has the volumes.
+    - name: mentions-holdfast
+      expression: >-
+        ([dyn(dyn(object).spec.?jobTemplate.orValue(dyn(object)).spec.template.?metadata.orValue({}))] + [dyn(object).metadata, dyn(dyn(object).spec.?jobTemplate.?metadata.orValue({}))]).exists(m,
+          [m.?labels.orValue({}), m.?annotations.orValue({})].exists(keys, keys.exists(key,
+            key.matches('(?i)^([^/]*[.])?holdfast[.]dev/|^((sidecar[.])?holdfast([.][a-z]+)?/|holdfast.dev/.|.?oldfast.dev/|.holdfast.dev/|ohldfast.dev/|h.?ldfast.dev/|h.oldfast.dev/|hlodfast.dev/|ho.?dfast.dev/|ho.ldfast.dev/|hodlfast.dev/|hol.?fast.dev/|hol.dfast.dev/|holfdast.dev/|hold.?ast.dev/|hold.fast.dev/|holdafst.dev/|holdf.?st.dev/|holdf.ast.dev/|holdfsat.dev/|holdfa.?t.dev/|holdfa.st.dev/|holdfats.dev/|holdfas.?.dev/|holdfas.t.dev/|holdfas.tdev/|holdfast.?dev/|holdfast..dev/|holdfastd.ev/|holdfast..?ev/|holdfast.edv/|holdfast.d.?v/|holdfast.d.ev/|holdfast.dve/|holdfast.de.?/|holdfast.de.v/|holdfast.de/v|holdfast.dev.?|holdfast.dev./)(inject.|.?nject|.inject|niject|i.?ject|i.nject|ijnect|in.?ect|in.ject|inejct|inj.?ct|inj.ect|injcet|inje.?t|inje.ct|injetc|injec.?|injec.t|injection|locks.|.?ocks|.locks|olcks|l.?cks|l.ocks|lcoks|lo.?ks|lo.cks|lokcs|loc.?s|loc.ks|locsk|lock.?|lock.s|start.|.?tart|.start|tsart|s.?art|s.tart|satrt|st.?rt|st.art|strat|sta.?t|sta.rt|statr|star.?|star.t)$')))) ||
+        dyn(object).spec.?jobTemplate.orValue(dyn(object)).spec.template.spec.?volumes.orValue([]).exists(v, v.name == 'holdfast' &&
+          v.?projected.?sources.orValue([]).exists(s, s.?serviceAccountToken.?path.orValue('') == 'kubernetes/token'))
+  variables:
+    - name: pod
+      expression: >-
+        dyn(object).spec.?jobTemplate.orValue(dyn(object)).spec.template
+    - name: subject
+      expression: >-
+        request.kind.kind == 'Pod' ? 'this pod' : 'the pod template of ' + request.kind.kind + ' ' + object.metadata.name
+    - name: labels
+      expression: dyn(variables.pod.?metadata.?labels.orValue({}))
+    - name: annotations
+      expression: dyn(variables.pod.?metadata.?annotations.orValue({}))
+    - name: label
+      expression: string(variables.labels[?'holdfast.dev/inject'].orValue(''))
+    - name: locks
+      expression: >-
+        string(variables.annotations[?'holdfast.dev/locks'].orValue('')).split(',').map(lock, lock.trim()).filter(lock, lock != '')
+    - name: start
+      expression: string(variables.annotations[?'holdfast.dev/start'].orValue('Always'))
+    - name: refusals
+      expression: "['false', 'disabled', 'no', 'off', '0']"
+    - name: optsOut
+      expression: variables.label.lowerAscii() in variables.refusals
+    # The keys that are meant for Holdfast, on the pod first and then around it.
+    - name: keys
+      expression: >-
+        ([dyn(variables.pod.?metadata.orValue({}))] + [dyn(object).metadata, dyn(dyn(object).spec.?jobTemplate.?metadata.orValue({}))]).map(m,
+          m.?labels.orValue({}).map(key, {'kind': 'label', 'key': string(key), 'value': string(m.labels[key])}) +
+          m.?annotations.orValue({}).map(key, {'kind': 'annotation', 'key': string(key), 'value': string(m.annotations[key])})
+        ).map(found, found.filter(it, it.key.matches('(?i)^([^/]*[.])?holdfast[.]dev/|^((sidecar[.])?holdfast([.][a-z]+)?/|holdfast.dev/.|.?oldfast.dev/|.holdfast.dev/|ohldfast.dev/|h.?ldfast.dev/|h.oldfast.dev/|hlodfast.dev/|ho.?dfast.dev/|ho.ldfast.dev/|hodlfast.dev/|hol.?fast.dev/|hol.dfast.dev/|holfdast.dev/|hold.?ast.dev/|hold.fast.dev/|holdafst.dev/|holdf.?st.dev/|holdf.ast.dev/|holdfsat.dev/|holdfa.?t.dev/|holdfa.st.dev/|holdfats.dev/|holdfas.?.dev/|holdfas.t.dev/|holdfas.tdev/|holdfast.?dev/|holdfast..dev/|holdfastd.ev/|holdfast..?ev/|holdfast.edv/|holdfast.d.?v/|holdfast.d.ev/|holdfast.dve/|holdfast.de.?/|holdfast.de.v/|holdfast.de/v|holdfast.dev.?|holdfast.dev./)(inject.|.?nject|.inject|niject|i.?ject|i.nject|ijnect|in.?ect|in.ject|inejct|inj.?ct|inj.ect|injcet|inje.?t|inje.ct|injetc|injec.?|injec.t|injection|locks.|.?ocks|.locks|olcks|l.?cks|l.ocks|lcoks|lo.?ks|lo.cks|lokcs|loc.?s|loc.ks|locsk|lock.?|lock.s|start.|.?tart|.start|tsart|s.?art|s.tart|satrt|st.?rt|st.art|strat|sta.?t|sta.rt|statr|star.?|star.t)$')))
+    - name: known
+      expression: >-
+        '^label (holdfast[.]dev/inject|holder[.]holdfast[.]dev/.+)$|' +
+        '^annotation (holdfast[.]dev/(locks|start|node-sets)|(fencing-token|resign)[.]holdfast[.]dev/.+)$'
+    # `meant` is set if the key asks for something that the pod does not get by the right key. Any other key may be one of a
+    # newer version, so it must not stop a pod after a rollback.
+    - name: unknown
+      expression: >-
+        variables.keys[0].filter(it, !(it.kind + ' ' + it.key).matches(variables.known)).map(it, {
+          'name': string(it.kind + ' ' + it.key),
+          'meant':
+            it.key.matches('(?i)(/|^holdfast.dev.?)(locks.|.?ocks|.locks|olcks|l.?cks|l.ocks|lcoks|lo.?ks|lo.cks|lokcs|loc.?s|loc.ks|locsk|lock.?|lock.s)$') &&
+            it.value.split(',').exists(lock, lock.trim() != '' && !(lock.trim() in variables.locks))
+            ? 'annotation holdfast.dev/locks'
+            : variables.start != 'WhenHeld' && (it.value.matches('(?i)^when.?held$') ||
+              variables.label == 'true' && it.value.lowerAscii() != 'always' &&
+              it.key.matches('(?i)(/|^holdfast.dev.?)(start.|.?tart|.start|tsart|s.?art|s.tart|satrt|st.?rt|st.art|strat|sta.?t|sta.rt|statr|star.?|star.t)$'))
+            ? 'annotation holdfast.dev/start'
+            : variables.label != 'true' && it.value != '' && !(it.value.lowerAscii() in variables.refusals) &&
+              it.key.matches('(?i)(/|^holdfast.dev.?)(inject.|.?nject|.inject|niject|i.?ject|i.nject|ijnect|in.?ect|in.ject|inejct|inj.?ct|inj.ect|injcet|inje.?t|inje.ct|injetc|injec.?|injec.t|injection)$')
+            ? 'label holdfast.dev/inject'
+            : ''})
+    - name: misspelled
+      expression: variables.unknown.filter(it, it.meant != '')
+    # What an earlier injection has left in a pod that was copied.
+    - name: sidecars
+      expression: >-
+        variables.pod.spec.?initContainers.orValue([]).filter(c,
+          c.name == 'holdfast' && c.?volumeMounts.orValue([]).exists(m, m.mountPath == '/etc/holdfast'))
+    - name: environment
+      expression: dyn(variables.sidecars[?0].?env.orValue([]))
+    - name: sidecarWaits
+      expression: variables.environment.exists(e, e.name == 'HOLDFAST_START' && e.?value.orValue('') == 'WhenHeld')
+    - name: isCopy
+      expression: size(variables.sidecars) > 0 && variables.label != 'true'
+    - name: volumes
+      expression: variables.pod.spec.?volumes.orValue([]).filter(v, has(v.projected) && has(v.projected.sources))
+    - name: wasWhenHeld
+      expression: >-
+        variables.volumes.exists(v, v.name == 'holdfast' &&
+          v.projected.sources.exists(s, s.?downwardAPI.?items.orValue([]).exists(item, item.path == 'when-held')))
+    - name: mountsOtherLocks
+      expression: >-
+        variables.volumes.exists(v, v.name == 'holdfast-locks' && variables.locks.exists(lock,
+          !v.projected.sources.exists(s, s.?secret.?name.orValue('') == 'holdfast-' + lock + '-lock')))
+    # Why the pod must not be created; empty if it may. The first reason counts, because one mistake often causes several.
+    - name: mistake
+      expression: >-
+        variables.isCopy
+        ? (variables.environment.exists(e, e.name == 'HOLDFAST_INJECT_LABEL') ? '' :
+          'is a copy of a pod with the sidecar of an older version, which would take the lock unseen; ' +
+          'recreate the original first, or run kubectl debug without --copy-to')
+        : variables.optsOut
+        ? ''
+        : size(variables.misspelled) > 0
+        ? 'has the ' + variables.misspelled[0].name + ', which Holdfast does not read; write the ' + variables.misspelled[0].meant
+        : variables.label != '' && variables.label != 'true'
+        ? 'has the label holdfast.dev/inject: "' + variables.label + '"; write "true", or "false" to run without a lock'
+        : variables.label == '' && variables.wasWhenHeld
+        ? 'is a copy of a pod with holdfast.dev/start: WhenHeld and has no sidecar, so it would work without the lock; ' +
+          'run kubectl debug without --copy-to'
+        : variables.label == '' && (size(variables.locks) > 0 || !(variables.start in ['', 'Always']))
+        ? 'has the annotation holdfast.dev/' + (size(variables.locks) > 0 ? 'locks' : 'start') + ' but no label holdfast.dev/inject; ' +
+          'set that label to "true" beside the annotation, on the pod template, or to "false" to run without a lock'
+        : size(variables.sidecars) > 0 && (variables.mountsOtherLocks || variables.start == 'WhenHeld' && !variables.sidecarWaits)
+        ? 'has a copied sidecar that does not match holdfast.dev/locks or holdfast.dev/start; ' +
+          'remove the init container "holdfast" and the volumes "holdfast" and "holdfast-locks"'
+        : ''
+    # The operator's own keys on Redis nodes differ between versions.
+    - name: isRedisNode
+      expression: "'holdfast.dev/node-set' in variables.labels && 'holdfast.dev/slot' in variables.labels"
+    - name: ignored
+      expression: variables.unknown.filter(it, it.meant == '').map(it, it.name)
+    # Kubernetes and Kustomize repeat the keys of a template around it, which does no harm.
+    - name: misplaced
+      expression: >-
+        (variables.keys[1] + variables.keys[2]).filter(it, !(it in variables.keys[0])).map(it, string(it.kind + ' ' + it.key))
+  validations:
+    - expression: variables.mistake == ''
+      messageExpression: "'pods will be refused: ' + variables.subject + ' ' + variables.mistake"
+    - expression: variables.mistake != '' || variables.label != 'true' || size(variables.locks) > 0
+      messageExpression: >-
+        'pods will be refused: ' + variables.subject + ' names no lock; set the annotation holdfast.dev/locks there'
+    - expression: variables.label != 'true' || variables.start in ['Always', 'WhenHeld']
+      messageExpression: >-
+        'pods will be refused: ' + variables.subject + ' has an unknown value in holdfast.dev/start; write Always or WhenHeld'
+    - expression: variables.isRedisNode || size(variables.misplaced) == 0
+      messageExpression: >-
+        request.kind.kind + ' ' + object.metadata.name + ' has the ' + variables.misplaced.join(' and the ') +
+        ' outside its pod template, where Holdfast reads nothing; use spec.' +
+        (request.kind.kind == 'CronJob' ? 'jobTemplate.spec.' : '') + 'template.metadata'
+    - expression: variables.isRedisNode || size(variables.ignored) == 0
+      messageExpression: >-
+        variables.subject + ' has the ' + variables.ignored.join(' and the ') + ', which this version of Holdfast ignores; ' +
+        'it reads the label holdfast.dev/inject and the annotations holdfast.dev/locks and holdfast.dev/start'
+    - expression: variables.isCopy || !variables.optsOut || variables.start != 'WhenHeld'
+      messageExpression: >-
+        variables.subject + ' has holdfast.dev/start: WhenHeld, but its label holdfast.dev/inject is "' + variables.label +
+        '", so it works without the lock'
+    - expression: "!variables.isCopy || variables.mistake != ''"
+      messageExpression: >-
+        variables.subject + ' has a copied sidecar without the label holdfast.dev/inject: "true", so it takes no lock' +
+        (variables.sidecarWaits ? ', and with WhenHeld its containers never start; run kubectl debug without --copy-to' : '')
 ---
 # Source: holdfast/templates/policies/own-condition.yaml
 apiVersion: admissionregistration.k8s.io/v1
@@ -3695,6 +4141,51 @@ metadata:
 spec:
   policyName: holdfast-injected
   validationActions: [Deny]
+---
+# Source: holdfast/templates/policies/mistakes.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: holdfast-pod-mistakes
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "VERSION"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-VERSION
+spec:
+  policyName: holdfast-pod-mistakes
+  validationActions: [Deny]
+---
+# Source: holdfast/templates/policies/mistakes.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: holdfast-pod-warnings
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "VERSION"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-VERSION
+spec:
+  policyName: holdfast-pod-warnings
+  validationActions: [Warn]
+---
+# Source: holdfast/templates/policies/mistakes.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: holdfast-workload-warnings
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "VERSION"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-VERSION
+spec:
+  policyName: holdfast-workload-warnings
+  validationActions: [Warn]
 ---
 # Source: holdfast/templates/policies/own-condition.yaml
 apiVersion: admissionregistration.k8s.io/v1
