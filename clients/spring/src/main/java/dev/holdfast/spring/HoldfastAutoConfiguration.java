@@ -9,6 +9,7 @@ import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
+import org.springframework.context.ApplicationContext;
 import org.springframework.context.ApplicationEventPublisher;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
@@ -19,10 +20,16 @@ import org.springframework.integration.support.locks.LockRegistry;
  * set. In a pod with a sidecar, the environment variable {@code HOLDFAST_URL} sets it.
  */
 @AutoConfiguration
-@ConditionalOnProperty("holdfast.url")
 public class HoldfastAutoConfiguration {
 
+    /** Has no condition, because Spring AOT evaluates conditions in the build, where {@code HOLDFAST_URL} is not set. */
     @Bean
+    MissingBeans holdfastMissingBeans(ApplicationContext application) {
+        return new MissingBeans(application);
+    }
+
+    @Bean
+    @ConditionalOnProperty("holdfast.url")
     @ConditionalOnMissingBean
     Holdfast holdfast(@Value("${holdfast.url}") URI url) {
         return Holdfast.connect(url);
@@ -31,7 +38,7 @@ public class HoldfastAutoConfiguration {
     /** Creates a LockRegistry if {@code holdfast.lock} names a DistributedLock of mode Mutex. */
     @Configuration(proxyBeanMethods = false)
     @ConditionalOnClass(LockRegistry.class)
-    @ConditionalOnProperty("holdfast.lock")
+    @ConditionalOnProperty({"holdfast.url", "holdfast.lock"})
     static class Locks {
 
         @Bean
@@ -44,7 +51,7 @@ public class HoldfastAutoConfiguration {
     /** Publishes leadership events if {@code holdfast.leader} names a DistributedLock of mode Leader. */
     @Configuration(proxyBeanMethods = false)
     @ConditionalOnClass(LockRegistry.class)
-    @ConditionalOnProperty("holdfast.leader")
+    @ConditionalOnProperty({"holdfast.url", "holdfast.leader"})
     static class Election {
 
         @Bean
@@ -58,6 +65,7 @@ public class HoldfastAutoConfiguration {
     /** Shows the state of each lock. Health is down if the sidecar does not answer, or if too few Redis nodes vote. */
     @Configuration(proxyBeanMethods = false)
     @ConditionalOnClass(org.springframework.boot.actuate.health.HealthIndicator.class)
+    @ConditionalOnProperty("holdfast.url")
     @ConditionalOnProperty(name = "management.health.holdfast.enabled", matchIfMissing = true)
     static class HealthOfBoot3 {
 
@@ -84,6 +92,7 @@ public class HoldfastAutoConfiguration {
     /** Does the same for Spring Boot 4, which has these types in another package. */
     @Configuration(proxyBeanMethods = false)
     @ConditionalOnClass(org.springframework.boot.health.contributor.HealthIndicator.class)
+    @ConditionalOnProperty("holdfast.url")
     @ConditionalOnProperty(name = "management.health.holdfast.enabled", matchIfMissing = true)
     static class HealthOfBoot4 {
 

@@ -1,0 +1,119 @@
+package dev.holdfast.spring;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.holdfast.redlock.redis.FreePorts;
+import dev.holdfast.redlock.redis.RedisCluster;
+import dev.holdfast.sidecar.faults.SidecarProcess;
+import java.io.File;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import javax.tools.ToolProvider;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.springframework.boot.SpringApplicationAotProcessor;
+
+/** Builds an application with Spring AOT, as the goal {@code process-aot} does, and starts it. */
+@Tag("thorough")
+class AotTest {
+
+    private static final String APPLICATION = AotApplication.class.getName();
+    private static final String LIBRARIES =
+            System.getProperty("surefire.test.class.path", System.getProperty("java.class.path"));
+
+    @TempDir
+    Path folder;
+
+    @Test
+    void applicationThatWasBuiltWithoutTheAddressSaysSoInAPod() throws Exception {
+        build(Map.of("HOLDFAST_LEADER", "reports"));
+
+        assertThat(start(Map.of("HOLDFAST_LEADER", "reports"))).contains("has started");
+        assertThat(start(Map.of(
+                        "HOLDFAST_URL", unusedAddress(),
+                        "HOLDFAST_LEADER", "reports",
+                        "SPRING_MAIN_LAZYINITIALIZATION", "true")))
+                .contains("Spring AOT has left out the beans for holdfast.url, holdfast.leader;")
+                .doesNotContain("has started");
+    }
+
+    @Test
+    void applicationThatWasBuiltWithAnyAddressLeadsWithThatOfItsPod() throws Exception {
+        build(Map.of("HOLDFAST_URL", unusedAddress(), "HOLDFAST_LEADER", "other"));
+
+        Duration lease = Duration.ofSeconds(10);
+        try (RedisCluster cluster = new RedisCluster(3, lease);
+                SidecarProcess sidecar = new SidecarProcess(
+                        "pod-a", "reports", lease, cluster.set(), cluster.set().nodes(), Map.of(), List.of())) {
+            assertThat(start(Map.of("HOLDFAST_URL", sidecar.base(), "HOLDFAST_LEADER", "reports")))
+                    .contains("leads reports");
+            assertThat(start(Map.of(
+                            "HOLDFAST_URL", sidecar.base(), "HOLDFAST_LEADER", "reports", "HOLDFAST_LOCK", "orders")))
+                    .contains("Spring AOT has left out the beans for holdfast.lock;");
+        }
+        assertThat(start(Map.of("HOLDFAST_LEADER", "reports")))
+                .contains("holdfast.url")
+                .doesNotContain("has started");
+    }
+
+    private static String unusedAddress() throws Exception {
+        return "http://127.0.0.1:" + FreePorts.pair();
+    }
+
+    private void build(Map<String, String> environment) throws Exception {
+        Path sources = folder.resolve("sources");
+        String output = java(
+                environment,
+                SpringApplicationAotProcessor.class.getName(),
+                APPLICATION,
+                sources.toString(),
+                folder.resolve("resources").toString(),
+                folder.resolve("classes").toString(),
+                "dev.holdfast",
+                "test");
+        assertThat(sources).as(output).isDirectory();
+
+        List<String> arguments = new ArrayList<>(List.of(
+                "-proc:none", "-cp", LIBRARIES, "-d", folder.resolve("classes").toString()));
+        try (Stream<Path> files = Files.walk(sources)) {
+            files.filter(Files::isRegularFile).forEach(file -> arguments.add(file.toString()));
+        }
+        assertThat(ToolProvider.getSystemJavaCompiler().run(null, null, null, arguments.toArray(String[]::new)))
+                .isZero();
+    }
+
+    private String start(Map<String, String> environment) throws Exception {
+        return java(environment, "-Dspring.aot.enabled=true", APPLICATION);
+    }
+
+    /** Runs a program to its end, and returns its output. */
+    private String java(Map<String, String> environment, String... arguments) throws Exception {
+        List<String> command = new ArrayList<>(List.of(
+                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+                "-XX:TieredStopAtLevel=1",
+                "-cp",
+                folder.resolve("classes") + File.pathSeparator + LIBRARIES));
+        command.addAll(List.of(arguments));
+        Path output = folder.resolve("output");
+        ProcessBuilder builder =
+                new ProcessBuilder(command).redirectErrorStream(true).redirectOutput(output.toFile());
+        builder.environment().remove("HOLDFAST_URL");
+        builder.environment().putAll(environment);
+        Process process = builder.start();
+        try {
+            assertThat(process.waitFor(60, TimeUnit.SECONDS))
+                    .as(Files.readString(output))
+                    .isTrue();
+        } finally {
+            process.destroyForcibly();
+        }
+        return Files.readString(output);
+    }
+}
