@@ -9,6 +9,9 @@ import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.regex.Pattern;
 
 /** Works on one order, as the only process in all pods. Usage: java Keyed.java ORDER [STEPS] */
@@ -84,9 +87,17 @@ public class Keyed {
                 .timeout(left)
                 .header("Fencing-Token", Long.toString(held.token()))
                 .PUT(BodyPublishers.ofString(text));
-        int status = client.send(request.build(), BodyHandlers.discarding()).statusCode();
-        if (status >= 300) {
-            throw new IOException("the resource returned " + status);
+        // The timeout of a request ends when the headers arrive. This one also covers the body of the answer.
+        var answer = client.sendAsync(request.build(), BodyHandlers.discarding());
+        try {
+            int status = answer.get(left.toNanos(), TimeUnit.NANOSECONDS).statusCode();
+            if (status >= 300) {
+                throw new IOException("the resource returned " + status);
+            }
+        } catch (ExecutionException | TimeoutException e) {
+            throw new IOException("the write did not complete: " + e, e);
+        } finally {
+            answer.cancel(true);
         }
     }
 

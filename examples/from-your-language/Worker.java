@@ -6,8 +6,10 @@ import java.net.http.HttpRequest;
 import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse.BodyHandlers;
 import java.time.Duration;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.regex.Pattern;
 
 /** Works only while this pod holds the lock. Needs JDK 21 or later, and no libraries. Usage: java Worker.java */
@@ -70,9 +72,17 @@ public class Worker {
                 .timeout(left)
                 .header("Fencing-Token", Long.toString(token))
                 .PUT(BodyPublishers.ofString(text));
-        int status = client.send(request.build(), BodyHandlers.discarding()).statusCode();
-        if (status >= 300) {
-            throw new IOException("the resource returned " + status);
+        // The timeout of a request ends when the headers arrive. This one also covers the body of the answer.
+        var answer = client.sendAsync(request.build(), BodyHandlers.discarding());
+        try {
+            int status = answer.get(left.toNanos(), TimeUnit.NANOSECONDS).statusCode();
+            if (status >= 300) {
+                throw new IOException("the resource returned " + status);
+            }
+        } catch (ExecutionException | TimeoutException e) {
+            throw new IOException("the write did not complete: " + e, e);
+        } finally {
+            answer.cancel(true);
         }
     }
 

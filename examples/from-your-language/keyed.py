@@ -1,9 +1,12 @@
 #!/usr/bin/env python3
 """Works on one order, as the only process in all pods. Usage: keyed.py ORDER [STEPS]"""
+import contextlib
 import http.client
 import json
 import os
+import socket
 import sys
+import threading
 import time
 import urllib.parse
 import urllib.request
@@ -32,11 +35,34 @@ def ask(lease):
     return state["fencingToken"], asked + state["validForMs"] / 1000
 
 
-def write(token, seconds, text):
-    """Replace this with your work. It must end by the deadline, and send the fencing token to the resource."""
-    headers = {"Fencing-Token": str(token)}
-    request = urllib.request.Request(RESOURCE, text.encode(), headers, method="PUT")
-    urllib.request.urlopen(request, timeout=seconds).close()
+def left(until):
+    """Returns the seconds until the deadline. Fails if it has passed."""
+    seconds = until - time.monotonic()
+    if seconds <= 0:
+        raise TimeoutError("the deadline has passed")
+    return seconds
+
+
+def write(token, until, text):
+    """Replace this with your work. It must send nothing after the deadline, and send the fencing token to the resource.
+
+    A timeout is not enough. Python applies it to each operation of the socket anew, and not to the lookup of the name.
+    """
+    url = urllib.parse.urlsplit(RESOURCE)
+    kind = http.client.HTTPSConnection if url.scheme == "https" else http.client.HTTPConnection
+    with contextlib.closing(kind(url.netloc, timeout=left(until))) as connection:
+        connection.connect()
+        with socket.fromfd(connection.sock.fileno(), connection.sock.family, socket.SOCK_STREAM) as line:
+            cut = threading.Timer(left(until), line.shutdown, [socket.SHUT_RDWR])
+            cut.start()
+            try:
+                path = url._replace(scheme="", netloc="").geturl()
+                connection.request("PUT", path, text.encode(), {"Fencing-Token": str(token)})
+                with connection.getresponse() as answer:
+                    if answer.status >= 300:
+                        raise http.client.HTTPException(f"the resource returned {answer.status}")
+            finally:
+                cut.cancel()
 
 
 def work(order, steps):
@@ -46,10 +72,7 @@ def work(order, steps):
         lease = acquired(stream)
         for step in range(1, steps + 1):
             token, until = ask(lease)
-            seconds = until - time.monotonic()
-            if seconds <= 0:
-                raise TimeoutError("the answer came too late")
-            write(token, seconds, f"{ME} {step}")
+            write(token, until, f"{ME} {step}")
             print(f"step {step} of {order} with token {token}", flush=True)
             time.sleep(1)
 

@@ -1,10 +1,13 @@
 #!/usr/bin/env python3
 """Works only while this pod holds the lock. Needs Python 3.8 or later, and only the standard library."""
+import contextlib
 import http.client
 import json
 import os
+import socket
 import threading
 import time
+import urllib.parse
 import urllib.request
 
 HOLDFAST = os.environ.get("HOLDFAST_URL", "http://127.0.0.1:4040")
@@ -49,11 +52,34 @@ def ask():
     return state["fencingToken"], asked + state["validForMs"] / 1000
 
 
-def write(token, seconds, text):
-    """Replace this with your work. It must end by the deadline, and send the fencing token to the resource."""
-    headers = {"Fencing-Token": str(token)}
-    request = urllib.request.Request(RESOURCE, text.encode(), headers, method="PUT")
-    urllib.request.urlopen(request, timeout=seconds).close()
+def left(until):
+    """Returns the seconds until the deadline. Fails if it has passed."""
+    seconds = until - time.monotonic()
+    if seconds <= 0:
+        raise TimeoutError("the deadline has passed")
+    return seconds
+
+
+def write(token, until, text):
+    """Replace this with your work. It must send nothing after the deadline, and send the fencing token to the resource.
+
+    A timeout is not enough. Python applies it to each operation of the socket anew, and not to the lookup of the name.
+    """
+    url = urllib.parse.urlsplit(RESOURCE)
+    kind = http.client.HTTPSConnection if url.scheme == "https" else http.client.HTTPConnection
+    with contextlib.closing(kind(url.netloc, timeout=left(until))) as connection:
+        connection.connect()
+        with socket.fromfd(connection.sock.fileno(), connection.sock.family, socket.SOCK_STREAM) as line:
+            cut = threading.Timer(left(until), line.shutdown, [socket.SHUT_RDWR])
+            cut.start()
+            try:
+                path = url._replace(scheme="", netloc="").geturl()
+                connection.request("PUT", path, text.encode(), {"Fencing-Token": str(token)})
+                with connection.getresponse() as answer:
+                    if answer.status >= 300:
+                        raise http.client.HTTPException(f"the resource returned {answer.status}")
+            finally:
+                cut.cancel()
 
 
 def work():
@@ -62,10 +88,9 @@ def work():
         may_work.wait()
         try:
             token, until = ask()
-            seconds = until - time.monotonic()
-            if token is not None and seconds > 0:
+            if token is not None:
                 step += 1
-                write(token, seconds, f"{ME} {step}")
+                write(token, until, f"{ME} {step}")
                 print(f"step {step} with token {token}", flush=True)
         except FAILURES as failure:
             print(f"step {step} failed: {failure}", flush=True)
