@@ -5,224 +5,225 @@ import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
 import java.sql.Connection;
-import java.sql.PreparedStatement;
+import java.sql.DatabaseMetaData;
 import java.sql.ResultSet;
-import java.sql.SQLException;
-import java.sql.SQLNonTransientException;
 import java.sql.Statement;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Supplier;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A connection whose guarded transactions commit only if no newer holder has used the database.
+ * The proxies of a connection, and of its statements, results and metadata. They tell {@link Transactions} about each
+ * call that can write or commit, and lead only to each other.
  *
- * <p>The check is the last statement before the commit. After an earlier check, a newer holder could write before the
- * commit, or would have to wait for the whole transaction. With {@code FOR SHARE}, transactions of one holder can
- * commit at the same time, and no newer token can be stored until they have committed.
+ * <p>A native image needs each interface of a proxy in the files of {@code META-INF/native-image}.
  */
-final class FencedConnection implements InvocationHandler {
+final class FencedConnection {
 
-    private static final String CHECK = "SELECT 1 FROM fence WHERE lock = ? AND token = ? FOR SHARE";
-
-    /** The error code of PostgreSQL for a write in a read-only transaction. */
-    private static final String READ_ONLY = "25006";
-
-    private static final Pattern LITERALS =
-            Pattern.compile("'[^']*+'|\"[^\"]*+\"|\\$(\\w*)\\$.*?\\$\\1\\$|--[^\n]*+|/\\*.*?\\*/", Pattern.DOTALL);
-
-    private static final Pattern COMMIT =
-            Pattern.compile("(^|;)\\s*(COMMIT|END|PREPARE\\s+TRANSACTION)\\b", Pattern.CASE_INSENSITIVE);
-
-    private final Connection connection;
-
-    /** Returns the fence of the work that the current thread runs. */
-    private final Supplier<@Nullable Fence> current;
-
-    /** Whether statements have run since the last commit or rollback. */
-    private boolean isBegun;
-
-    /** Whether a commit or rollback has come since the last call of {@link Connection#setAutoCommit}. */
-    private boolean hasEnded;
-
-    /** The fence of the thread when this transaction began. */
-    private @Nullable Fence fence;
+    private final Transactions transactions;
+    private final Connection fenced;
 
     private FencedConnection(Connection connection, Supplier<@Nullable Fence> current) {
-        this.connection = connection;
-        this.current = current;
+        transactions = new Transactions(connection, current);
+        fenced = proxy(Connection.class, new OfConnection(connection));
     }
 
     static Connection of(Connection connection, Supplier<@Nullable Fence> current) {
-        return proxy(Connection.class, new FencedConnection(connection, current));
+        return new FencedConnection(connection, current).fenced;
     }
 
-    @Override
-    public @Nullable Object invoke(Object proxy, Method method, Object @Nullable [] arguments) throws Throwable {
-        switch (method.getName()) {
-            case "createStatement", "prepareStatement", "prepareCall" -> {
-                Statement statement = (Statement) Objects.requireNonNull(call(connection, method, arguments));
-                String sql = textOf(arguments).orElse("");
-                return proxy(
-                        method.getReturnType(),
-                        (its, execute, terms) -> execute((Connection) proxy, statement, sql, execute, terms));
-            }
-            case "setAutoCommit" -> {
-                boolean on = (boolean) Objects.requireNonNull(arguments)[0];
-                if (on && !connection.getAutoCommit()) { // Enabling auto-commit commits the open transaction.
-                    if (!hasEnded) {
-                        begin(); // As for a commit.
-                    }
-                    check();
-                }
-                hasEnded = false;
-            }
-            case "commit" -> {
-                if (!connection.getAutoCommit()) {
-                    begin(); // The transaction may contain only a COPY, which uses no statement of JDBC.
-                    check();
-                }
-            }
-            case "rollback" -> {
-                if (arguments == null) { // A rollback to a savepoint keeps the transaction open.
-                    end();
-                }
-            }
-            default -> {}
-        }
-        return call(connection, method, arguments);
-    }
+    /** What all proxies do. */
+    private class Handler implements InvocationHandler {
 
-    private @Nullable Object execute(
-            Connection owner, Statement statement, String sql, Method method, Object @Nullable [] arguments)
-            throws Throwable {
-        if (method.getName().equals("getConnection")) {
-            return owner;
-        }
-        boolean isExecution = method.getName().startsWith("execute");
-        if (isExecution || method.getName().equals("addBatch")) {
-            refuseCommit(textOf(arguments).orElse(sql));
-        }
-        if (isExecution && !connection.getAutoCommit()) {
-            begin();
-        } else if (isExecution && current.get() != null) {
-            return read(statement, method, arguments);
-        }
-        return call(statement, method, arguments);
-    }
+        private final Object target;
 
-    /** Runs a guarded statement in auto-commit mode. It can only read, because no commit follows that could be checked. */
-    @SuppressWarnings("try") // The resource only ends the transaction.
-    private @Nullable Object read(Statement statement, Method method, Object @Nullable [] arguments) throws Throwable {
-        if (statement.getResultSetConcurrency() == ResultSet.CONCUR_UPDATABLE) {
-            throw readOnly(null);
+        Handler(Object target) {
+            this.target = target;
         }
-        int fetchSize = statement.getFetchSize();
-        connection.setAutoCommit(false);
-        try (Ending end = () -> {
-            connection.rollback(); // Has no effect after a commit.
-            connection.setAutoCommit(true);
-            statement.setFetchSize(fetchSize);
-        }) {
-            // Not setReadOnly, which an option of the driver can disable.
-            try (Statement setting = connection.createStatement()) {
-                setting.execute("SET TRANSACTION READ ONLY");
-            }
-            statement.setFetchSize(0); // Loads all rows, because the commit closes the cursor.
-            Object result = call(statement, method, arguments);
-            connection.commit(); // Keeps settings such as search_path.
-            return result;
-        } catch (SQLException e) {
-            throw READ_ONLY.equals(e.getSQLState()) ? readOnly(e) : e;
-        }
-    }
 
-    private interface Ending extends AutoCloseable {
         @Override
-        void close() throws SQLException;
-    }
-
-    private static SQLException readOnly(@Nullable SQLException cause) {
-        return new SQLNonTransientException(
-                "guarded work can write only in a transaction; call setAutoCommit(false), or use your framework's transactions",
-                READ_ONLY,
-                cause);
-    }
-
-    /** Runs before each statement of a transaction. */
-    private void begin() throws SQLException {
-        Fence now = current.get();
-        if (!isBegun) {
-            isBegun = true;
-            fence = now;
-        } else if (now != null && !now.equals(fence)) {
-            throw new SQLNonTransientException(
-                    "this transaction began outside this guarded work, so its commit would not be checked;"
-                            + " begin a new one in FencedDataSource.run");
+        @SuppressWarnings("ReferenceEquality") // A proxy equals only itself.
+        public final @Nullable Object invoke(Object proxy, Method method, Object @Nullable [] given) throws Throwable {
+            Object[] arguments = given == null ? new Object[0] : given;
+            return switch (method.getName()) {
+                case "equals" -> proxy == arguments[0];
+                case "hashCode" -> System.identityHashCode(proxy);
+                case "getConnection" -> fenced;
+                case "unwrap" -> {
+                    if (((Class<?>) arguments[0]).isInstance(proxy)) {
+                        yield proxy;
+                    }
+                    transactions.beforeUnwrap();
+                    yield call(method, arguments);
+                }
+                default -> {
+                    Object result = handle(method, arguments);
+                    // Also the result of getObject, which is a ResultSet for a cursor.
+                    yield result instanceof ResultSet rows ? wrap(rows, proxy) : result;
+                }
+            };
         }
-    }
 
-    private void refuseCommit(String sql) throws SQLException {
-        if (current.get() != null
-                && COMMIT.matcher(LITERALS.matcher(sql).replaceAll("")).find()) {
-            throw new SQLNonTransientException(
-                    "guarded work can commit only with Connection.commit(), not with: " + sql);
+        @Nullable
+        Object handle(Method method, Object[] arguments) throws Throwable {
+            return call(method, arguments);
         }
-    }
 
-    /** Runs before each commit. */
-    private void check() throws SQLException {
-        if (isBegun && fence != null && canWrite() && !isNewest(fence)) {
-            end();
-            connection.rollback();
-            throw new StaleTokenException(fence);
+        ResultSet wrap(ResultSet rows, Object source) {
+            return proxy(ResultSet.class, new OfResults(rows, null));
         }
-        end();
-    }
 
-    private void end() {
-        isBegun = false;
-        hasEnded = true;
-    }
-
-    /** Asks the server, because a COPY can write even if the driver says that the connection is read-only. */
-    private boolean canWrite() throws SQLException {
-        if (!connection.isReadOnly()) {
-            return true;
-        }
-        try (Statement question = connection.createStatement();
-                ResultSet answer = question.executeQuery("SHOW transaction_read_only")) {
-            return answer.next() && answer.getString(1).equals("off");
-        }
-    }
-
-    private boolean isNewest(Fence fence) throws SQLException {
-        try (PreparedStatement check = connection.prepareStatement(CHECK)) {
-            check.setString(1, fence.lock());
-            check.setLong(2, fence.token());
-            try (ResultSet row = check.executeQuery()) {
-                return row.next();
+        final @Nullable Object call(Method method, Object[] arguments) throws Throwable {
+            try {
+                return method.invoke(target, arguments);
+            } catch (InvocationTargetException e) {
+                throw e.getCause() == null ? e : e.getCause();
             }
         }
     }
 
-    private static Optional<String> textOf(Object @Nullable [] arguments) {
-        boolean isText = arguments != null && arguments.length > 0 && arguments[0] instanceof String;
-        return isText ? Optional.of((String) Objects.requireNonNull(arguments)[0]) : Optional.empty();
+    private final class OfConnection extends Handler {
+
+        private final Connection connection;
+
+        OfConnection(Connection connection) {
+            super(connection);
+            this.connection = connection;
+        }
+
+        @Override
+        @Nullable
+        Object handle(Method method, Object[] arguments) throws Throwable {
+            switch (method.getName()) {
+                case "createStatement", "prepareStatement", "prepareCall" -> {
+                    Statement statement = (Statement) Objects.requireNonNull(call(method, arguments));
+                    return proxy(
+                            method.getReturnType(),
+                            new OfStatement(statement, textOf(arguments).orElse("")));
+                }
+                case "getMetaData" -> {
+                    return proxy(DatabaseMetaData.class, new Handler(connection.getMetaData()));
+                }
+                case "setAutoCommit" -> transactions.setAutoCommit((boolean) arguments[0]);
+                case "commit" -> {
+                    transactions.beforeCommit();
+                    connection.commit();
+                }
+                case "rollback" -> {
+                    call(method, arguments);
+                    if (arguments.length == 0) { // A rollback to a savepoint keeps the transaction open.
+                        transactions.afterRollback();
+                    }
+                }
+                case "close" -> {
+                    try (connection) {
+                        transactions.beforeClose();
+                    }
+                }
+                default -> {
+                    return call(method, arguments);
+                }
+            }
+            return null;
+        }
+    }
+
+    private final class OfStatement extends Handler {
+
+        private final Statement statement;
+        private final String prepared;
+
+        /** The texts of the next batch. They may have been added before the guarded work began. */
+        private final List<String> batch = new ArrayList<>();
+
+        /** The last results and their proxy, because frameworks recognize results by their identity. */
+        private @Nullable ResultSet last;
+
+        private @Nullable ResultSet lastProxy;
+
+        OfStatement(Statement statement, String prepared) {
+            super(statement);
+            this.statement = statement;
+            this.prepared = prepared;
+        }
+
+        @Override
+        @Nullable
+        Object handle(Method method, Object[] arguments) throws Throwable {
+            switch (method.getName()) {
+                case "addBatch" -> {
+                    if (arguments.length > 0) {
+                        transactions.beforeAddBatch((String) arguments[0]);
+                        batch.add((String) arguments[0]);
+                    }
+                }
+                case "clearBatch" -> batch.clear();
+                case "executeBatch", "executeLargeBatch" -> {
+                    return transactions.execute(statement, batch.isEmpty() ? List.of(prepared) : batch, true, () -> {
+                        batch.clear();
+                        return call(method, arguments);
+                    });
+                }
+                case "execute", "executeQuery", "executeUpdate", "executeLargeUpdate" -> {
+                    List<String> text = List.of(textOf(arguments).orElse(prepared));
+                    return transactions.execute(statement, text, false, () -> call(method, arguments));
+                }
+                default -> {}
+            }
+            return call(method, arguments);
+        }
+
+        @Override
+        @SuppressWarnings("ReferenceEquality")
+        ResultSet wrap(ResultSet rows, Object source) {
+            if (lastProxy == null || rows != last) {
+                last = rows;
+                lastProxy = proxy(ResultSet.class, new OfResults(rows, (Statement) source));
+            }
+            return lastProxy;
+        }
+    }
+
+    private final class OfResults extends Handler {
+
+        private final ResultSet rows;
+
+        /** The proxy of the statement. It is null at first if the driver has made the statement, as for metadata. */
+        private @Nullable Statement source;
+
+        OfResults(ResultSet rows, @Nullable Statement source) {
+            super(rows);
+            this.rows = rows;
+            this.source = source;
+        }
+
+        @Override
+        @Nullable
+        Object handle(Method method, Object[] arguments) throws Throwable {
+            switch (method.getName()) {
+                case "getStatement" -> {
+                    Statement statement = rows.getStatement();
+                    if (source == null && statement != null) {
+                        source = proxy(Statement.class, new OfStatement(statement, ""));
+                    }
+                    return source;
+                }
+                case "insertRow", "updateRow", "deleteRow" -> transactions.beforeRowChange();
+                default -> {}
+            }
+            return call(method, arguments);
+        }
+    }
+
+    private static Optional<String> textOf(Object[] arguments) {
+        return arguments.length > 0 && arguments[0] instanceof String sql ? Optional.of(sql) : Optional.empty();
     }
 
     private static <T> T proxy(Class<T> type, InvocationHandler handler) {
         return type.cast(
                 Proxy.newProxyInstance(FencedConnection.class.getClassLoader(), new Class<?>[] {type}, handler));
-    }
-
-    private static @Nullable Object call(Object target, Method method, Object @Nullable [] arguments) throws Throwable {
-        try {
-            return method.invoke(target, arguments);
-        } catch (InvocationTargetException e) {
-            throw e.getCause() == null ? e : e.getCause();
-        }
     }
 }

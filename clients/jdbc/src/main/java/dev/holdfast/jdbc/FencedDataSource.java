@@ -3,8 +3,6 @@ package dev.holdfast.jdbc;
 import dev.holdfast.client.Lease;
 import java.io.PrintWriter;
 import java.sql.Connection;
-import java.sql.PreparedStatement;
-import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.sql.SQLFeatureNotSupportedException;
 import java.util.logging.Logger;
@@ -24,12 +22,6 @@ import org.jspecify.annotations.Nullable;
  * <p>Thread-safe.
  */
 public final class FencedDataSource implements DataSource {
-
-    private static final String SEEN = "SELECT token FROM fence WHERE lock = ?";
-    private static final String RAISE = """
-            INSERT INTO fence (lock, token) VALUES (?, ?)
-            ON CONFLICT (lock) DO UPDATE SET token = excluded.token WHERE fence.token <= excluded.token
-            """;
 
     private final DataSource database;
 
@@ -58,10 +50,14 @@ public final class FencedDataSource implements DataSource {
      * If the work uses other threads, call this method there too, with the same lease.
      *
      * <p>Statements outside a transaction can only read, because they have no commit that could be checked. The work
-     * cannot use a transaction that began earlier.
+     * cannot use a transaction that began earlier, so begin JTA transactions inside it too.
+     *
+     * <p>If a transaction of the last holder keeps this token from being stored for half a second, this ends the session
+     * of that transaction.
      *
      * @param lease the lock that guards all of this work
      * @throws StaleTokenException if a newer holder has already used this database
+     * @throws SQLException if the token cannot be stored, for example inside a JTA transaction
      * @throws IllegalStateException if this thread already runs guarded work
      */
     public <E extends Exception> void run(Lease lease, Work<E> work) throws E, SQLException {
@@ -69,39 +65,14 @@ public final class FencedDataSource implements DataSource {
             throw new IllegalStateException("this thread already runs guarded work; finish that first");
         }
         Fence fence = new Fence(lease.fence(), lease.fencingToken());
-        raise(fence);
+        try (Connection connection = database.getConnection()) {
+            new Takeover(connection, fence).run(lease::isHeld);
+        }
         current.set(fence);
         try {
             work.run();
         } finally {
             current.remove();
-        }
-    }
-
-    /**
-     * Stores a new token in its own transaction. If the work's transaction stored it, an old holder could still commit
-     * changes that this transaction does not see.
-     */
-    private void raise(Fence fence) throws SQLException {
-        try (Connection connection = database.getConnection()) {
-            boolean autoCommit = connection.getAutoCommit();
-            connection.setAutoCommit(true);
-            try (PreparedStatement seen = connection.prepareStatement(SEEN);
-                    PreparedStatement raise = connection.prepareStatement(RAISE)) {
-                seen.setString(1, fence.lock());
-                try (ResultSet row = seen.executeQuery()) {
-                    if (row.next() && row.getLong(1) == fence.token()) {
-                        return; // Another update would wait for transactions that are committing.
-                    }
-                }
-                raise.setString(1, fence.lock());
-                raise.setLong(2, fence.token());
-                if (raise.executeUpdate() == 0) {
-                    throw new StaleTokenException(fence);
-                }
-            } finally {
-                connection.setAutoCommit(autoCommit);
-            }
         }
     }
 

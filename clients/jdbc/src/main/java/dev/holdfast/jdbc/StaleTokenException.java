@@ -2,7 +2,7 @@ package dev.holdfast.jdbc;
 
 import java.sql.SQLNonTransientException;
 
-/** A newer holder of the same lock has used this database. The transaction was rolled back, and the work must stop. */
+/** A newer holder of the same lock has used this database. The transaction stores nothing, and the work must stop. */
 public final class StaleTokenException extends SQLNonTransientException {
 
     StaleTokenException(Fence fence) {

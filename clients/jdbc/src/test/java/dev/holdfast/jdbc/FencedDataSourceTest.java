@@ -5,21 +5,29 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.holdfast.client.Holdfast;
 import dev.holdfast.client.InMemoryLocks;
+import dev.holdfast.client.Lease;
 import dev.holdfast.redlock.redis.FreePorts;
 import java.io.IOException;
 import java.io.StringReader;
+import java.nio.file.Path;
 import java.sql.Connection;
+import java.sql.DatabaseMetaData;
 import java.sql.PreparedStatement;
 import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.sql.Statement;
 import java.time.Duration;
+import java.util.List;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import javax.sql.DataSource;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.postgresql.PGConnection;
 import org.postgresql.copy.CopyManager;
 import org.postgresql.ds.PGSimpleDataSource;
@@ -237,6 +245,230 @@ class FencedDataSourceTest {
         });
 
         assertThat(reports()).isOne();
+    }
+
+    /** Each text stores a row if it reaches PostgreSQL in a transaction. */
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "ROLLBACK; INSERT INTO report VALUES ('unchecked')",
+                "ABORT; INSERT INTO report VALUES ('unchecked')",
+                "INSERT INTO report VALUES ('unchecked'); COMMIT/**/WORK",
+                "INSERT INTO report VALUES ('unchecked'); /* a /* nested */ comment */ COMMIT",
+                "INSERT INTO report VALUES (E'it\\'s'); COMMIT; SELECT ''",
+                "INSERT INTO report SELECT 1 AS a$b$; COMMIT; SELECT 1 AS a$b$",
+                "INSERT INTO report VALUES ('unchecked'); -- an old line end\rCOMMIT",
+            })
+    void refusesSqlThatHidesACommit(String sql) throws Exception {
+        run(() -> {
+            try (Connection connection = fenced.getConnection()) {
+                connection.setAutoCommit(false);
+                assertThatThrownBy(() -> execute(connection, sql)).hasMessageEndingWith(sql);
+            }
+        });
+        assertThat(reports()).isZero();
+
+        try (Connection connection = plain.getConnection()) {
+            connection.setAutoCommit(false);
+            execute(connection, sql);
+        }
+        assertThat(reports()).isOne();
+    }
+
+    @Test
+    void readsBackslashesAsTheServerDoes() throws Exception {
+        run(() -> {
+            try (Connection connection = fenced.getConnection()) {
+                connection.setAutoCommit(false);
+                execute(connection, "INSERT INTO report VALUES ('C:\\'), ('; end'), ($a$; end$a$), ('''; end')");
+                execute(connection, "SET standard_conforming_strings = off");
+                assertThatThrownBy(() -> execute(connection, "SELECT 'it\\'s'; COMMIT; SELECT ''"))
+                        .hasMessageContaining("Connection.commit()");
+                connection.commit();
+            }
+        });
+
+        assertThat(reports()).isEqualTo(4);
+    }
+
+    @Test
+    void rollbackInSqlWorksIfNothingIsCommittedAfterIt() throws Exception {
+        run(() -> {
+            try (Connection connection = fenced.getConnection()) {
+                connection.setAutoCommit(false);
+                execute(connection, "INSERT INTO report VALUES ('undone')");
+                execute(connection, "ROLLBACK;");
+                execute(connection, "SAVEPOINT a; ROLLBACK WORK TO a; INSERT INTO report VALUES ('kept')");
+                connection.commit();
+            }
+        });
+
+        assertThat(reports()).isOne();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"COMMIT", "ROLLBACK"})
+    void batchCannotEndItsTransaction(String end) throws Exception {
+        try (Connection connection = fenced.getConnection();
+                Statement batch = connection.createStatement()) {
+            connection.setAutoCommit(false);
+            batch.addBatch(end);
+            batch.addBatch("INSERT INTO report VALUES ('unchecked')");
+            run(() -> {
+                assertThatThrownBy(() -> batch.addBatch(end)).hasMessageEndingWith(end);
+                assertThatThrownBy(batch::executeBatch).hasMessageEndingWith(end);
+            });
+        }
+
+        assertThat(reports()).isZero();
+    }
+
+    @Test
+    void guardedTransactionCannotCommitInSqlAfterItsWork() throws Exception {
+        try (Connection connection = fenced.getConnection()) {
+            connection.setAutoCommit(false);
+            run(() -> execute(connection, "INSERT INTO report VALUES ('unchecked')"));
+
+            assertThatThrownBy(() -> execute(connection, "COMMIT")).hasMessageContaining("Connection.commit()");
+        }
+    }
+
+    /** Which of these PostgreSQL itself refuses depends on its version. */
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "SET TRANSACTION READ WRITE; INSERT INTO report VALUES ('unchecked')",
+                "BEGIN READ WRITE; INSERT INTO report VALUES ('unchecked')",
+                "RESET transaction_read_only; INSERT INTO report VALUES ('unchecked')",
+                "RESET transaction_read_only; INSERT INTO report VALUES ('unchecked'); SET TRANSACTION READ ONLY",
+                "ROLLBACK; INSERT INTO report VALUES ('unchecked')",
+                "SELECT lo_create(0)",
+            })
+    void statementOutsideATransactionCannotMakeItselfWritable(String sql) throws Exception {
+        run(() -> assertThatThrownBy(() -> execute(fenced, sql)).isInstanceOf(SQLException.class));
+
+        execute(plain, "INSERT INTO report SELECT oid FROM pg_largeobject_metadata");
+        assertThat(reports()).isZero();
+    }
+
+    @Test
+    void transactionThatHasWrittenCannotPassAsReadOnly() throws Exception {
+        run(() -> {
+            try (Connection connection = fenced.getConnection()) {
+                connection.setReadOnly(true);
+                connection.setAutoCommit(false);
+                CopyManager copies = connection.unwrap(PGConnection.class).getCopyAPI();
+                copies.copyIn("COPY report FROM STDIN", new StringReader("stale"));
+                execute(connection, "SET TRANSACTION READ ONLY");
+                raise();
+
+                assertThatThrownBy(connection::commit).isInstanceOf(SQLException.class);
+            }
+        });
+
+        assertThat(reports()).isZero();
+    }
+
+    @Test
+    void statementOutsideATransactionCanWriteToATemporaryTable() throws Exception {
+        try (Connection connection = fenced.getConnection()) {
+            execute(connection, "CREATE TEMPORARY TABLE report (body TEXT PRIMARY KEY)");
+            run(() -> execute(connection, "INSERT INTO report VALUES ('of this session')"));
+
+            assertThat(reports(connection)).isOne();
+        }
+    }
+
+    @Test
+    void resultSetCannotWriteOutsideATransaction() throws Exception {
+        execute(plain, "ALTER TABLE report ADD PRIMARY KEY (body); INSERT INTO report VALUES ('one')");
+        try (Connection connection = fenced.getConnection();
+                Statement query = connection.createStatement(ResultSet.TYPE_FORWARD_ONLY, ResultSet.CONCUR_UPDATABLE);
+                ResultSet rows = query.executeQuery("SELECT body FROM report")) {
+            rows.next();
+            run(() -> assertThatThrownBy(rows::deleteRow).hasMessageContaining("setAutoCommit(false)"));
+        }
+
+        assertThat(reports()).isOne();
+    }
+
+    @Test
+    void accessorsLeadBackToTheGuardedConnection() throws Exception {
+        try (Connection connection = fenced.getConnection();
+                Statement statement = connection.createStatement()) {
+            connection.setAutoCommit(false);
+            DatabaseMetaData metadata = connection.getMetaData();
+            statement.execute("DECLARE one CURSOR FOR SELECT 1");
+            ResultSet rows = statement.executeQuery("SELECT 'one'::refcursor");
+            rows.next();
+
+            assertThat(statement.getResultSet()).isSameAs(rows);
+            assertThat(rows.getStatement()).isSameAs(statement);
+            assertThat(List.of(
+                            connection.unwrap(Connection.class),
+                            metadata.getConnection(),
+                            metadata.getSchemas().getStatement().getConnection(),
+                            statement.unwrap(Statement.class).getConnection(),
+                            rows.unwrap(ResultSet.class).getStatement().getConnection(),
+                            ((ResultSet) rows.getObject(1)).getStatement().getConnection()))
+                    .allSatisfy(found -> assertThat(found).isSameAs(connection));
+            statement.executeUpdate("INSERT INTO report VALUES ('one')", Statement.RETURN_GENERATED_KEYS);
+            assertThat(statement.getGeneratedKeys().getStatement()).isSameAs(statement);
+        }
+    }
+
+    @Test
+    void nativeImageKnowsEachProxy() throws Exception {
+        try (Connection connection = fenced.getConnection()) {
+            DatabaseMetaData metadata = connection.getMetaData();
+            List<Object> proxies = List.of(
+                    connection,
+                    metadata,
+                    metadata.getSchemas(),
+                    connection.createStatement(),
+                    connection.prepareStatement("SELECT 1"),
+                    connection.prepareCall("SELECT 1"));
+            Path folder = Path.of("target/classes/META-INF/native-image/dev.holdfast/holdfast-jdbc");
+            for (Object proxy : proxies) {
+                String names = Stream.of(proxy.getClass().getInterfaces())
+                        .map(type -> '"' + type.getName() + '"')
+                        .collect(Collectors.joining(", "));
+                assertThat(folder.resolve("proxy-config.json")).content().contains("[" + names + "]");
+                assertThat(folder.resolve("reflect-config.json")).content().contains(names);
+            }
+        }
+    }
+
+    @Test
+    void readsOnlyFromAReplicaThatHasTheToken() throws Exception {
+        PGSimpleDataSource routing = (PGSimpleDataSource) plain;
+        FencedDataSource.Work<SQLException> read = () -> execute(fenced, "TABLE report");
+        FencedDataSource.Work<SQLException> readInATransaction = () -> {
+            try (Connection connection = fenced.getConnection()) {
+                connection.setReadOnly(true);
+                connection.setAutoCommit(false);
+                execute(connection, "SET TRANSACTION ISOLATION LEVEL REPEATABLE READ");
+                execute(connection, "TABLE report");
+                connection.commit();
+            }
+        };
+        Lease first = holdfast.acquire("orders", "order#7", Duration.ZERO).orElseThrow();
+        fenced.run(first, () -> {});
+        try (PostgresServer replica = postgres.laggingReplica(FreePorts.pair())) {
+            fenced.run(first, () -> {
+                routing.setUrl(replica.jdbcUrl());
+                read.run();
+                readInATransaction.run();
+            });
+            first.close();
+
+            routing.setUrl(postgres.jdbcUrl());
+            run(() -> {
+                routing.setUrl(replica.jdbcUrl());
+                assertThatThrownBy(read::run).hasMessageContaining("read from the primary");
+                assertThatThrownBy(readInATransaction::run).hasMessageContaining("read from the primary");
+            });
+        }
     }
 
     @Test

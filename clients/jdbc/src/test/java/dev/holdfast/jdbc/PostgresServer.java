@@ -47,6 +47,18 @@ public final class PostgresServer implements AutoCloseable {
 
     /** Starts a server, and waits until it answers. */
     public static PostgresServer start(int port) throws IOException, InterruptedException {
+        return start(port, "initdb", "--username=" + USER, "--auth=trust", "--encoding=UTF8", "--no-locale");
+    }
+
+    /** Starts a replica that has the data of this moment, and gets no later writes. */
+    PostgresServer laggingReplica(int itsPort) throws IOException, InterruptedException {
+        String primary = "--dbname=postgresql://%s@127.0.0.1:%d".formatted(USER, port);
+        return start(itsPort, "pg_basebackup", primary, "--checkpoint=fast", "--write-recovery-conf");
+    }
+
+    /** Lets a program create the data, and serves them. */
+    private static PostgresServer start(int port, String program, String... options)
+            throws IOException, InterruptedException {
         Path initdb = initdb().orElseThrow();
         Path directory = Files.createTempDirectory("holdfast-postgres");
         String data = directory.resolve("data").toString();
@@ -57,14 +69,15 @@ public final class PostgresServer implements AutoCloseable {
             asOtherUser = List.of("setpriv", "--reuid=nobody", "--clear-groups");
         }
         List<String> create = new ArrayList<>(asOtherUser);
-        create.add(initdb.toString());
-        create.addAll(List.of("--pgdata=" + data, "--username=" + USER, "--auth=trust"));
-        create.addAll(List.of("--encoding=UTF8", "--no-locale", "--no-sync"));
+        create.addAll(List.of(initdb.resolveSibling(program).toString(), "--pgdata=" + data, "--no-sync"));
+        create.addAll(List.of(options));
         run(create);
 
         List<String> serve = new ArrayList<>(asOtherUser);
         serve.add(initdb.resolveSibling("postgres").toString());
         serve.addAll(List.of("-D", data, "-h", "127.0.0.1", "-p", Integer.toString(port), "-k", "", "-F"));
+        serve.addAll(List.of("-c", "max_prepared_transactions=2")); // for commits in two phases
+        serve.addAll(List.of("-c", "primary_conninfo=")); // A replica does not follow.
         Process process = new ProcessBuilder(serve)
                 .redirectErrorStream(true)
                 .redirectOutput(directory.resolve("log").toFile())

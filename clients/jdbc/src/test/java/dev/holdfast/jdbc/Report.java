@@ -1,0 +1,18 @@
+package dev.holdfast.jdbc;
+
+import jakarta.persistence.Entity;
+import jakarta.persistence.Id;
+
+/** A row for JPA. */
+@Entity
+class Report {
+
+    @Id
+    String body = "";
+
+    Report() {}
+
+    Report(String body) {
+        this.body = body;
+    }
+}
