@@ -119,7 +119,8 @@ class DeadlineExamplesTest {
     static Stream<Arguments> programsAndAnswers() {
         var inHeaders = "HTTP/1.1 200 OK\r\nSlow: ";
         var inBody = "HTTP/1.1 200 OK\r\nContent-Length: 100000\r\n\r\n";
-        // Both programs of a language write in the same way. A timeout of Python misses slow headers, and one of Java a slow body.
+        // Both programs of a language write in the same way. A timeout of Python misses slow headers, and one of Java a
+        // slow body.
         return Stream.of(Language.values())
                 .flatMap(language -> Stream.of(
                         Arguments.of(language, "worker", language == Language.PYTHON ? inHeaders : inBody),
