@@ -48,7 +48,7 @@ spec:
           imagePullPolicy: IfNotPresent
           # A node with storage never loads functions.rdb, because it has an append-only file. So its first one begins with
           # the functions. Redis moves this file to appendonlydir. Without storage, the copy has no effect. The server has
-          # another name in images of Valkey.
+          # another name in images of Valkey. With storage, redis-storage.sh runs first.
           command:
             - sh
             - -c

@@ -44,6 +44,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
@@ -72,6 +73,12 @@ final class NodeSetResources {
             Serialization.unmarshal(manifest("redis-budget.yaml"), PodDisruptionBudget.class);
     private static final NetworkPolicy NETWORK =
             Serialization.unmarshal(manifest("redis-network.yaml"), NetworkPolicy.class);
+
+    /** Without its comments, because each change of the template restarts the nodes. */
+    private static final String STORAGE_SCRIPT = manifest("redis-storage.sh")
+            .lines()
+            .filter(line -> !line.isBlank() && !line.strip().startsWith("#"))
+            .collect(Collectors.joining("\n", "", "\n"));
 
     private final RedisNodeSetSpec spec;
     private final NodeSetNames names;
@@ -190,8 +197,23 @@ final class NodeSetResources {
         }
     }
 
+    /** The command of a node's container. */
+    static List<String> command(boolean hasStorage) {
+        List<String> command = new ArrayList<>(NODE.getSpec()
+                .getTemplate()
+                .getSpec()
+                .getContainers()
+                .getFirst()
+                .getCommand());
+        if (hasStorage) {
+            command.add(STORAGE_SCRIPT + command.removeLast());
+        }
+        return command;
+    }
+
     private void run(Container redis) {
         redis.setImage(spec.image());
+        redis.setCommand(command(spec.storage() != null));
         ResourceRequirements resources = new ResourceRequirements();
         resources.setRequests(
                 RedisConfiguration.quantities(REQUESTS, spec.resources().requests()));

@@ -34,6 +34,10 @@ final class RedisConfiguration {
         // Without storage, a node writes nothing. It only reads its functions from this folder, if it has any.
         lines.add("dir " + (spec.storage() == null ? FOLDER : "/data"));
         lines.add("appendonly " + (spec.storage() == null ? "no" : "yes"));
+        if (spec.storage() != null) {
+            // Redis, Valkey and their versions cannot read each other's snapshots, but all read commands.
+            lines.add("aof-use-rdb-preamble no");
+        }
         lines.add("maxmemory " + maxMemory(spec));
         return COMMON + String.join("\n", lines) + '\n';
     }

@@ -2,8 +2,6 @@ package dev.holdfast.operator.nodeset;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.fabric8.kubernetes.api.model.apps.StatefulSet;
-import io.fabric8.kubernetes.client.utils.Serialization;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.ServerSocket;
@@ -18,9 +16,9 @@ import java.util.stream.Stream;
 /** A Redis server with only the files that a node's pod has. */
 final class ConfiguredRedis implements AutoCloseable {
 
-    private final Path executable;
     private final Path directory;
     private final int port;
+    private Path executable;
     private Process process;
 
     /** @param files by name, as they would be mounted; {@code redis.conf} is one of them */
@@ -39,7 +37,7 @@ final class ConfiguredRedis implements AutoCloseable {
         return port;
     }
 
-    /** Like a replaced pod, with other files, a new process and no data. */
+    /** Like a replaced pod, with other files and a new process. Only data on its volume stays. */
     void replace(Map<String, byte[]> files) throws IOException {
         end();
         mount(files);
@@ -50,6 +48,20 @@ final class ConfiguredRedis implements AutoCloseable {
     void restart() throws IOException {
         end();
         process = launch();
+    }
+
+    /** Like a pod with another image, which keeps its volume. */
+    void restart(Path other) throws IOException {
+        executable = other;
+        restart();
+    }
+
+    Path volume() {
+        return directory.resolve("data");
+    }
+
+    boolean isRunning() {
+        return process.isAlive();
     }
 
     private void mount(Map<String, byte[]> files) throws IOException {
@@ -72,15 +84,9 @@ final class ConfiguredRedis implements AutoCloseable {
     }
 
     /** The command of the node's container. */
-    private List<String> command() {
-        return Serialization.unmarshal(NodeSetResources.manifest("redis-node.yaml"), StatefulSet.class)
-                .getSpec()
-                .getTemplate()
-                .getSpec()
-                .getContainers()
-                .getFirst()
-                .getCommand()
-                .stream()
+    private List<String> command() throws IOException {
+        boolean hasStorage = Files.readString(directory.resolve("redis.conf")).contains("appendonly yes");
+        return NodeSetResources.command(hasStorage).stream()
                 .map(part -> withLocalPaths(part)
                         .replace("$(command -v valkey-server || command -v redis-server)", executable.toString()))
                 .toList();
@@ -99,6 +105,7 @@ final class ConfiguredRedis implements AutoCloseable {
     }
 
     private void end() {
+        process.descendants().forEach(ProcessHandle::destroyForcibly);
         process.destroyForcibly();
         try {
             process.waitFor(10, TimeUnit.SECONDS);
