@@ -187,8 +187,10 @@ spec:
                     type: "string"
                   spread:
                     default: "Preferred"
-                    description: "Preferred: two nodes share a machine only if there\
-                      \ is no other place. Required: they never do."
+                    description: "Preferred: Kubernetes tries to use different machines,\
+                      \ and the operator moves nodes that share one. Required: a node\
+                      \ waits for a machine of its own. Nodes that share one already\
+                      \ are moved first."
                     enum:
                     - "Preferred"
                     - "Required"
@@ -275,7 +277,8 @@ spec:
             properties:
               conditions:
                 description: "Ready, Bootstrapped, QuorumAvailable, AllNodesVoting,\
-                  \ UpToDate and InUse. The cluster's Redis also has CapacitySufficient."
+                  \ UpToDate, NodesSpread and InUse. The cluster's Redis also has\
+                  \ CapacitySufficient."
                 items:
                   properties:
                     lastTransitionTime:

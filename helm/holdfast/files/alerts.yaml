@@ -165,6 +165,20 @@ groups:
             Another node may still fail without harm. status.nodes of the RedisNodeSet says whether the node is unreachable or repeatedly
             loses its data.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastnodenotvoting
+      - alert: HoldfastMajorityOnOneMachine
+        # Sets of one node and clusters of one machine do not count. A drain and the move after it take less time.
+        expr: |-
+          max(holdfast_crowded_node_sets) > 0
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: The quorum of {{ $value }} node sets depends on one machine
+          description: >-
+            For 30 minutes, one machine has run a majority of the nodes of a node set, and the operator could not move them apart. If this
+            machine fails, all holders of the set lose their locks. The condition NodesSpread of the RedisNodeSet names the machine and the
+            nodes, and says why they stay.
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastmajorityononemachine
       - alert: HoldfastClockRecovery
         expr: |-
           sum by (namespace, node_set, node) (increase(holdfast_node_clock_recoveries_total[1h])) > 0

@@ -711,6 +711,29 @@ tests:
       - expr: 'count_over_time(ALERTS{alertname="HoldfastReconciliationsPileUp", alertstate="firing"}[2h])'
         eval_time: 25m
 
+  - name: a majority of a set's nodes stays on one machine
+    interval: 15s
+    input_series:
+      - series: 'holdfast_crowded_node_sets{namespace="holdfast-system", pod="leader"}'
+        values: '0x4 1x140'
+      - series: 'holdfast_crowded_node_sets{namespace="holdfast-system", pod="follower"}'
+        values: '0x145'
+    promql_expr_test:
+      - expr: 'ALERTS{alertname="HoldfastMajorityOnOneMachine", alertstate="firing"}'
+        eval_time: 32m
+        exp_samples:
+          - labels: 'ALERTS{alertname="HoldfastMajorityOnOneMachine", alertstate="firing", severity="warning"}'
+            value: 1
+
+  - name: a machine is drained for twenty minutes, and then the operator moves a node back
+    interval: 15s
+    input_series:
+      - series: 'holdfast_crowded_node_sets{namespace="holdfast-system", pod="leader"}'
+        values: '0x4 1x84 0x140'
+    promql_expr_test:
+      - expr: 'count_over_time(ALERTS{alertname="HoldfastMajorityOnOneMachine", alertstate="firing"}[2h])'
+        eval_time: 56m
+
   - name: a sidecar's heap is always nearly full
     interval: 15s
     input_series:

@@ -57,11 +57,16 @@ rules:
   - apiGroups: [rbac.authorization.k8s.io]
     resources: [rolebindings]
     verbs: [list, watch, create, patch, delete]
-  # Pod conditions show candidates and holders. get: for a Redis node's pod before its replacement.
+  # Pod conditions show candidates and holders, and the pods of Redis nodes show their machines. get: for a Redis node's
+  # pod before its replacement.
   - apiGroups: [""]
     resources: [pods]
     verbs: [get, list, watch]
-  # Replaces Redis nodes with an old template by eviction, so that the disruption budget applies.
+  # To find the volume of a Redis node that shares its machine with another.
+  - apiGroups: [""]
+    resources: [persistentvolumeclaims]
+    verbs: [get]
+  # Replaces and moves Redis nodes by eviction, so that the disruption budget applies.
   - apiGroups: [""]
     resources: [pods/eviction]
     verbs: [create]

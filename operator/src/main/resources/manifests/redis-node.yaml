@@ -36,6 +36,7 @@ spec:
         fsGroup: 999
         seccompProfile:
           type: RuntimeDefault
+      # SpreadRule completes these, and expects the one for machines first.
       topologySpreadConstraints:
         - topologyKey: kubernetes.io/hostname
           maxSkew: 1

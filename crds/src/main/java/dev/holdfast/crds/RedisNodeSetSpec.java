@@ -185,9 +185,9 @@ public record RedisNodeSetSpec(
     }
 
     public enum Spread {
-        /** Two nodes share a machine only if there is no other place. */
+        /** Kubernetes tries to use different machines, and the operator moves nodes that share one. */
         Preferred,
-        /** Two nodes never share a machine. */
+        /** A node waits for a machine of its own. */
         Required
     }
 
@@ -200,7 +200,8 @@ public record RedisNodeSetSpec(
             List<Toleration> tolerations,
 
             @JsonPropertyDescription(
-                    "Preferred: two nodes share a machine only if there is no other place. Required: they never do.")
+                    "Preferred: Kubernetes tries to use different machines, and the operator moves nodes that share one."
+                            + " Required: a node waits for a machine of its own. Nodes that share one already are moved first.")
             @Default("Preferred")
             Spread spread,
 

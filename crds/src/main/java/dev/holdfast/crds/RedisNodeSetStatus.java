@@ -10,8 +10,8 @@ import org.jspecify.annotations.Nullable;
 @JsonInclude(JsonInclude.Include.NON_NULL)
 public record RedisNodeSetStatus(
         @JsonPropertyDescription(
-                "Ready, Bootstrapped, QuorumAvailable, AllNodesVoting, UpToDate and InUse. The cluster's Redis also has"
-                        + " CapacitySufficient.")
+                "Ready, Bootstrapped, QuorumAvailable, AllNodesVoting, UpToDate, NodesSpread and InUse. The cluster's Redis"
+                        + " also has CapacitySufficient.")
         List<Condition> conditions,
 
         @JsonPropertyDescription("The nodes, in order.") List<Node> nodes,

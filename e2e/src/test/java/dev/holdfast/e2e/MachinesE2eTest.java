@@ -3,6 +3,7 @@ package dev.holdfast.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import dev.holdfast.e2e.Leaders.Leader;
 import io.fabric8.kubernetes.api.model.Pod;
 import java.time.Duration;
@@ -163,6 +164,35 @@ class MachinesE2eTest {
                 .as("a lease that was not released would last longer")
                 .isLessThan(Workers.LEASE.dividedBy(2));
         assertThat(redis.pods()).extracting(MachinesE2eTest::machineOf).doesNotContain(machine);
+        awaitSpread("MajorityOnOneMachine");
+    }
+
+    /** The drain has left two nodes on one machine, and the drained one takes pods again since that test ended. */
+    @Test
+    @Order(6)
+    void redisNodesSpreadAgainAfterTheDrain() {
+        Leader holder = workers.holder();
+        Instant began = Instant.now();
+
+        awaitSpread("OwnMachines");
+        redis.awaitWell();
+
+        assertThat(redis.pods()).extracting(MachinesE2eTest::machineOf).doesNotHaveDuplicates();
+        WorkLog log = workers.awaitWork("payments").since(began);
+        gaps.add("a Redis node moves to the free machine", log.longestGap());
+        assertThat(log.leaders().inOrder()).containsExactly(holder);
+    }
+
+    private void awaitSpread(String reason) {
+        await("the condition NodesSpread")
+                .atMost(Duration.ofMinutes(1))
+                .pollInterval(Duration.ofMillis(500))
+                .untilAsserted(() -> {
+                    JsonNode conditions = redis.status().path("conditions");
+                    assertThat(conditions.findValuesAsText("reason"))
+                            .as("%s", conditions)
+                            .contains(reason);
+                });
     }
 
     private Leader holderOnABreakableMachine() {

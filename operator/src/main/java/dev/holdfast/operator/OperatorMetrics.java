@@ -1,8 +1,10 @@
 package dev.holdfast.operator;
 
+import dev.holdfast.operator.nodeset.NodeSetReconciler;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.Meter;
 import io.micrometer.core.instrument.MeterRegistry;
+import io.micrometer.core.instrument.Tags;
 import io.micrometer.core.instrument.config.MeterFilter;
 import io.micrometer.core.instrument.distribution.DistributionStatisticConfig;
 import io.micrometer.prometheusmetrics.PrometheusConfig;
@@ -18,6 +20,9 @@ final class OperatorMetrics {
 
     /** The metrics of the operator SDK. */
     private static final String LOOPS = "operator.sdk.";
+
+    /** The loops report this gauge through the SDK. */
+    private static final String CROWDED = "holdfast.crowded.node.sets";
 
     /** Retries never end, so each number would be a new series. */
     private static final String[] UNBOUNDED_OR_CONSTANT = {
@@ -41,6 +46,7 @@ final class OperatorMetrics {
     OperatorMetrics() {
         registry.config()
                 .meterFilter(MeterFilter.ignoreTags(UNBOUNDED_OR_CONSTANT))
+                .meterFilter(new OwnName())
                 .meterFilter(new FewBuckets());
         Runtime runtime = Runtime.getRuntime();
         heap("jvm.memory.used", "Heap in use", runtime, it -> it.totalMemory() - it.freeMemory());
@@ -78,8 +84,9 @@ final class OperatorMetrics {
     /** Removes the gauges of earlier loops, which would keep their last values. */
     MeterRegistry forNewLoops() {
         List<Meter> gauges = registry.getMeters().stream()
-                .filter(meter ->
-                        meter instanceof Gauge && meter.getId().getName().startsWith(LOOPS))
+                .filter(meter -> meter instanceof Gauge)
+                .filter(meter -> meter.getId().getName().startsWith(LOOPS)
+                        || meter.getId().getName().equals(CROWDED))
                 .toList();
         gauges.forEach(registry::remove);
         return registry;
@@ -88,6 +95,17 @@ final class OperatorMetrics {
     /** In Prometheus's text format. */
     String scrape() {
         return registry.scrape();
+    }
+
+    /** A released name must not depend on the SDK. */
+    private static final class OwnName implements MeterFilter {
+        @Override
+        public Meter.Id map(Meter.Id id) {
+            return id.getName().equals(LOOPS + NodeSetReconciler.CROWDED_METRIC + ".size")
+                    ? new Meter.Id(
+                            CROWDED, Tags.empty(), null, "Node sets with a majority on one machine", id.getType())
+                    : id;
+        }
     }
 
     /** The SDK would create about 70 buckets for each kind and outcome. */

@@ -8,8 +8,10 @@ import dev.holdfast.operator.nodeset.Nodes;
 import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.redlock.redis.SharedNodes;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Function;
 import java.util.function.Predicate;
@@ -21,6 +23,7 @@ final class FakeNodes implements Nodes {
     final List<String> admitted = new CopyOnWriteArrayList<>();
     final List<String> recordedBefore = new CopyOnWriteArrayList<>();
     volatile boolean crashWhileBootstrapping;
+    private final Map<String, Integer> reconciliations = new ConcurrentHashMap<>();
     private final Function<RedisNodeSet, String> recorded;
     private final Optional<Nodes> clusterRedis;
     /** Whether a node of this name runs. */
@@ -67,6 +70,12 @@ final class FakeNodes implements Nodes {
     @Override
     public void watchQuarantine(RedisNodeSet set, Set<String> uids, Credentials credentials) {
         real(set).ifPresent(nodes -> nodes.watchQuarantine(set, uids, credentials));
+        reconciliations.merge(set.getMetadata().getName(), 1, Integer::sum);
+    }
+
+    /** How many have come to their last step, in which they write the status. */
+    int reconciliationsOf(String set) {
+        return reconciliations.getOrDefault(set, 0);
     }
 
     @Override

@@ -22,9 +22,14 @@ class GuidesTest {
 
     private static final Path GUIDES = Path.of("../docs");
     private static final Path OPERATOR = Path.of("src/main/java/dev/holdfast/operator");
-    /** They create objects, and report no condition, reason or Event. */
-    private static final Set<String> MANIFESTS =
-            Set.of("LockResources.java", "NodeSetResources.java", "NodeFiles.java", "RedisConfiguration.java");
+    /** They create or read objects, and report no condition, reason or Event. */
+    private static final Set<String> MANIFESTS = Set.of(
+            "LockResources.java",
+            "NodeSetResources.java",
+            "NodeFiles.java",
+            "RedisConfiguration.java",
+            "SpreadRule.java",
+            "MachineFit.java");
 
     private static final Pattern WORD = Pattern.compile("\"([A-Z][a-z]+(?:[A-Z][a-z]+)*)\"");
 

@@ -47,6 +47,7 @@ class MetricsTest {
 
     private Chart chart;
     private ApiServer server;
+    private TestNamespace namespace;
     private OperatorApp replica;
     private String scrape;
 
@@ -55,7 +56,7 @@ class MetricsTest {
         server = given;
         chart = Chart.render();
         chart.install(server.client());
-        TestNamespace namespace = TestNamespace.create(server.client());
+        namespace = TestNamespace.create(server.client());
         FakeNodes nodes = new FakeNodes(_ -> "");
         nodes.crashWhileBootstrapping = true;
         nodes.runs = namespace::isReady;
@@ -154,6 +155,19 @@ class MetricsTest {
                         LABEL.matcher(sample.group(2)).results().forEach(label -> labels.add(label.group(1))));
         labels.remove("le");
         return labels;
+    }
+
+    @Test
+    void aSetWithAMajorityOnOneMachineCountsUntilItIsDeleted() {
+        try (TestMachines machines = new TestMachines(namespace)) {
+            namespace.createNodeSet("crowded", "{}");
+            machines.run("crowded", "a", "a", "b");
+            await().atMost(SOON).until(() -> get("/metrics").body().contains("\nholdfast_crowded_node_sets 1.0\n"));
+
+            server.client().resource(namespace.nodeSet("crowded")).delete();
+
+            await().atMost(SOON).until(() -> get("/metrics").body().contains("\nholdfast_crowded_node_sets 0.0\n"));
+        }
     }
 
     /** Series for each retry or resource would overload Prometheus. */

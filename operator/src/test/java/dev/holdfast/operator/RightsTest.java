@@ -118,12 +118,19 @@ class RightsTest {
                     .filteredOn(call -> call.namespace().isEmpty())
                     .extracting(ApiCall::resource)
                     // Every account may read the API groups and its own rights.
-                    .containsOnly("mutatingwebhookconfigurations", "selfsubjectrulesreviews", NO_OBJECT);
+                    .containsOnly(
+                            "mutatingwebhookconfigurations",
+                            "nodes",
+                            "persistentvolumes",
+                            "selfsubjectrulesreviews",
+                            NO_OBJECT);
             assertThat(unused(chart, "holdfast-operator", account.calls(), watched.name()))
                     .isEqualTo(CHECKED_BY_THE_API_SERVER.keySet());
             assertThat(unused(chart, "holdfast-operator-own", account.calls(), Chart.NAMESPACE))
                     .isEmpty();
             assertThat(unused(chart, "holdfast-operator-webhook", account.calls(), ""))
+                    .isEmpty();
+            assertThat(unused(chart, "holdfast-operator-machines", account.calls(), ""))
                     .isEmpty();
             assertThat(other.status("elsewhere")).isEmpty();
             for (Class<? extends HasMetadata> kind :

@@ -28,6 +28,7 @@ record Scenario(ApiServer server, TestNamespace namespace, ClusterRedis redis) {
         scenario.deleteOneSecretAndDamageAnother();
         scenario.changeALeaseDuration();
         scenario.changeANodeTemplate();
+        scenario.moveANode();
         scenario.deleteExposureAndPods();
         scenario.callTheWebhook(replica);
     }
@@ -142,6 +143,16 @@ record Scenario(ApiServer server, TestNamespace namespace, ClusterRedis redis) {
                 .until(() -> server.audit().calls().stream()
                         .anyMatch(call -> call.resource().equals("pods/eviction")
                                 && call.namespace().equals(namespace.name())));
+    }
+
+    private void moveANode() {
+        try (TestMachines machines = new TestMachines(namespace)) {
+            machines.add("a", "b", "c");
+            machines.bind("holdfast-crowded-1", "csi: {driver: disks.example.com, volumeHandle: disk}");
+            namespace.createNodeSet("crowded", "{storage: {size: 1Gi}}");
+            machines.run("crowded", "a", "a", "b");
+            await().atMost(SOON).until(() -> machines.isEvicted("holdfast-crowded-1"));
+        }
     }
 
     private void deleteExposureAndPods() {

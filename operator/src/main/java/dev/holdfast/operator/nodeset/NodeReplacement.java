@@ -74,7 +74,7 @@ final class NodeReplacement {
     }
 
     /** Whether a node's pod is being deleted. It may still answer, but soon has no vote. */
-    private boolean isUnderWay(List<StatefulSet> nodes) {
+    boolean isUnderWay(List<StatefulSet> nodes) {
         return nodes.stream()
                 .flatMap(node -> Stream.ofNullable(pod(node.getMetadata()).get()))
                 .anyMatch(pod -> pod.getMetadata().getDeletionTimestamp() != null);
@@ -82,7 +82,7 @@ final class NodeReplacement {
 
     /** The only pod of a node's StatefulSet. */
     private PodResource pod(ObjectMeta node) {
-        return client.pods().inNamespace(node.getNamespace()).withName(node.getName() + "-0");
+        return client.pods().inNamespace(node.getNamespace()).withName(NodeSetNames.pod(node.getName()));
     }
 
     /**
@@ -124,8 +124,7 @@ final class NodeReplacement {
     }
 
     private void replace(RedisNodeSet set, StatefulSet node) {
-        PodResource resource = pod(node.getMetadata());
-        Pod pod = resource.get();
+        Pod pod = pod(node.getMetadata()).get();
         if (pod == null || pod.getMetadata().getDeletionTimestamp() != null) {
             return; // It is gone or being deleted.
         }
@@ -134,16 +133,7 @@ final class NodeReplacement {
                 pod.getMetadata().getLabels().get(REVISION))) {
             return; // The cache is behind.
         }
-        boolean isEvicted = resource.evict(new EvictionBuilder()
-                .withNewMetadata()
-                .withName(pod.getMetadata().getName())
-                .withNamespace(pod.getMetadata().getNamespace())
-                .endMetadata()
-                .withDeleteOptions(new DeleteOptionsBuilder()
-                        .withNewPreconditions(null, pod.getMetadata().getUid())
-                        .build())
-                .build());
-        if (isEvicted) {
+        if (evict(pod)) {
             events.normal(
                     set,
                     "ReplacingNode",
@@ -151,6 +141,22 @@ final class NodeReplacement {
                     "the operator replaces the pod of " + node.getMetadata().getName()
                             + " with one of the current template");
         }
+    }
+
+    /** Evicts this pod, and never a later one of its name. Returns false if the disruption budget refuses. */
+    boolean evict(Pod pod) {
+        return client.pods()
+                .inNamespace(pod.getMetadata().getNamespace())
+                .withName(pod.getMetadata().getName())
+                .evict(new EvictionBuilder()
+                        .withNewMetadata()
+                        .withName(pod.getMetadata().getName())
+                        .withNamespace(pod.getMetadata().getNamespace())
+                        .endMetadata()
+                        .withDeleteOptions(new DeleteOptionsBuilder()
+                                .withNewPreconditions(null, pod.getMetadata().getUid())
+                                .build())
+                        .build());
     }
 
     /**

@@ -24,6 +24,16 @@ public record NodeSetNames(String set, String namespace) {
         return "holdfast-" + set + '-' + slot;
     }
 
+    /** The only pod of a node's StatefulSet. */
+    static String pod(String node) {
+        return node + "-0";
+    }
+
+    /** The volume claim of a node with storage. */
+    static String claim(String node) {
+        return "data-" + pod(node);
+    }
+
     /** Whether a StatefulSet of a set runs one of its nodes. A newer version may have added others. */
     static boolean isNode(RedisNodeSet nodeSet, String name) {
         return IntStream.range(0, nodeSet.getSpec().nodes())

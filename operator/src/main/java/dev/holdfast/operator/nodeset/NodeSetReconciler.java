@@ -14,6 +14,8 @@ import dev.holdfast.operator.StatusPatch;
 import dev.holdfast.operator.UnknownValues;
 import dev.holdfast.operator.nodeset.NodeBootstrap.Progress;
 import dev.holdfast.operator.nodeset.NodeReplacement.Plan;
+import dev.holdfast.operator.nodeset.NodeSpread.Survey;
+import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.Secret;
 import io.fabric8.kubernetes.api.model.Service;
 import io.fabric8.kubernetes.api.model.apps.StatefulSet;
@@ -35,6 +37,7 @@ import io.javaoperatorsdk.operator.processing.event.source.informer.InformerEven
 import io.javaoperatorsdk.operator.processing.retry.GradualRetry;
 import java.time.Clock;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
@@ -63,10 +66,14 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
     /** How many objects a list request returns. Users write these objects, and all at once could exceed the memory. */
     public static final long PAGE_SIZE = 20;
 
+    /** The SDK's name for the gauge of node sets with a majority on one machine. */
+    public static final String CROWDED_METRIC = "crowded.node.sets";
+
     /** The API group that only OpenShift has. Every account may look for it. */
     private static final String SECURITY_CONTEXT_CONSTRAINTS = "security.openshift.io";
 
     private static final Duration LOOK_WHEN_WELL = Duration.ofSeconds(30);
+    private static final Duration LOOK_WHEN_CROWDED = Duration.ofSeconds(10);
     private static final Duration LOOK_WHEN_WEAK = Duration.ofSeconds(3);
     /** No event shows that a new node runs, because its pod is not Ready before the node votes. */
     private static final Duration LOOK_WHEN_STARTING = Duration.ofSeconds(1);
@@ -78,6 +85,8 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
     private final Settings settings;
     private final EventRecorder events;
     private final NodeReplacement replacement;
+    private final NodeSpread spread;
+    private final CrowdedSets crowded = new CrowdedSets();
     private final NodeBootstrap bootstrap;
     private final boolean assignsUsers;
 
@@ -108,6 +117,7 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
         this.settings = settings;
         this.events = new EventRecorder(client, wallClock);
         this.replacement = new NodeReplacement(client, events);
+        this.spread = new NodeSpread(client, replacement, events, wallClock);
         this.bootstrap = new NodeBootstrap(client, nodes, wallClock, events);
         this.assignsUsers = client.hasApiGroup(SECURITY_CONTEXT_CONSTRAINTS, true);
     }
@@ -170,6 +180,24 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
                         .build(),
                 context);
         sources.add(locks);
+        sources.add(new InformerEventSource<>(
+                InformerEventSourceConfiguration.from(Pod.class, RedisNodeSet.class)
+                        .withLabelSelector(Labels.SELECTOR + ',' + Labels.NODE_SET)
+                        .withInformerListLimit(PAGE_SIZE)
+                        .withSecondaryToPrimaryMapper(pod -> Stream.ofNullable(
+                                        pod.getMetadata().getLabels().get(Labels.NODE_SET))
+                                .map(set ->
+                                        new ResourceID(set, pod.getMetadata().getNamespace()))
+                                .collect(Collectors.toSet()))
+                        // Only the machine matters here. The StatefulSet shows whether a pod is Ready.
+                        .withOnUpdateFilter(
+                                (now, before) -> !Placement.machineOf(now).equals(Placement.machineOf(before)))
+                        .build(),
+                context));
+        context.getControllerConfiguration()
+                .getConfigurationService()
+                .getMetrics()
+                .monitorSizeOf(crowded, CROWDED_METRIC);
         return sources;
     }
 
@@ -190,6 +218,8 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
 
     @Override
     public UpdateControl<RedisNodeSet> reconcile(RedisNodeSet set, Context<RedisNodeSet> context) {
+        // Only here, because the cache cannot be read before it has started.
+        crowded.follow(context.getPrimaryCache()::list);
         Optional<String> unknown = UnknownValues.in(set);
         if (unknown.isPresent()) {
             events.warning(set, "UnknownValue", "", unknown.get() + "; until then, it leaves this node set as it is");
@@ -205,7 +235,15 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
         List<Node> seen = nodes.inspect(set, credentials);
         watchQuarantine(set, seen, credentials);
         return new NodeSetStatus(
-                set, admitted, seen, Optional.empty(), usage(set, context), false, "", Optional.empty());
+                set,
+                admitted,
+                seen,
+                Optional.empty(),
+                usage(set, context),
+                false,
+                "",
+                Optional.empty(),
+                Optional.empty());
     }
 
     private NodeSetStatus keep(RedisNodeSet set, Context<RedisNodeSet> context) {
@@ -219,19 +257,27 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
             return NodeSetStatus.refused(set, usage(set, context), errors);
         }
         NodeFiles files = kept.get();
-        apply(set, new NodeSetResources(set, files), context, errors);
+        Survey survey = spread.survey(set, nodesOf(set, context), context.getSecondaryResources(Pod.class));
+        apply(set, new NodeSetResources(set, files), survey, context, errors);
         // Read the StatefulSets before the nodes are inspected. Otherwise a pod that is replaced in between would seem
         // to vote.
-        List<StatefulSet> before = context.getSecondaryResourcesAsStream(StatefulSet.class)
-                .filter(node -> NodeSetNames.isNode(set, node.getMetadata().getName()))
-                .sorted(Comparator.comparing(node -> node.getMetadata().getName()))
-                .toList();
+        List<StatefulSet> before = nodesOf(set, context);
         Progress admitted = bootstrap.admit(set, files.credentials(), errors);
         // Before the bootstrap, no node votes. So the operator can replace a node that does not start.
         Supplier<List<Node>> inspection = () -> admitted.isOver() ? inspect(set, files, before) : List.of();
         List<Node> seen = inspection.get();
         errors.applyOrThrow("Pod", () -> replacement.showVotes(before, seen));
-        Plan plan = replacement.advance(set, before, seen, nodeSetSecrets().heldUntil(files), inspection, errors);
+        Optional<Instant> heldUntil = nodeSetSecrets().heldUntil(files);
+        Plan plan = replacement.advance(set, before, seen, heldUntil, inspection, errors);
+        Optional<SpreadCondition> placed = spread.advance(
+                survey,
+                before,
+                () -> plan.isOver()
+                        && heldUntil.isEmpty()
+                        && errors.isEmpty()
+                        && allowsEviction(set, context)
+                        && allVote(set, inspection.get()),
+                errors);
         watchQuarantine(set, seen, files.credentials());
         return new NodeSetStatus(
                 set,
@@ -243,11 +289,39 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
                 errors.text(),
                 admitted.isOver() && settings.isForAll(set)
                         ? Optional.of(namespaces.connections() <= set.getSpec().pods())
-                        : Optional.empty());
+                        : Optional.empty(),
+                placed);
+    }
+
+    /** The StatefulSets of a set's nodes, in order. */
+    private static List<StatefulSet> nodesOf(RedisNodeSet set, Context<RedisNodeSet> context) {
+        return context.getSecondaryResourcesAsStream(StatefulSet.class)
+                .filter(node -> NodeSetNames.isNode(set, node.getMetadata().getName()))
+                .sorted(Comparator.comparing(node -> node.getMetadata().getName()))
+                .toList();
+    }
+
+    private static boolean allVote(RedisNodeSet set, List<Node> seen) {
+        return seen.stream().filter(node -> node.state() == State.Voting).count()
+                == set.getSpec().nodes();
+    }
+
+    /** A refused eviction would count as a move. */
+    private static boolean allowsEviction(RedisNodeSet set, Context<RedisNodeSet> context) {
+        return context.getSecondaryResourcesAsStream(PodDisruptionBudget.class)
+                .filter(budget -> budget.getMetadata()
+                        .getName()
+                        .equals(NodeSetNames.of(set).all()))
+                .anyMatch(budget -> budget.getStatus() != null
+                        && Objects.requireNonNullElse(budget.getStatus().getDisruptionsAllowed(), 0) > 0);
     }
 
     private void apply(
-            RedisNodeSet set, NodeSetResources resources, Context<RedisNodeSet> context, ApplyErrors errors) {
+            RedisNodeSet set,
+            NodeSetResources resources,
+            Survey survey,
+            Context<RedisNodeSet> context,
+            ApplyErrors errors) {
         NetworkPolicy policy = resources.networkPolicy(settings.operatorNamespace(), settings.isForAll(set));
         errors.collect("Service", () -> services.apply(set, resources.services(), context));
         errors.collect("NetworkPolicy", () -> networkPolicies.apply(set, List.of(policy), context));
@@ -255,9 +329,7 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
         errors.collect(
                 "StatefulSet",
                 () -> statefulSets.apply(
-                        set,
-                        resources.statefulSets(assignsUsers, context.getSecondaryResources(StatefulSet.class)),
-                        context));
+                        set, resources.statefulSets(assignsUsers, survey.present(), survey::ruleOf), context));
     }
 
     private List<Node> inspect(RedisNodeSet set, NodeFiles files, List<StatefulSet> before) {
@@ -303,7 +375,9 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
     private UpdateControl<RedisNodeSet> show(NodeSetStatus view) {
         boolean isSettled = view.isWell() && (!settings.isForAll(view.set()) || namespaces.isSettled());
         Duration weak = view.bootstrap().isOver() ? LOOK_WHEN_WEAK : LOOK_WHEN_STARTING;
-        Duration next = isSettled ? LOOK_WHEN_WELL : weak;
+        Duration well =
+                view.spread().filter(SpreadCondition::awaitsMachine).isPresent() ? LOOK_WHEN_CROWDED : LOOK_WHEN_WELL;
+        Duration next = isSettled ? well : weak;
         RedisNodeSetStatus status = view.status(wallClock);
         if (!status.equals(view.set().getStatus())) {
             if (view.bootstrap().isOver()) {

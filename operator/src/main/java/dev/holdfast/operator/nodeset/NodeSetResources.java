@@ -5,7 +5,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.crds.RedisNodeSetSpec;
 import dev.holdfast.crds.RedisNodeSetSpec.Scheduling;
-import dev.holdfast.crds.RedisNodeSetSpec.Spread;
 import dev.holdfast.crds.RedisNodeSetSpec.Storage;
 import dev.holdfast.crds.RedisNodeSetSpec.Tls;
 import dev.holdfast.operator.Labels;
@@ -44,6 +43,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
@@ -111,10 +111,12 @@ final class NodeSetResources {
      * @param assignsUsers whether the cluster assigns users and groups to pods and refuses fixed ones, as OpenShift
      *     does
      * @param present the existing StatefulSets
+     * @param spread returns the rule for a node, by its name
      */
-    List<StatefulSet> statefulSets(boolean assignsUsers, Collection<StatefulSet> present) {
+    List<StatefulSet> statefulSets(
+            boolean assignsUsers, Collection<StatefulSet> present, Function<String, SpreadRule> spread) {
         return IntStream.range(0, spec.nodes())
-                .mapToObj(slot -> statefulSet(slot, assignsUsers, present))
+                .mapToObj(slot -> statefulSet(slot, assignsUsers, present, spread.apply(names.node(slot))))
                 .toList();
     }
 
@@ -147,7 +149,8 @@ final class NodeSetResources {
         return policy;
     }
 
-    private StatefulSet statefulSet(int slot, boolean assignsUsers, Collection<StatefulSet> present) {
+    private StatefulSet statefulSet(
+            int slot, boolean assignsUsers, Collection<StatefulSet> present, SpreadRule spread) {
         Map<String, String> labels = Labels.ofNode(names.set(), slot);
         StatefulSet node = new StatefulSetBuilder(NODE)
                 .withMetadata(metadata(names.node(slot), labels))
@@ -172,6 +175,7 @@ final class NodeSetResources {
                 .toList());
         pod.getVolumes().getFirst().getProjected().setSources(files());
         schedule(pod);
+        spread.applyTo(pod, names.set(), spec.nodes());
         run(pod.getContainers().getFirst());
         store(node, spec.storage(), present);
         return node;
@@ -190,11 +194,6 @@ final class NodeSetResources {
                         .withTolerationSeconds(toleration.tolerationSeconds())
                         .build())
                 .toList());
-        pod.getTopologySpreadConstraints()
-                .forEach(spread -> spread.setLabelSelector(selector(Labels.ofNodeSet(names.set()))));
-        if (scheduling.spread() == Spread.Required) {
-            pod.getTopologySpreadConstraints().getFirst().setWhenUnsatisfiable("DoNotSchedule");
-        }
     }
 
     /** The command of a node's container. */

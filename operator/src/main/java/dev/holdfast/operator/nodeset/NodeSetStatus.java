@@ -23,6 +23,7 @@ import java.util.stream.Collectors;
  * @param isPasswordChanging whether nodes accept an old password beside a new one
  * @param refused the objects that the API server refused; empty if there are none
  * @param isLargeEnough whether no more pods than planned connect to the cluster's Redis; absent for other sets
+ * @param spread whether nodes share machines; absent for external nodes, and for a set of one node
  */
 record NodeSetStatus(
         RedisNodeSet set,
@@ -32,7 +33,8 @@ record NodeSetStatus(
         String usage,
         boolean isPasswordChanging,
         String refused,
-        Optional<Boolean> isLargeEnough) {
+        Optional<Boolean> isLargeEnough,
+        Optional<SpreadCondition> spread) {
 
     private static final int NAMED = 10;
 
@@ -43,14 +45,23 @@ record NodeSetStatus(
 
     /** The status before the nodes are inspected. */
     static NodeSetStatus of(RedisNodeSet set, Progress bootstrap) {
-        return new NodeSetStatus(set, bootstrap, List.of(), Optional.empty(), "", false, "", Optional.empty());
+        return new NodeSetStatus(
+                set, bootstrap, List.of(), Optional.empty(), "", false, "", Optional.empty(), Optional.empty());
     }
 
     /** The status if the API server refused the nodes' Secret. Without it, the operator cannot inspect the nodes. */
     static NodeSetStatus refused(RedisNodeSet set, String usage, ApplyErrors errors) {
         Progress bootstrap = Progress.recorded(set).orElseGet(() -> Progress.refused(errors.text()));
         return new NodeSetStatus(
-                set, bootstrap, List.of(), Optional.empty(), usage, false, errors.text(), Optional.empty());
+                set,
+                bootstrap,
+                List.of(),
+                Optional.empty(),
+                usage,
+                false,
+                errors.text(),
+                Optional.empty(),
+                Optional.empty());
     }
 
     boolean isWell() {
@@ -72,7 +83,9 @@ record NodeSetStatus(
     RedisNodeSetStatus status(Clock wallClock) {
         int quorum = size() / 2 + 1;
         boolean isQuorate = voting() >= quorum;
-        String votes = voting() + " of " + size() + " nodes vote, " + quorum + " needed";
+        MissingVotes missing = MissingVotes.among(seen);
+        String votes = voting() + " of " + size() + " nodes vote, " + quorum + " needed" + missing.text();
+        String strength = allVote() ? "AllVote" : "SomeDoNotVote";
         List<Condition> before =
                 set.getStatus() == null ? List.of() : set.getStatus().conditions();
         String reason = bootstrap.isOver() ? "NoQuorum" : bootstrap.reason();
@@ -81,14 +94,15 @@ record NodeSetStatus(
                 .set(Progress.CONDITION, bootstrap.isOver(), bootstrap.reason(), bootstrap.message())
                 .set(Progress.FORMER_CONDITION, bootstrap.isOver(), bootstrap.formerReason(), bootstrap.message())
                 .set("QuorumAvailable", isQuorate, isQuorate ? "Quorum" : "NoQuorum", votes)
-                .set("AllNodesVoting", allVote(), allVote() ? "AllVote" : "SomeDoNotVote", votes)
-                // The name in format 0. Scripts wait for it.
-                .set("FullStrength", allVote(), allVote() ? "AllVote" : "SomeDoNotVote", votes);
+                .set("AllNodesVoting", allVote(), missing.mistake().orElse(strength), votes)
+                // The name in format 0. Scripts wait for it, and know only two reasons.
+                .set("FullStrength", allVote(), strength, votes);
         if (refused.isEmpty()) {
             plan.ifPresent(it -> describe(it, conditions));
         } else {
             conditions.set("UpToDate", false, "ObjectRefused", refused);
         }
+        spread.ifPresent(it -> it.addTo(conditions));
         conditions.set(
                 "InUse",
                 !usage.isEmpty(),

@@ -1,0 +1,31 @@
+{{- /* Machines and volumes are cluster-scoped. The operator reads them only while Redis nodes share a machine. */}}
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: holdfast-operator-machines
+  labels:
+    {{- include "holdfast.labels" . | nindent 4 }}
+rules:
+  # To find out whether another machine can take a Redis node.
+  - apiGroups: [""]
+    resources: [nodes]
+    verbs: [list]
+  # To find out whether its volume can follow it.
+  - apiGroups: [""]
+    resources: [persistentvolumes]
+    verbs: [get]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: holdfast-operator-machines
+  labels:
+    {{- include "holdfast.labels" . | nindent 4 }}
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: holdfast-operator-machines
+subjects:
+  - kind: ServiceAccount
+    name: holdfast-operator
+    namespace: {{ .Release.Namespace }}

@@ -1,0 +1,57 @@
+package dev.holdfast.operator.nodeset;
+
+import dev.holdfast.crds.RedisNodeSetStatus.Node;
+import dev.holdfast.crds.RedisNodeSetStatus.State;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.stream.Collectors;
+
+/** The nodes of a set that do not vote, in the words of its conditions. */
+record MissingVotes(List<Node> nodes) {
+
+    /** How the reason of a node begins, and the condition's reason for it. If several apply, the first counts. */
+    private static final List<Map.Entry<String, String>> MISTAKES = List.of(
+            Map.entry("its address leads to several servers", "SeveralServers"),
+            Map.entry("another server has taken its place", "Replaced"),
+            Map.entry("another server has this place", "InUse"),
+            Map.entry("it has replicas", "Replication"),
+            Map.entry("it is a replica", "Replication"),
+            Map.entry("it had a replica", "Replication"));
+
+    /** In characters. Users write the addresses, and a server may send any text. */
+    private static final int LONGEST = 300;
+
+    static MissingVotes among(List<Node> seen) {
+        return new MissingVotes(
+                seen.stream().filter(node -> node.state() != State.Voting).toList());
+    }
+
+    /** The condition's reason, if a known mistake keeps a node from voting. */
+    Optional<String> mistake() {
+        return MISTAKES.stream()
+                .filter(mistake -> nodes.stream().anyMatch(node -> why(node).startsWith(mistake.getKey())))
+                .map(Map.Entry::getValue)
+                .findFirst();
+    }
+
+    /** The end of a message; empty if all nodes vote. It changes only when {@code status.nodes} does. */
+    String text() {
+        return nodes.stream()
+                .map(node ->
+                        "; node " + node.name() + " at " + cut(node.address()) + " does not vote: " + cut(why(node)))
+                .collect(Collectors.joining());
+    }
+
+    private static String why(Node node) {
+        return Objects.requireNonNullElse(node.reason(), node.state().name());
+    }
+
+    /** Never splits a character, because the API server would store another text than the operator compares. */
+    private static String cut(String text) {
+        return text.codePointCount(0, text.length()) > LONGEST
+                ? text.substring(0, text.offsetByCodePoints(0, LONGEST)) + '…'
+                : text;
+    }
+}

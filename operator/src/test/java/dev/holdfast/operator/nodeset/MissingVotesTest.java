@@ -1,0 +1,105 @@
+package dev.holdfast.operator.nodeset;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.holdfast.crds.RedisNodeSet;
+import dev.holdfast.crds.RedisNodeSetStatus;
+import dev.holdfast.crds.RedisNodeSetStatus.Node;
+import dev.holdfast.crds.RedisNodeSetStatus.State;
+import dev.holdfast.operator.Conditions;
+import dev.holdfast.operator.nodeset.NodeBootstrap.Progress;
+import io.fabric8.kubernetes.api.model.Condition;
+import io.fabric8.kubernetes.client.utils.Serialization;
+import java.time.Clock;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** The conditions of a set name each node that does not vote, and the mistake behind it. */
+class MissingVotesTest {
+
+    private static final Node VOTES = new Node("0", "a:6379", State.Voting, null);
+
+    private final RedisNodeSet set = Serialization.unmarshal("""
+            apiVersion: holdfast.dev/v1alpha1
+            kind: RedisNodeSet
+            metadata: {name: shared, namespace: shop, generation: 1}
+            spec: {external: {endpoints: ['a:6379', 'b:6379', 'c:6379']}}
+            """, RedisNodeSet.class);
+
+    private RedisNodeSetStatus status(Clock clock, Node... seen) {
+        return new NodeSetStatus(
+                        set,
+                        Progress.fresh(),
+                        List.of(seen),
+                        Optional.empty(),
+                        "",
+                        false,
+                        "",
+                        Optional.empty(),
+                        Optional.empty())
+                .status(clock);
+    }
+
+    private Condition condition(String type, Node... seen) {
+        return Conditions.find(status(Clock.systemUTC(), seen).conditions(), type)
+                .orElseThrow();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"Ready", "QuorumAvailable", "AllNodesVoting", "FullStrength"})
+    void theMessageNamesEachNodeWithItsAddressAndReason(String type) {
+        Node second = new Node("1", "b:6379", State.Quarantined, "it has replicas; remove them");
+        Node third = new Node("2", "c:6379", State.Unreachable, "no answer in time");
+
+        assertThat(condition(type, VOTES, VOTES, VOTES).getMessage()).isEqualTo("3 of 3 nodes vote, 2 needed");
+        assertThat(condition(type, VOTES, VOTES, third).getMessage())
+                .isEqualTo("2 of 3 nodes vote, 2 needed; node 2 at c:6379 does not vote: no answer in time");
+        assertThat(condition(type, VOTES, second, third).getMessage())
+                .isEqualTo("1 of 3 nodes vote, 2 needed; node 1 at b:6379 does not vote: it has replicas; remove them;"
+                        + " node 2 at c:6379 does not vote: no answer in time");
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "its address leads to several servers; name one, SeveralServers",
+        "another server has taken its place, Replaced",
+        "another server has this place; stop it, InUse",
+        "it has replicas; remove them, Replication",
+        "it is a replica; use an independent master, Replication",
+        "it had a replica, Replication",
+        "it refuses to write: it is a replica, SomeDoNotVote",
+    })
+    void aMistakeHasAReasonOfItsOwn(String why, String reason) {
+        Node[] seen = {
+            VOTES,
+            new Node("1", "b:6379", State.Unreachable, "no answer in time"),
+            new Node("2", "c:6379", State.Quarantined, why)
+        };
+
+        assertThat(condition("AllNodesVoting", seen).getReason()).isEqualTo(reason);
+        assertThat(condition("FullStrength", seen).getReason()).isEqualTo("SomeDoNotVote");
+    }
+
+    @Test
+    void longTextsAreCutBetweenCharacters() {
+        String smiley = Character.toString(0x1F600);
+        Node talkative = new Node("2", "c".repeat(50_000), State.Unreachable, "!" + smiley.repeat(50_000));
+
+        assertThat(condition("Ready", VOTES, VOTES, talkative).getMessage())
+                .hasSizeLessThan(1_000)
+                .endsWith(smiley + "…");
+    }
+
+    @Test
+    void theSameNodesGiveTheSameStatusLater() {
+        Node silent = new Node("2", "c:6379", State.Unreachable, "no answer in time");
+        set.setStatus(status(Clock.systemUTC(), VOTES, VOTES, silent));
+
+        assertThat(status(Clock.offset(Clock.systemUTC(), Duration.ofHours(1)), VOTES, VOTES, silent))
+                .isEqualTo(set.getStatus());
+    }
+}

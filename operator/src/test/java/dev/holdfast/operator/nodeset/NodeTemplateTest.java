@@ -1,0 +1,141 @@
+package dev.holdfast.operator.nodeset;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.holdfast.crds.RedisNodeSet;
+import dev.holdfast.operator.Released;
+import dev.holdfast.operator.nodeset.NodeBootstrap.Progress;
+import io.fabric8.kubernetes.api.model.PodSpec;
+import io.fabric8.kubernetes.api.model.Secret;
+import io.fabric8.kubernetes.api.model.apps.StatefulSet;
+import io.fabric8.kubernetes.client.utils.Serialization;
+import java.time.Clock;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Function;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** When the template of a node changes. Each change costs a restart, and a wrong one keeps the node away for good. */
+class NodeTemplateTest {
+
+    private static List<StatefulSet> build(RedisNodeSet set, Function<String, SpreadRule> rule) {
+        return new NodeSetResources(set, NodeFiles.read(Optional.empty())).statefulSets(false, List.of(), rule);
+    }
+
+    /** @param machines a letter for each node, or '-' if it has no machine */
+    private static Placement placement(String machines) {
+        List<String> nodes = IntStream.range(0, machines.length())
+                .mapToObj(slot -> "holdfast-data-" + slot)
+                .toList();
+        Map<String, String> machineOf = new HashMap<>();
+        IntStream.range(0, machines.length())
+                .filter(slot -> machines.charAt(slot) != '-')
+                .forEach(slot -> machineOf.put(nodes.get(slot), machines.substring(slot, slot + 1)));
+        return new Placement(nodes, machineOf);
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        // new sets
+        "Preferred, none, ---, false, APART_PREFERRED",
+        "Required, none, ---, false, APART_REQUIRED",
+        // an upgrade changes nothing without need
+        "Preferred, SKEW_PREFERRED, abc, false, SKEW_PREFERRED",
+        "Preferred, SKEW_PREFERRED, aaa, false, SKEW_PREFERRED",
+        "Required, SKEW_REQUIRED, a, false, SKEW_REQUIRED",
+        // Required waits until no node needs a shared machine
+        "Required, SKEW_REQUIRED, aaa, false, SKEW_REQUIRED",
+        "Required, SKEW_REQUIRED, ab-, false, SKEW_REQUIRED",
+        "Required, APART_PREFERRED, aab, false, APART_PREFERRED",
+        "Required, SKEW_REQUIRED, abc, false, APART_REQUIRED",
+        "Required, APART_PREFERRED, abc, false, APART_REQUIRED",
+        // and then stays
+        "Required, APART_REQUIRED, ab-, false, APART_REQUIRED",
+        // a node that moves can return if there is no room
+        "Required, SKEW_REQUIRED, aab, true, APART_PREFERRED",
+        "Preferred, SKEW_PREFERRED, aab, true, APART_PREFERRED",
+        // Preferred frees a node that waits
+        "Preferred, APART_REQUIRED, ab-, false, APART_PREFERRED",
+        "Preferred, SKEW_REQUIRED, ab-, false, APART_PREFERRED",
+    })
+    void aNodeGetsARuleThatItCanMeet(
+            String spread, String before, String machines, boolean isToMove, SpreadRule expected) {
+        RedisNodeSet set = Serialization.unmarshal("""
+                apiVersion: holdfast.dev/v1alpha1
+                kind: RedisNodeSet
+                metadata: {name: data, namespace: shop, generation: 1}
+                spec: {nodes: %d, scheduling: {spread: %s}}
+                """.formatted(machines.length(), spread), RedisNodeSet.class);
+        List<StatefulSet> present = List.of();
+        if (!before.equals("none")) {
+            present = build(set, _ -> SpreadRule.valueOf(before));
+            set.setStatus(NodeSetStatus.of(set, Progress.fresh()).status(Clock.systemUTC()));
+        }
+
+        assertThat(SpreadRule.choose(set, "holdfast-data-0", present, placement(machines), isToMove))
+                .isEqualTo(expected);
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "aab, c, 1 0", // to a free machine
+        "aab, b, ''", // b would be as full as a was
+        "aaaab, b, 3 2 1 0",
+        "aabbb, c, 4 3 2 1 0",
+        "abc, d, ''",
+    })
+    void aNodeMovesOnlyToAMachineWithFewerNeighbours(String machines, String target, String slots) {
+        assertThat(String.join(" ", placement(machines).betterOffOn(target)).replace("holdfast-data-", ""))
+                .isEqualTo(slots);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"abc, false", "aab, true", "a-a, true", "aabbc, false", "aaabc, true", "a, false"})
+    void aMajorityIsMoreThanHalfOfAllNodes(String machines, boolean isOnOne) {
+        assertThat(placement(machines).hasMajorityOnOneMachine()).isEqualTo(isOnOne);
+    }
+
+    /** A restart would cost it its leases. */
+    @Test
+    void aReleasedNodeWithoutStorageKeepsItsCommandAndConfiguration() {
+        Released version = Released.version("6b8e1d52");
+        RedisNodeSet set = version.object(RedisNodeSet.class, "mem");
+        StatefulSet stored = version.object(StatefulSet.class, "holdfast-mem-0");
+        PodSpec before = stored.getSpec().getTemplate().getSpec();
+
+        PodSpec now = build(set, _ -> SpreadRule.of(stored))
+                .getFirst()
+                .getSpec()
+                .getTemplate()
+                .getSpec();
+
+        assertThat(now.getContainers().getFirst().getCommand())
+                .isEqualTo(before.getContainers().getFirst().getCommand());
+        assertThat(now.getTopologySpreadConstraints()).isEqualTo(before.getTopologySpreadConstraints());
+        assertThat(now.getAffinity()).isEqualTo(before.getAffinity());
+        assertThat(RedisConfiguration.text(
+                        version.object(RedisNodeSet.class, "cluster").getSpec()))
+                .isEqualTo(SecretStore.value(version.object(Secret.class, "holdfast-cluster-nodes"), "redis.conf"));
+    }
+
+    @Test
+    void aNodeWithStoragePreparesItsVolume() {
+        RedisNodeSet set = Released.version("6b8e1d52").object(RedisNodeSet.class, "kept");
+
+        assertThat(build(set, _ -> SpreadRule.SKEW_PREFERRED)
+                        .getFirst()
+                        .getSpec()
+                        .getTemplate()
+                        .getSpec()
+                        .getContainers()
+                        .getFirst()
+                        .getCommand())
+                .as("the command that NodeStorageTest runs")
+                .isEqualTo(NodeSetResources.command(true));
+    }
+}
