@@ -11,6 +11,27 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: holdfast-VERSION
 ---
+# Source: holdfast/templates/rbac/operator-machines.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: holdfast-operator-machines
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "VERSION"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-VERSION
+rules:
+  # To find out whether another machine can take a Redis node.
+  - apiGroups: [""]
+    resources: [nodes]
+    verbs: [list]
+  # To find out whether its volume can follow it.
+  - apiGroups: [""]
+    resources: [persistentvolumes]
+    verbs: [get]
+---
 # Source: holdfast/templates/rbac/operator-namespaces.yaml
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -92,11 +113,16 @@ rules:
   - apiGroups: [rbac.authorization.k8s.io]
     resources: [rolebindings]
     verbs: [list, watch, create, patch, delete]
-  # Pod conditions show candidates and holders. get: for a Redis node's pod before its replacement.
+  # Pod conditions show candidates and holders, and the pods of Redis nodes show their machines. get: for a Redis node's
+  # pod before its replacement.
   - apiGroups: [""]
     resources: [pods]
     verbs: [get, list, watch]
-  # Replaces Redis nodes with an old template by eviction, so that the disruption budget applies.
+  # To find the volume of a Redis node that shares its machine with another.
+  - apiGroups: [""]
+    resources: [persistentvolumeclaims]
+    verbs: [get]
+  # Replaces and moves Redis nodes by eviction, so that the disruption budget applies.
   - apiGroups: [""]
     resources: [pods/eviction]
     verbs: [create]
@@ -149,6 +175,26 @@ rules:
   - apiGroups: [holdfast.dev]
     resources: [distributedlocks, redisnodesets]
     verbs: [get, list, watch]
+---
+# Source: holdfast/templates/rbac/operator-machines.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: holdfast-operator-machines
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "VERSION"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-VERSION
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: holdfast-operator-machines
+subjects:
+  - kind: ServiceAccount
+    name: holdfast-operator
+    namespace: holdfast-system
 ---
 # Source: holdfast/templates/rbac/operator-namespaces.yaml
 apiVersion: rbac.authorization.k8s.io/v1

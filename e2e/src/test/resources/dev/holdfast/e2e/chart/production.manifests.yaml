@@ -2164,6 +2164,70 @@ data:
           }
         },
         {
+          "id": 41,
+          "type": "stat",
+          "title": "Crowded node sets",
+          "description": "Node sets with a majority of their nodes on one machine. Should be 0. The condition NodesSpread of each set names the machine.",
+          "datasource": {
+            "type": "prometheus",
+            "uid": "${datasource}"
+          },
+          "fieldConfig": {
+            "defaults": {
+              "unit": "none",
+              "thresholds": {
+                "mode": "absolute",
+                "steps": [
+                  {
+                    "color": "green",
+                    "value": null
+                  },
+                  {
+                    "color": "yellow",
+                    "value": 1
+                  }
+                ]
+              },
+              "color": {
+                "mode": "thresholds"
+              },
+              "decimals": 0
+            },
+            "overrides": []
+          },
+          "options": {
+            "reduceOptions": {
+              "calcs": [
+                "lastNotNull"
+              ],
+              "fields": "",
+              "values": false
+            },
+            "colorMode": "value",
+            "graphMode": "none",
+            "textMode": "value"
+          },
+          "targets": [
+            {
+              "refId": "A",
+              "datasource": {
+                "type": "prometheus",
+                "uid": "${datasource}"
+              },
+              "expr": "max(holdfast_crowded_node_sets)",
+              "legendFormat": "",
+              "format": "time_series",
+              "instant": true
+            }
+          ],
+          "gridPos": {
+            "h": 7,
+            "w": 4,
+            "x": 4,
+            "y": 66
+          }
+        },
+        {
           "id": 36,
           "type": "timeseries",
           "title": "Reconciliations",
@@ -2227,8 +2291,8 @@ data:
           ],
           "gridPos": {
             "h": 7,
-            "w": 10,
-            "x": 4,
+            "w": 8,
+            "x": 8,
             "y": 66
           }
         },
@@ -2285,8 +2349,8 @@ data:
           ],
           "gridPos": {
             "h": 7,
-            "w": 10,
-            "x": 14,
+            "w": 8,
+            "x": 16,
             "y": 66
           }
         },
@@ -2491,6 +2555,27 @@ data:
       ]
     }
 ---
+# Source: holdfast/templates/rbac/operator-machines.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: holdfast-operator-machines
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "VERSION"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-VERSION
+rules:
+  # To find out whether another machine can take a Redis node.
+  - apiGroups: [""]
+    resources: [nodes]
+    verbs: [list]
+  # To find out whether its volume can follow it.
+  - apiGroups: [""]
+    resources: [persistentvolumes]
+    verbs: [get]
+---
 # Source: holdfast/templates/rbac/operator-namespaces.yaml
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -2573,11 +2658,16 @@ rules:
   - apiGroups: [rbac.authorization.k8s.io]
     resources: [rolebindings]
     verbs: [list, watch, create, patch, delete]
-  # Pod conditions show candidates and holders. get: for a Redis node's pod before its replacement.
+  # Pod conditions show candidates and holders, and the pods of Redis nodes show their machines. get: for a Redis node's
+  # pod before its replacement.
   - apiGroups: [""]
     resources: [pods]
     verbs: [get, list, watch]
-  # Replaces Redis nodes with an old template by eviction, so that the disruption budget applies.
+  # To find the volume of a Redis node that shares its machine with another.
+  - apiGroups: [""]
+    resources: [persistentvolumeclaims]
+    verbs: [get]
+  # Replaces and moves Redis nodes by eviction, so that the disruption budget applies.
   - apiGroups: [""]
     resources: [pods/eviction]
     verbs: [create]
@@ -2630,6 +2720,26 @@ rules:
   - apiGroups: [holdfast.dev]
     resources: [distributedlocks, redisnodesets]
     verbs: [get, list, watch]
+---
+# Source: holdfast/templates/rbac/operator-machines.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: holdfast-operator-machines
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "VERSION"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-VERSION
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: holdfast-operator-machines
+subjects:
+  - kind: ServiceAccount
+    name: holdfast-operator
+    namespace: holdfast-system
 ---
 # Source: holdfast/templates/rbac/operator-namespaces.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -3271,6 +3381,19 @@ spec:
               > max by (namespace, node_set) (holdfast_nodes_needed)
             )
           for: 15m
+          labels:
+            severity: warning
+            team: platform
+        - alert: HoldfastMajorityOnOneMachine
+          annotations:
+            description: For 30 minutes, one machine has run a majority of the nodes of a
+              node set, and the operator could not move them apart. If this machine fails,
+              all holders of the set lose their locks. The condition NodesSpread of the RedisNodeSet
+              names the machine and the nodes, and says why they stay.
+            runbook_url: https://wiki.example/holdfast/alerts#holdfastmajorityononemachine
+            summary: The quorum of {{ $value }} node sets depends on one machine
+          expr: max(holdfast_crowded_node_sets) > 0
+          for: 30m
           labels:
             severity: warning
             team: platform
