@@ -5,7 +5,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.crds.RedisNodeSetSpec;
 import dev.holdfast.crds.RedisNodeSetSpec.Scheduling;
-import dev.holdfast.crds.RedisNodeSetSpec.Spread;
 import dev.holdfast.crds.RedisNodeSetSpec.Storage;
 import dev.holdfast.crds.RedisNodeSetSpec.Tls;
 import dev.holdfast.operator.Labels;
@@ -44,6 +43,8 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.function.Function;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
@@ -72,6 +73,12 @@ final class NodeSetResources {
             Serialization.unmarshal(manifest("redis-budget.yaml"), PodDisruptionBudget.class);
     private static final NetworkPolicy NETWORK =
             Serialization.unmarshal(manifest("redis-network.yaml"), NetworkPolicy.class);
+
+    /** Without its comments, because each change of the template restarts the nodes. */
+    private static final String STORAGE_SCRIPT = manifest("redis-storage.sh")
+            .lines()
+            .filter(line -> !line.isBlank() && !line.strip().startsWith("#"))
+            .collect(Collectors.joining("\n", "", "\n"));
 
     private final RedisNodeSetSpec spec;
     private final NodeSetNames names;
@@ -104,10 +111,12 @@ final class NodeSetResources {
      * @param assignsUsers whether the cluster assigns users and groups to pods and refuses fixed ones, as OpenShift
      *     does
      * @param present the existing StatefulSets
+     * @param spread returns the rule for a node, by its name
      */
-    List<StatefulSet> statefulSets(boolean assignsUsers, Collection<StatefulSet> present) {
+    List<StatefulSet> statefulSets(
+            boolean assignsUsers, Collection<StatefulSet> present, Function<String, SpreadRule> spread) {
         return IntStream.range(0, spec.nodes())
-                .mapToObj(slot -> statefulSet(slot, assignsUsers, present))
+                .mapToObj(slot -> statefulSet(slot, assignsUsers, present, spread.apply(names.node(slot))))
                 .toList();
     }
 
@@ -140,7 +149,8 @@ final class NodeSetResources {
         return policy;
     }
 
-    private StatefulSet statefulSet(int slot, boolean assignsUsers, Collection<StatefulSet> present) {
+    private StatefulSet statefulSet(
+            int slot, boolean assignsUsers, Collection<StatefulSet> present, SpreadRule spread) {
         Map<String, String> labels = Labels.ofNode(names.set(), slot);
         StatefulSet node = new StatefulSetBuilder(NODE)
                 .withMetadata(metadata(names.node(slot), labels))
@@ -165,6 +175,7 @@ final class NodeSetResources {
                 .toList());
         pod.getVolumes().getFirst().getProjected().setSources(files());
         schedule(pod);
+        spread.applyTo(pod, names.set(), spec.nodes());
         run(pod.getContainers().getFirst());
         store(node, spec.storage(), present);
         return node;
@@ -183,15 +194,25 @@ final class NodeSetResources {
                         .withTolerationSeconds(toleration.tolerationSeconds())
                         .build())
                 .toList());
-        pod.getTopologySpreadConstraints()
-                .forEach(spread -> spread.setLabelSelector(selector(Labels.ofNodeSet(names.set()))));
-        if (scheduling.spread() == Spread.Required) {
-            pod.getTopologySpreadConstraints().getFirst().setWhenUnsatisfiable("DoNotSchedule");
+    }
+
+    /** The command of a node's container. */
+    static List<String> command(boolean hasStorage) {
+        List<String> command = new ArrayList<>(NODE.getSpec()
+                .getTemplate()
+                .getSpec()
+                .getContainers()
+                .getFirst()
+                .getCommand());
+        if (hasStorage) {
+            command.add(STORAGE_SCRIPT + command.removeLast());
         }
+        return command;
     }
 
     private void run(Container redis) {
         redis.setImage(spec.image());
+        redis.setCommand(command(spec.storage() != null));
         ResourceRequirements resources = new ResourceRequirements();
         resources.setRequests(
                 RedisConfiguration.quantities(REQUESTS, spec.resources().requests()));
