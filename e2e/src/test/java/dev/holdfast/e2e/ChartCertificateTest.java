@@ -106,9 +106,14 @@ class ChartCertificateTest {
         assertThat(volume.at("/items").findValuesAsText("key")).containsExactly("tls.crt", "tls.key");
         assertThat(manifests.names("ClusterRole"))
                 .containsExactlyInAnyOrder(
-                        "holdfast-operator", "holdfast-operator-namespaces", "holdfast-sidecar", "holdfast-view");
+                        "holdfast-operator",
+                        "holdfast-operator-machines",
+                        "holdfast-operator-namespaces",
+                        "holdfast-sidecar",
+                        "holdfast-view");
         assertThat(manifests.names("ClusterRoleBinding"))
-                .containsExactlyInAnyOrder("holdfast-operator", "holdfast-operator-namespaces");
+                .containsExactlyInAnyOrder(
+                        "holdfast-operator", "holdfast-operator-machines", "holdfast-operator-namespaces");
         assertThat(manifests.the("Role", "holdfast-operator-own").at("/rules").findValues("resources"))
                 .extracting(resources -> resources.path(0).asText())
                 .containsExactly("leases", "redisnodesets", "redisnodesets");

@@ -108,7 +108,8 @@ class ChartTest {
 
         assertThat(everywhere.names("ClusterRoleBinding")).contains("holdfast-operator");
         assertThat(watched.names("ClusterRoleBinding"))
-                .containsExactlyInAnyOrder("holdfast-operator-namespaces", "holdfast-operator-webhook");
+                .containsExactlyInAnyOrder(
+                        "holdfast-operator-machines", "holdfast-operator-namespaces", "holdfast-operator-webhook");
         assertThat(watched.the("ClusterRole", "holdfast-operator-namespaces").at("/rules"))
                 .singleElement()
                 .asString()

@@ -17,8 +17,7 @@ record MissingVotes(List<Node> nodes) {
             Map.entry("another server has taken its place", "Replaced"),
             Map.entry("another server has this place", "InUse"),
             Map.entry("it has replicas", "Replication"),
-            Map.entry("it is a replica", "Replication"),
-            Map.entry("it had a replica", "Replication"));
+            Map.entry("it is a replica", "Replication"));
 
     /** In characters. Users write the addresses, and a server may send any text. */
     private static final int LONGEST = 300;

@@ -70,7 +70,6 @@ class MissingVotesTest {
         "another server has this place; stop it, InUse",
         "it has replicas; remove them, Replication",
         "it is a replica; use an independent master, Replication",
-        "it had a replica, Replication",
         "it refuses to write: it is a replica, SomeDoNotVote",
     })
     void aMistakeHasAReasonOfItsOwn(String why, String reason) {
