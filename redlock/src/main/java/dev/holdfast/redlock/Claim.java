@@ -2,6 +2,7 @@ package dev.holdfast.redlock;
 
 import dev.holdfast.redlock.ExternalNode.Voter;
 import dev.holdfast.redlock.Lease.Departure;
+import dev.holdfast.redlock.Members.Member;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.function.Consumer;
@@ -95,7 +96,7 @@ final class Claim {
         boolean cancels = false;
         for (int node = 0; node < all.length; node++) {
             if (showsReplaced(voter, voterOf(all[node], now))) {
-                all[node] = null;
+                all[node] = new Acknowledgement(now, 0, null);
                 cancels = true;
             }
         }
@@ -106,11 +107,16 @@ final class Claim {
         return Arrays.stream(all).anyMatch(other -> showsReplaced(voterOf(other, now), voter));
     }
 
+    /** A witness that is replaced itself has outdated records, so an earlier member in them means nothing. */
     private boolean showsReplaced(@Nullable Voter witness, @Nullable Voter server) {
-        return witness != null
-                && server != null
-                && witness.place() != server.place()
-                && engine.rules.isReplaced(server.member(), witness.members().at(server.place()));
+        if (witness == null || server == null || witness.place() == server.place()) {
+            return false;
+        }
+        SafetyRules rules = engine.rules;
+        Member recorded = witness.members().at(server.place());
+        return rules.isReplaced(server.member(), recorded)
+                || (rules.isUnconfirmed(server.member(), recorded, witness.member())
+                        && !rules.isReplaced(witness.member(), server.members().at(witness.place())));
     }
 
     private @Nullable Voter voterOf(@Nullable Acknowledgement acknowledgement, Tick now) {

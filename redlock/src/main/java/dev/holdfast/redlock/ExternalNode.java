@@ -113,16 +113,16 @@ public interface ExternalNode extends LockNode {
     sealed interface Change {
 
         /**
-         * Records each of these members that has a greater turn than the present one. The server keeps a member that is
-         * in use, and never changes its own place while it votes.
+         * Records a member with a greater turn, if the place still has the expected one. The server keeps a member that
+         * is in use, and never changes its own place while it votes.
          */
-        record Enter(Members members) implements Change {}
+        record Enter(int place, Member expected, Member member) implements Change {}
 
         /**
-         * Admits the server if it still has the turn that {@code members} gives it. It also records each of the other
-         * members that has a greater turn, because it inherits the duty of its predecessor to show them.
+         * Admits the server if it still records the expected members. It then also records each inherited one that has
+         * a greater turn, because its predecessor may have had to show them.
          */
-        record Admit(Request.Admit admit, Members members) implements Change {}
+        record Admit(Request.Admit admit, Members expected, Members inherited) implements Change {}
 
         /** Ends this generation unless it is in use. The server then has no vote, as after a loss of memory. */
         record Expel(String generation) implements Change {}

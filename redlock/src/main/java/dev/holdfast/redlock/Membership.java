@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  *   <li><b>Start.</b> If too few servers vote for that, all servers must record the same members, and every cluster
  *       must have signed that it reaches them. The quarantine then lasts twice as long.
  *   <li><b>Forget.</b> Each vote shows what its server records. A {@code Claim} drops the acknowledgements of a server
- *       that another voter shows as replaced.
+ *       that another voter does not record.
  *   <li><b>Look again.</b> A server counts only while new connections reach it ({@link Servers}).
  * </ol>
  *
@@ -94,16 +94,25 @@ final class Membership {
             servers.letGo(node);
             Sights now = servers.sights();
             others(node)
-                    .filter(other -> now.isReplaced(other) && !earlier.isReplaced(other))
+                    .filter(other -> now.disputed(other).isPresent()
+                            && earlier.disputed(other).isEmpty())
                     .forEach(lookAgain);
-            if (now.isReplaced(node)) {
-                change(node, new Change.Expel(sight.generation()));
-            }
+            Optional<Voter> disputed = now.disputed(node);
+            disputed.ifPresent(server -> settle(server, now));
             onStatus.accept(
-                    now.isReplaced(node)
+                    disputed.isPresent()
                             ? new Reply.NoVote(now.objection(node))
                             : now.at(node).status());
         });
+    }
+
+    /** Makes the voters that missed a server's admission record it, or else makes it a new server. */
+    private void settle(Voter server, Sights sights) {
+        if (sights.isConfirmed(server)) {
+            enter(server.place(), server.member(), sights);
+        } else if (sights.isRefuted(server)) {
+            change(server.place(), new Change.Expel(server.generation()));
+        }
     }
 
     /** Processes with another maxLeaseDuration must not agree, because their quarantines differ. */
@@ -140,11 +149,11 @@ final class Membership {
         boolean byClock = false;
         if (candidate.isPresent()) {
             Member member = candidate.get().member;
-            enter(sights.voters().with(node, member), sights);
+            enter(node, member, sights);
             boolean isRecorded = isRecordedLongEnough(node, candidate.get(), sights);
             byClock = !isRecorded && rules.mayAdmitByClock() && isAgreedLongEnough(sights);
-            if (isRecorded || byClock) {
-                admit(node, loss, member, sights);
+            if ((isRecorded || byClock) && sights.at(node).members().at(node).equals(member)) {
+                admit(node, loss, sights);
             }
         }
         return new Progress(reason(node, sights), byClock && !sights.haveEnoughVoters());
@@ -170,7 +179,8 @@ final class Membership {
                             place.turnBefore, sights.at(node).members().at(node).turn())) {
                 return Optional.empty();
             }
-            // With few voters, the latest turn may be known only to a server that has left. The clock is above it.
+            // With few voters, only servers that have left may know the latest turn. Such a server would dispute
+            // the new ones if its address moved back. The clock is above its turn.
             long clock = sights.haveEnoughVoters() ? 0 : engine.environment.wallMicros() / 1_000_000;
             member = new Member(Math.max(member.turn() + 1, clock), loss.nonce());
         }
@@ -181,12 +191,12 @@ final class Membership {
         return Optional.ofNullable(place.candidate);
     }
 
-    /** Makes each server record the members that it lacks. */
-    private void enter(Members members, Sights sights) {
+    /** Makes each server record this member, unless it has done so. */
+    private void enter(int place, Member member, Sights sights) {
         for (int node = 0; node < places.size(); node++) {
             Sight sight = sights.at(node);
-            if (!sight.generation().isEmpty() && !sight.members().merge(members).equals(sight.members())) {
-                change(node, new Change.Enter(members));
+            if (!sight.generation().isEmpty() && sight.members().at(place).turn() < member.turn()) {
+                change(node, new Change.Enter(place, sight.members().at(place), member));
             }
         }
     }
@@ -263,11 +273,11 @@ final class Membership {
         return after;
     }
 
-    private void admit(int node, Reply.Forgotten loss, Member member, Sights sights) {
+    private void admit(int node, Reply.Forgotten loss, Sights sights) {
         long read = all().mapToLong(each -> sights.at(each).max()).max().orElse(0);
         long floor = rules.floor(read, loss.max(), engine.environment.wallMicros());
         var admit = new Request.Admit(loss.run(), loss.nonce(), floor, engine.longestLease.toMillis(), loss.durable());
-        change(node, new Change.Admit(admit, sights.latest().with(node, member)));
+        change(node, new Change.Admit(admit, sights.at(node).members(), sights.inherited()));
     }
 
     /** The last look at one node, and the new server there. */

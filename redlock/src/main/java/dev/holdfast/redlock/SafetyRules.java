@@ -156,6 +156,15 @@ class SafetyRules {
         return recorded.turn() >= server.turn() && !recorded.equals(server);
     }
 
+    /**
+     * A voter that records an earlier member cancels them too. Turns begin again when most nodes lose their memory, so
+     * the greater turn may be the older one. Only a voter that an older version admitted may have no record at all.
+     */
+    boolean isUnconfirmed(Member server, Member recorded, Member voter) {
+        return recorded.turn() < server.turn()
+                && !(recorded.equals(Member.UNRECORDED) && voter.equals(Member.UNRECORDED));
+    }
+
     /** A process asks a server only while a new connection has reached it lately. The rest allows for drift. */
     boolean isLookRecent(Tick lookedAt, Tick now, long longestLease) {
         return now.mostSince(lookedAt) <= longestLease / 10 * 8;

@@ -22,6 +22,8 @@ public final class Sights {
     static final String REPLACED =
             "another server has taken its place; stop this one, or let its address lead to the other one";
 
+    private static final String UNCONFIRMED = "another node does not record it as a member yet";
+
     static final String IN_USE = "another server has this place and was in use a moment ago; if this lasts, stop that"
             + " server, and check that the address leads to the same server everywhere";
 
@@ -38,16 +40,18 @@ public final class Sights {
     Sights(SafetyRules rules, List<Sight> sights) {
         this.rules = rules;
         this.sights = List.copyOf(sights);
-        this.counted = places().mapToObj(place -> voter(place).filter(_ -> !isReplaced(place)))
-                .toList();
         List<String> generations = answered().map(Sight::generation).toList();
         this.signature = generations.size() < sights.size() ? "" : String.join(",", generations);
+        this.counted = places().mapToObj(
+                        place -> voter(place).filter(voter -> !isReplaced(voter) && !isUnconfirmed(voter)))
+                .toList();
     }
 
     /** Why the server at this place has no vote, for people; empty if it votes. */
     public String objection(int place) {
         return switch (at(place).status()) {
-            case Reply.Admitted _ -> isReplaced(place) ? REPLACED : "";
+            case Reply.Admitted _ when counted(place).isPresent() -> "";
+            case Reply.Admitted _ -> voter(place).filter(this::isReplaced).isPresent() ? REPLACED : UNCONFIRMED;
             case Reply.Forgotten _ when isTaken(place) -> IN_USE;
             case Reply.Forgotten _ when haveEnoughVoters() -> "in quarantine, as it may have lost its memory";
             case Reply.Forgotten _
@@ -78,21 +82,50 @@ public final class Sights {
                 : Optional.empty();
     }
 
-    /**
-     * Whether the server has a marker, but another voter records a later member in its place. If too few have a marker,
-     * the record of any server counts, because the set starts again only when all agree.
-     */
-    boolean isReplaced(int place) {
-        return voter(place)
-                .filter(voter -> places().anyMatch(other -> other != place
-                        && !at(other).generation().isEmpty()
-                        && rules.isReplaced(voter.member(), at(other).members().at(place))
-                        && (voter(other).isPresent() || areFewAdmitted())))
-                .isPresent();
+    private Stream<Voter> otherVoters(Voter than) {
+        return places().filter(place -> place != than.place()).boxed().flatMap(place -> voter(place).stream());
     }
 
-    private boolean areFewAdmitted() {
-        return places().filter(place -> voter(place).isPresent()).count() < rules.recordsNeeded(sights.size());
+    /** Whether another voter records a later member in its place. */
+    private boolean isReplaced(Voter server) {
+        return otherVoters(server)
+                .anyMatch(other ->
+                        rules.isReplaced(server.member(), other.members().at(server.place())));
+    }
+
+    /**
+     * Whether a voter that is not replaced records an earlier member in its place. If the set must start again, every
+     * server must record it. No process tells the new ones, because it cannot know whether they would count another.
+     */
+    private boolean isUnconfirmed(Voter server) {
+        int place = server.place();
+        boolean mustStart =
+                !signature.isEmpty() && otherVoters(server).count() + 1 < rules.recordsNeeded(sights.size());
+        return (mustStart
+                        && !answered()
+                                .allMatch(sight -> sight.members().at(place).equals(server.member())))
+                || otherVoters(server)
+                        .anyMatch(other -> rules.isUnconfirmed(
+                                        server.member(), other.members().at(place), other.member())
+                                && !isReplaced(other));
+    }
+
+    /** The server at this place, if it has a marker but its votes do not count. */
+    Optional<Voter> disputed(int place) {
+        return voter(place).filter(_ -> counted(place).isEmpty());
+    }
+
+    /** Whether so many voters record this server that the others have only missed its admission. */
+    boolean isConfirmed(Voter server) {
+        long records = otherVoters(server)
+                .filter(other -> other.members().at(server.place()).equals(server.member()) && !isReplaced(other))
+                .count();
+        return records >= rules.recordsNeeded(sights.size()) && !isReplaced(server);
+    }
+
+    /** Whether no node that did not answer could still confirm this server. */
+    boolean isRefuted(Voter server) {
+        return isReplaced(server) || (!signature.isEmpty() && !isConfirmed(server));
     }
 
     /** The server at this place, if its votes count. */
@@ -126,11 +159,12 @@ public final class Sights {
                 .allMatch(recorded -> recorded.turn() != member.turn() || recorded.equals(member));
     }
 
-    /** The servers whose votes count. The other places are unrecorded. */
-    Members voters() {
-        return new Members(
-                places().mapToObj(place -> counted(place).map(Voter::member).orElse(Member.UNRECORDED))
-                        .toList());
+    /** For each place, the latest member that a server records whose votes count. */
+    Members inherited() {
+        return counted.stream()
+                .flatMap(Optional::stream)
+                .map(Voter::members)
+                .reduce(Members.unrecorded(sights.size()), Members::merge);
     }
 
     /** See {@link Look#reached}. */

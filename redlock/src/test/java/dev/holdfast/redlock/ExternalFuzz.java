@@ -84,6 +84,7 @@ public final class ExternalFuzz {
         List<Member> any = IntStream.range(0, 3)
                 .mapToObj(_ -> new Member(random.nextInt(6), anyServer()))
                 .toList();
+        int place = random.nextInt(3);
         boolean fits = random.nextInt(4) > 0;
         Function<Sight, Change> change = last -> {
             Members members = new Members(any.stream()
@@ -94,8 +95,10 @@ public final class ExternalFuzz {
                 case 1, 2 ->
                     new Change.Admit(
                             new Request.Admit(last.run(), last.generation(), 40, 60_000, false),
-                            fits ? members.with(OWN, last.members().at(OWN)) : members);
-                default -> new Change.Enter(members);
+                            fits ? last.members() : members,
+                            members);
+                default ->
+                    new Change.Enter(place, (fits ? last.members() : members).at(place), members.at((place + 1) % 3));
             };
         };
         CompletableFuture<Boolean> changed = new CompletableFuture<>();

@@ -48,6 +48,12 @@ final class ExternalMutants {
                             }
                         })
                         .after(Mistake.ONE_DIFFERS),
+                ofClient("a server that another voter does not record does not count", s -> new SimRules(s) {
+                    @Override
+                    boolean isUnconfirmed(Member server, Member recorded, Member voter) {
+                        return false;
+                    }
+                }),
                 ofClient("a server counts only after a recent look", s -> new SimRules(s) {
                     @Override
                     boolean isLookRecent(Tick lookedAt, Tick now, long longestLease) {
@@ -74,9 +80,9 @@ final class ExternalMutants {
                             }
                         })
                         .after(Mistake.REPLICA),
-                ofNode("a server is admitted with the turn that was watched", s -> new SimNodeRules(s) {
+                ofNode("a server is admitted with the records that were watched", s -> new SimNodeRules(s) {
                     @Override
-                    boolean isWatchedTurn(Member own, Member watched) {
+                    boolean isWatchedRecord(Members own, Members watched) {
                         return true;
                     }
                 }),

@@ -2,6 +2,7 @@ package dev.holdfast.redlock;
 
 import dev.holdfast.redlock.ExternalNode.Change;
 import dev.holdfast.redlock.FakeExternalNodes.Client;
+import dev.holdfast.redlock.Members.Member;
 import java.util.Map;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -15,10 +16,11 @@ final class ExternalSchedules {
     private static final Map<String, Consumer<ExternalSchedules>> BY_RULE = Map.of(
             "enough voters record a new server", ExternalSchedules::oneVoterRecords,
             "the quarantine of a new server begins with its records", ExternalSchedules::recordsArriveLate,
+            "a server that another voter does not record does not count", ExternalSchedules::turnsBeginAgain,
             "a set starts after two quarantines", ExternalSchedules::holderCannotLookWhileAllNamesMove,
             "a server counts only after a recent look", ExternalSchedules::holderCannotLookWhileAllNamesMove,
             "a vote comes from the server of the look", ExternalSchedules::onlyLooksFollowTheNames,
-            "a server is admitted with the turn that was watched", it -> it.oldAdmissionMeetsNewTurn(false),
+            "a server is admitted with the records that were watched", it -> it.oldAdmissionMeetsNewTurn(false),
             "a server that votes keeps its turn", it -> it.oldAdmissionMeetsNewTurn(true),
             "a new server inherits the records of the others", ExternalSchedules::recorderLosesItsMemory);
 
@@ -64,6 +66,24 @@ final class ExternalSchedules {
         nodes.pass(2);
     }
 
+    /** The server x has replaced c. Then a and b lose their memory, and start again with c. Now c has the lower turn. */
+    private void turnsBeginAgain() {
+        NodeState x = nodes.emptyServer();
+        Client first = nodes.client("first", a, b, x);
+        nodes.pass(1.5);
+        first.crash();
+        a.wipe();
+        b.wipe();
+        Client holder = nodes.client("holder", a, b, c);
+        nodes.pass(2.5);
+        holder.cutOff.add(a);
+        // As a process with x in its list would have done, while a was still new.
+        Member recorded = a.external.voter(0, 3).orElseThrow().member();
+        x.external.change(2, new Change.Enter(0, Member.UNRECORDED, recorded), 0);
+        nodes.client("stale", a, b, x).cutOff.add(b);
+        nodes.pass(2);
+    }
+
     private void holderCannotLookWhileAllNamesMove() {
         Client old = nodes.client("old", a, b, c);
         nodes.pass(0.05);
@@ -95,11 +115,13 @@ final class ExternalSchedules {
         holder.cutOff.add(a);
         Client second = nodes.client("second", a, b, y);
         second.delays = (_, _) -> true;
+        second.cutOff.add(b);
         nodes.pass(0.2);
         if (isAdmittedFirst) {
             first.deliver(y, Change.Admit.class);
         }
         second.deliver(y, Change.Enter.class);
+        second.deliver(a, Change.Enter.class);
         first.deliver(y, Change.Admit.class);
         nodes.pass(2);
     }
@@ -114,7 +136,8 @@ final class ExternalSchedules {
         a.wipe();
         nodes.pass(0.2);
         holder.cutOff.clear();
-        holder.delays = (server, change) -> server == a && change instanceof Change.Enter;
+        holder.delays =
+                (server, change) -> change instanceof Change.Expel || (server == a && change instanceof Change.Enter);
         nodes.pass(2);
         holder.cutOff.add(a);
         nodes.client("stale", a, b, c).cutOff.add(b);

@@ -4,14 +4,12 @@ import dev.holdfast.redlock.ExternalNode.Change;
 import dev.holdfast.redlock.ExternalNode.Look;
 import dev.holdfast.redlock.ExternalNode.Sight;
 import dev.holdfast.redlock.ExternalNode.Voter;
-import dev.holdfast.redlock.Members.Member;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.function.IntPredicate;
 import org.jspecify.annotations.Nullable;
 
 /** What an external node adds to {@link NodeState}, as in external.lua, step for step. Not thread-safe. */
@@ -118,11 +116,17 @@ final class ExternalState {
     boolean change(int own, Change change, long now) {
         guard();
         return switch (change) {
-            case Change.Enter(var given) ->
-                merge(
-                        given,
-                        place -> (place != own || rules.mayChangeOwnTurn(node.isAdmitted()))
-                                && (isSameServer(given.at(place), members.at(place)) || !isInUse(place, now)));
+            case Change.Enter(var place, var expected, var member) -> {
+                boolean may = !members.places().isEmpty()
+                        && members.at(place).equals(expected)
+                        && member.turn() > expected.turn()
+                        && (place != own || rules.mayChangeOwnTurn(node.isAdmitted()))
+                        && (member.generation().equals(expected.generation()) || !isInUse(place, now));
+                if (may) {
+                    members = members.with(place, member);
+                }
+                yield may;
+            }
             case Change.Expel(var generation) -> {
                 boolean may = node.isAdmitted() && node.generation().equals(generation) && !isInUse(own, now);
                 if (may) {
@@ -130,30 +134,16 @@ final class ExternalState {
                 }
                 yield may;
             }
-            case Change.Admit(var admit, var given) -> {
+            case Change.Admit(var admit, var expected, var inherited) -> {
                 boolean admitted = !members.places().isEmpty()
-                        && rules.isWatchedTurn(members.at(own), given.at(own))
+                        && rules.isWatchedRecord(members, expected)
                         && node.apply(admit, now) instanceof Reply.Done;
                 if (admitted) {
                     history = new History(node.run, replicationId());
-                    merge(given, _ -> rules.inheritsRecords());
+                    members = rules.inheritsRecords() ? members.merge(inherited).with(own, members.at(own)) : members;
                 }
                 yield admitted;
             }
         };
-    }
-
-    private static boolean isSameServer(Member one, Member other) {
-        return one.generation().equals(other.generation());
-    }
-
-    private boolean merge(Members given, IntPredicate may) {
-        Members before = members;
-        for (int place = 0; place < members.places().size(); place++) {
-            if (given.at(place).turn() > members.at(place).turn() && may.test(place)) {
-                members = members.with(place, given.at(place));
-            }
-        }
-        return !members.equals(before);
     }
 }

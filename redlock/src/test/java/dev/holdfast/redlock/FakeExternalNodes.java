@@ -77,6 +77,8 @@ final class FakeExternalNodes {
         final NodeState[] votesAt;
         final Set<NodeState> cutOff = new HashSet<>();
         boolean connects = true;
+        /** How often it was notified that its lease had ended. */
+        int ends;
         /** The changes that stay in the network until {@link #deliver}. */
         BiPredicate<NodeState, Change> delays = (_, _) -> false;
 
@@ -115,6 +117,7 @@ final class FakeExternalNodes {
         @Override
         public void onLease(LeaseEvent event) {
             if (event instanceof LeaseEvent.Ended) {
+                ends++;
                 campaign();
             }
         }

@@ -1,7 +1,6 @@
 package dev.holdfast.redlock;
 
 import dev.holdfast.redlock.Lease.Departure;
-import dev.holdfast.redlock.Members.Member;
 
 /**
  * Every rule of the protocol that a node must follow for safety, one function each. The scripts implement the same
@@ -103,8 +102,8 @@ class NodeRules {
         return nonce.startsWith(replicationId);
     }
 
-    /** A server votes only with the turn for which its quarantine was watched. */
-    boolean isWatchedTurn(Member own, Member watched) {
+    /** A server votes only with the records for which its quarantine was watched. */
+    boolean isWatchedRecord(Members own, Members watched) {
         return own.equals(watched);
     }
 

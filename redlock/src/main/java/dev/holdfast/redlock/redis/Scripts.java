@@ -123,19 +123,25 @@ final class Scripts {
     /** A change of an external node. */
     CommandArguments change(Change change, boolean whole) {
         return switch (change) {
-            case Change.Enter(var members) ->
-                onNode(Script.STATUS, whole).add(text(members)).add("enter");
-            case Change.Admit(var admit, var members) ->
-                admit(admit, whole).add(text(members)).add("admit");
+            case Change.Enter(var place, var expected, var member) ->
+                onNode(Script.STATUS, whole)
+                        .add(place)
+                        .add(text(expected))
+                        .add(text(member))
+                        .add("enter");
+            case Change.Admit(var admit, var expected, var inherited) ->
+                admit(admit, whole).add(text(expected)).add(text(inherited)).add("admit");
             case Change.Expel(var generation) ->
                 onNode(Script.STATUS, whole).add(generation).add("expel");
         };
     }
 
     private static String text(Members members) {
-        return members.places().stream()
-                .map(member -> member.turn() + "." + member.generation())
-                .collect(Collectors.joining(","));
+        return members.places().stream().map(Scripts::text).collect(Collectors.joining(","));
+    }
+
+    private static String text(Members.Member member) {
+        return member.turn() + "." + member.generation();
     }
 
     private CommandArguments onNode(Script script, boolean whole) {

@@ -42,17 +42,7 @@ end
 local function turn(member) return tonumber(match(member,'^%d+')) end
 local function server(member) return match(member,'%.(.*)$') end
 local members,own=split(recorded),tonumber(match(ARGV[1],'%d+$'))+1
-
--- Records each given member that has a greater turn, if may(place, member) allows it. Returns whether one was new.
-local function merge(given,may)
-  local changed=false
-  if #given~=#members then return false end
-  for place,member in ipairs(given) do
-    if turn(member)>turn(members[place]) and may(place,member) then members[place],changed=member,true end
-  end
-  if changed then call('SET',prefix..'members',table.concat(members,',')) end
-  return changed
-end
+local function store() call('SET',prefix..'members',table.concat(members,',')) end
 local function isInUse(place) return call('GET',prefix..'used:'..place-1)==server(members[place]) end
 
 if step=='status' then
@@ -65,7 +55,7 @@ elseif step=='look' then
   local reached,clusters,inUse,signed=split(ARGV[3]),split(ARGV[6]),{},{}
   if #members==0 then
     for place=1,#reached do members[place]='0.-' end
-    call('SET',prefix..'members',table.concat(members,','))
+    store()
   end
   for place,member in ipairs(members) do
     if #reached==#members and reached[place]==server(member) and ARGV[4]~='0' then
@@ -83,10 +73,13 @@ elseif step=='look' then
   return {answer,table.concat(members,','),table.concat(inUse,','),table.concat(signed,',')}
 
 elseif step=='enter' then
-  -- ARGV: id, members
-  return merge(split(ARGV[2]),function(place,member)
-    return not (votes and place==own) and (server(member)==server(members[place]) or not isInUse(place))
-  end) and 1 or 0
+  -- ARGV: id, place, the member that it must have now, the new member
+  local place,old,new=ARGV[2]+1,ARGV[3],ARGV[4]
+  if members[place]~=old or turn(new)<=turn(old) or (votes and place==own) then return 0 end
+  if server(new)~=server(old) and isInUse(place) then return 0 end
+  members[place]=new
+  store()
+  return 1
 
 elseif step=='expel' then
   -- ARGV: id, generation
@@ -96,12 +89,17 @@ elseif step=='expel' then
   return 1
 end
 
--- admit, with the members after its own arguments unless the caller creates the set, or readmit
-local given=step=='admit' and ARGV[7] and split(ARGV[7])
-if given and (#given~=#members or given[own]~=members[own]) then return {'REFUSED','it has another turn'} end
+-- readmit, or admit. Unless the caller creates the set, admit adds the members that it expects, and those to inherit.
+local inherited=step=='admit' and ARGV[7] and split(ARGV[8])
+if inherited and ARGV[7]~=recorded then return {'REFUSED','it records other members now'} end
 local answer=(step=='admit' and admit or readmit)(KEYS,ARGV)
 if answer==1 then
   call('SET',prefix..'history',match(call('GET',KEYS[1]),'^%S+ (%x+)')..' '..replid)
-  if given then merge(given,function() return true end) end
+  if inherited then
+    for place,member in ipairs(inherited) do
+      if place~=own and turn(member)>turn(members[place]) then members[place]=member end
+    end
+    store()
+  end
 end
 return answer

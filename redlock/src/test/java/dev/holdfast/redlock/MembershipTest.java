@@ -1,0 +1,77 @@
+package dev.holdfast.redlock;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.holdfast.redlock.FakeExternalNodes.Client;
+import java.util.List;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+
+/** Locks on external nodes stay available. The mutants show that they stay exclusive. */
+class MembershipTest {
+
+    private final FakeExternalNodes nodes = new FakeExternalNodes(SafetyRules.ALL, NodeRules.ALL);
+
+    @Test
+    void newSetStartsAfterTwoLongestLeases() {
+        Client client = nodes.client("a", nodes.emptyServer(), nodes.emptyServer(), nodes.emptyServer());
+
+        nodes.pass(2);
+        assertThat(client.holds()).isFalse();
+
+        nodes.pass(0.25);
+        assertThat(client.holds()).isTrue();
+    }
+
+    @Test
+    void holderKeepsItsLeaseWhileEachNodeRestartsInTurn() {
+        NodeState[] servers = votingServers(3);
+        Client holder = nodes.client("a", servers);
+        nodes.pass(0.1);
+
+        for (NodeState server : servers) {
+            server.wipe();
+            nodes.pass(1.5);
+            assertThat(server.isAdmitted()).isTrue();
+        }
+
+        assertThat(holder.holds()).isTrue();
+        assertThat(holder.ends).isZero();
+    }
+
+    @Test
+    void holderLearnsAtOnceThatAReplacedServerNoLongerGivesItAQuorum() {
+        NodeState[] servers = votingServers(3);
+        Client holder = nodes.client("a", servers);
+        holder.cutOff.add(servers[1]);
+        nodes.pass(0.1);
+
+        nodes.client("b", servers[0], servers[1], nodes.emptyServer());
+        nodes.pass(0.4);
+
+        assertThat(holder.holds()).isFalse();
+        assertThat(holder.ends).isOne();
+    }
+
+    @Test
+    void nodeThatMissedAReplacementRecordsItLater() {
+        NodeState[] servers = Stream.generate(nodes::emptyServer).limit(5).toArray(NodeState[]::new);
+        Client holder = nodes.client("a", servers);
+        nodes.pass(2.5);
+        holder.cutOff.add(servers[4]);
+        servers[0].wipe();
+        nodes.pass(1.5);
+
+        holder.cutOff.clear();
+        nodes.pass(0.5);
+        holder.cutOff.addAll(List.of(servers[1], servers[2]));
+        nodes.pass(2);
+
+        assertThat(holder.holds()).isTrue();
+        assertThat(holder.ends).isZero();
+    }
+
+    private NodeState[] votingServers(int count) {
+        return Stream.generate(nodes::votingServer).limit(count).toArray(NodeState[]::new);
+    }
+}
