@@ -22,7 +22,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Timeout;
 import org.postgresql.ds.PGSimpleDataSource;
 
-/** A real PostgreSQL, a holder that the test plays, and a second holder that takes over while the first stands still. */
+/** A real PostgreSQL, a holder that the test plays, and a second holder that takes over while the first is stalled. */
 @Timeout(60)
 abstract class TwoHolders {
 

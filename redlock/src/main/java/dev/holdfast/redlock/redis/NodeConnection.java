@@ -43,6 +43,9 @@ final class NodeConnection extends Connection {
     /** More than is ever in flight on one connection, so that a write never blocks. */
     private static final int SEND_BUFFER = 256 * 1024;
 
+    /** Each connection writes and reads one. With PKCS12, deriving its keys would take 60 ms of processor time. */
+    private static final String TRUST_STORE = "JKS";
+
     // These fields have no initializers. The superclass's constructor connects and reads, and initializers would reset
     // the fields after that.
     private boolean opened;
@@ -173,14 +176,14 @@ final class NodeConnection extends Connection {
         byte[] store = trustStore(authority, password);
         return SslOptions.builder()
                 .sslVerifyMode(SslVerifyMode.FULL)
-                .trustStoreType("PKCS12")
+                .trustStoreType(TRUST_STORE)
                 .truststore(() -> new ByteArrayInputStream(store), password)
                 .build();
     }
 
     private static byte[] trustStore(byte[] authority, char[] password) {
         try {
-            KeyStore store = KeyStore.getInstance("PKCS12");
+            KeyStore store = KeyStore.getInstance(TRUST_STORE);
             store.load(null, null);
             int index = 0;
             for (Certificate certificate :
