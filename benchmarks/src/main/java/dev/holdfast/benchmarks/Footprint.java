@@ -60,7 +60,8 @@ record Footprint(Contestants all, SidecarImage image) implements Row {
 
     private SidecarInPod.Sample sample(Testbed testbed, List<Integer> ports) throws Exception {
         var nodes = ports.stream().map(port -> new Endpoint("127.0.0.1", port)).toList();
-        var set = new NodeSet("benchmarks", UUID.randomUUID().toString(), nodes, LONGEST_LEASE, false, Security.none());
+        var set = NodeSet.managed(
+                "benchmarks", UUID.randomUUID().toString(), nodes, LONGEST_LEASE, false, Security.none());
         NodeSetAdmin.create(set);
         var folder = Files.createTempDirectory("holdfast-footprint");
         try (var apiServer = FakeApiServer.start(folder)) {

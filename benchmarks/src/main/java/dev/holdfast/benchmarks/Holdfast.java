@@ -24,7 +24,7 @@ final class Holdfast implements Contestant {
         var nodes = testbed.redisPorts().stream()
                 .map(port -> new Endpoint("127.0.0.1", port))
                 .toList();
-        return new NodeSet("benchmarks", testbed.setUid(), nodes, LONGEST_LEASE, false, Security.none());
+        return NodeSet.managed("benchmarks", testbed.setUid(), nodes, LONGEST_LEASE, false, Security.none());
     }
 
     @Override

@@ -122,7 +122,7 @@ final class LocalCluster implements AutoCloseable {
                 .map(server -> new Endpoint("127.0.0.1", server.port()))
                 .toList();
         try {
-            NodeSetAdmin.create(new dev.holdfast.redlock.redis.NodeSet(
+            NodeSetAdmin.create(dev.holdfast.redlock.redis.NodeSet.managed(
                     set.name(), uid, endpoints, longest, false, Security.none()));
         } catch (UnusableNodeException e) {
             throw new LocalFailure("the Redis nodes cannot form a set: " + e.getMessage());

@@ -63,7 +63,7 @@ final class FakeNodes implements Nodes {
         if (real(set).isPresent()) {
             return real(set).get().shared(set, operator, work);
         }
-        return work.apply(new SharedNodes(new NodeSet(
+        return work.apply(new SharedNodes(NodeSet.managed(
                 "none", "none", List.of(), set.getSpec().maxLeaseDuration(), false, NodeSet.Security.none())));
     }
 

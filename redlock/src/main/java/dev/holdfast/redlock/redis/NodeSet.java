@@ -27,7 +27,7 @@ import java.util.stream.Stream;
  * @param external whether an address may lead to another server while the old one still runs, or to several. Then the
  *     servers record each other, and a process counts only those that it reaches over new connections too. A set
  *     starts, and recovers from the loss of most memories, only while all nodes answer, and after twice
- *     {@code maxLease}. Use false only if nothing can run two servers for one address
+ *     {@code maxLease}. See {@link #managed} for when it may be false
  */
 public record NodeSet(
         String name,
@@ -52,7 +52,7 @@ public record NodeSet(
         }
     }
 
-    /** A set that is not external. */
+    /** An external set, unless it calls functions. */
     public NodeSet(
             String name,
             String uid,
@@ -61,13 +61,22 @@ public record NodeSet(
             boolean durable,
             boolean functions,
             Security security) {
-        this(name, uid, nodes, maxLease, durable, functions, security, false);
+        this(name, uid, nodes, maxLease, durable, functions, security, !functions);
     }
 
-    /** A set that is not external, and whose scripts are called by {@code EVALSHA}. */
+    /** An external set. */
     public NodeSet(
             String name, String uid, List<Endpoint> nodes, Duration maxLease, boolean durable, Security security) {
         this(name, uid, nodes, maxLease, durable, false, security);
+    }
+
+    /**
+     * A set that is not external, and whose scripts are called by {@code EVALSHA}. Use it only if nothing can run two
+     * servers for one address, or attach a replica, as with the operator's own nodes.
+     */
+    public static NodeSet managed(
+            String name, String uid, List<Endpoint> nodes, Duration maxLease, boolean durable, Security security) {
+        return new NodeSet(name, uid, nodes, maxLease, durable, false, security, false);
     }
 
     /**
@@ -79,7 +88,7 @@ public record NodeSet(
      */
     public static NodeSet of(String name, String... addresses) {
         List<Endpoint> nodes = Stream.of(addresses).map(Endpoint::parse).toList();
-        return new NodeSet(name, name, nodes, MAX_LEASE, false, false, Security.none(), true);
+        return new NodeSet(name, name, nodes, MAX_LEASE, false, Security.none());
     }
 
     /**

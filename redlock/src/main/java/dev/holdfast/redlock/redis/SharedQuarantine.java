@@ -66,14 +66,22 @@ public final class SharedQuarantine implements AutoCloseable {
     }
 
     private NodeSet set(String uid) {
-        return new NodeSet(nodes.name(), uid, nodes.nodes(), nodes.maxLease(), nodes.durable(), nodes.security());
+        return new NodeSet(
+                nodes.name(),
+                uid,
+                nodes.nodes(),
+                nodes.maxLease(),
+                nodes.durable(),
+                false,
+                nodes.security(),
+                nodes.external());
     }
 
     private Redlock open(String uid) {
-        if (nodes.external()) { // Only the set itself is on such nodes, and its looks need connections of their own.
-            return nodes.open("operator", environment, RedlockObserver.NONE).start();
-        }
         NodeSet set = set(uid);
+        if (set.external()) { // Looks at external nodes need connections of their own.
+            return set.open("operator", environment, RedlockObserver.NONE).start();
+        }
         List<LockNode> members = servers.stream()
                 .<LockNode>map(server -> new Member(server, new Scripts(set, server.node)))
                 .toList();

@@ -35,8 +35,8 @@ public final class ExternalServers implements AutoCloseable {
             addresses.add(new CutProxy(newServer().endpoint()));
         }
         List<Endpoint> endpoints = addresses.stream().map(CutProxy::endpoint).toList();
-        set = new NodeSet(
-                "test", UUID.randomUUID().toString(), endpoints, maxLease, false, false, Security.none(), true);
+        // The constructor of released programs.
+        set = new NodeSet("test", UUID.randomUUID().toString(), endpoints, maxLease, false, Security.none());
     }
 
     public NodeSet set() {

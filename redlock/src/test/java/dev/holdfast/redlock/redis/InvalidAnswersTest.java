@@ -62,7 +62,7 @@ class InvalidAnswersTest {
         faulty = new CutProxy(cluster.server(2).endpoint());
         List<Endpoint> nodes = new ArrayList<>(cluster.set().nodes());
         nodes.set(2, faulty.endpoint());
-        set = new NodeSet("test", cluster.set().uid(), nodes, LEASE, false, Security.none());
+        set = NodeSet.managed("test", cluster.set().uid(), nodes, LEASE, false, Security.none());
     }
 
     @AfterEach
@@ -106,7 +106,7 @@ class InvalidAnswersTest {
         String reason = answer == InvalidAnswer.NOTHING
                 ? "it closed the connection"
                 : TOO_LARGE.contains(answer) ? "its reply is too large for a Redis node" : Failures.NOT_REDIS;
-        NodeSet fresh = new NodeSet("new", "fresh", List.of(faulty.endpoint()), LEASE, false, Security.none());
+        NodeSet fresh = NodeSet.managed("new", "fresh", List.of(faulty.endpoint()), LEASE, false, Security.none());
         faulty.answer(answer);
 
         List<NodeStatus> seen = NodeSetAdmin.inspect(set);
@@ -134,7 +134,8 @@ class InvalidAnswersTest {
             });
             Endpoint node = new Endpoint("127.0.0.1", slow.getLocalPort());
 
-            assertThat(NodeSetAdmin.inspect(new NodeSet("slow", "slow", List.of(node), LEASE, false, Security.none())))
+            assertThat(NodeSetAdmin.inspect(
+                            NodeSet.managed("slow", "slow", List.of(node), LEASE, false, Security.none())))
                     .extracting(NodeStatus::reason)
                     .containsExactly("no answer in time");
         }

@@ -76,7 +76,7 @@ class NodeFaultsTest {
     @Test
     void timeoutOfOneRequestDoesNotFailOthers() throws Exception {
         CutProxy slow = new CutProxy(cluster.server(0).endpoint());
-        NodeSet set = new NodeSet(
+        NodeSet set = NodeSet.managed(
                 "test", cluster.set().uid(), List.of(slow.endpoint()), LEASE, false, NodeSet.Security.none());
         AtomicInteger connections = new AtomicInteger();
         BlockingQueue<Reply> replies = new LinkedBlockingQueue<>();

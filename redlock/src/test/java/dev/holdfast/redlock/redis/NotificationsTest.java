@@ -46,7 +46,7 @@ class NotificationsTest {
     void start() throws Exception {
         cluster = new RedisCluster(1, LEASE);
         proxy = new CutProxy(cluster.server(0).endpoint());
-        set = new NodeSet(
+        set = NodeSet.managed(
                 "test", cluster.set().uid(), List.of(proxy.endpoint()), LEASE, false, NodeSet.Security.none());
     }
 

@@ -29,7 +29,7 @@ public final class RedisCluster implements AutoCloseable {
             servers.add(new RedisProcess(executable));
         }
         List<Endpoint> endpoints = servers.stream().map(RedisProcess::endpoint).toList();
-        set = new NodeSet("test", UUID.randomUUID().toString(), endpoints, maxLease, false, Security.none());
+        set = NodeSet.managed("test", UUID.randomUUID().toString(), endpoints, maxLease, false, Security.none());
         NodeSetAdmin.create(set);
     }
 

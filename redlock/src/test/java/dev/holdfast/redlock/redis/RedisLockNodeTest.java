@@ -43,7 +43,7 @@ class RedisLockNodeTest extends LockNodeContract {
     }
 
     NodeSet set(RedisProcess of) {
-        return new NodeSet(
+        return NodeSet.managed(
                 "test",
                 UUID.randomUUID().toString(),
                 List.of(of.endpoint()),

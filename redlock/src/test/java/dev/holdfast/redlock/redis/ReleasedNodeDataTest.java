@@ -84,7 +84,7 @@ class ReleasedNodeDataTest {
                 "--appendfsync",
                 "always");
         largestToken = Long.parseLong(stored(":max")[0]);
-        NodeSet set = new NodeSet("kept", UID, List.of(server.endpoint()), LONGEST_LEASE, true, Security.none());
+        NodeSet set = NodeSet.managed("kept", UID, List.of(server.endpoint()), LONGEST_LEASE, true, Security.none());
         redlock = set.open("new", clock, RedlockObserver.NONE).start();
         await().until(() -> redlock.nodeStatus().getFirst().state() == NodeStatus.State.VOTING);
     }

@@ -99,7 +99,7 @@ class SecureNodesTest {
     void userWithoutSubscribeRightsAcquiresLocksAndKeepsItsConnection() throws Exception {
         try (RedisProcess server = RedisProcess.any()) {
             server.command("ACL SETUSER default -subscribe");
-            NodeSet set = new NodeSet(
+            NodeSet set = NodeSet.managed(
                     "plain", UUID.randomUUID().toString(), List.of(server.endpoint()), LEASE, false, Security.none());
             NodeSetAdmin.create(set);
             Lock lock = Lock.key("payments", LEASE);
@@ -126,6 +126,6 @@ class SecureNodesTest {
         Security security = new Security(
                 () -> Optional.of(new NodeSet.Credentials("holdfast", password)), Optional.of(() -> authority));
         Endpoint endpoint = new Endpoint("127.0.0.1", port);
-        return new NodeSet("secure", UUID.randomUUID().toString(), List.of(endpoint), LEASE, false, security);
+        return NodeSet.managed("secure", UUID.randomUUID().toString(), List.of(endpoint), LEASE, false, security);
     }
 }

@@ -50,7 +50,7 @@ class LogTest {
         Security security =
                 new Security(() -> Optional.of(new NodeSet.Credentials("default", PASSWORD)), Optional.empty());
         List<Endpoint> endpoints = nodes.stream().map(RedisProcess::endpoint).toList();
-        set = new NodeSet("secured", UUID.randomUUID().toString(), endpoints, LEASE, false, security);
+        set = NodeSet.managed("secured", UUID.randomUUID().toString(), endpoints, LEASE, false, security);
         NodeSetAdmin.create(set);
         Path credentials =
                 Files.createDirectories(directory.resolve("credentials").resolve(set.name()));
