@@ -5,6 +5,7 @@ import dev.holdfast.redlock.ExternalNode.Change;
 import dev.holdfast.redlock.ExternalNode.Look;
 import dev.holdfast.redlock.ExternalNode.Sight;
 import dev.holdfast.redlock.Reply;
+import dev.holdfast.redlock.Sights;
 import dev.holdfast.redlock.redis.Handshake.Marker;
 import java.time.Duration;
 import java.util.List;
@@ -53,6 +54,9 @@ final class Lookout implements AutoCloseable {
         try {
             if (look.afresh()) {
                 connect();
+                if (voting.isEmpty() && !reachesTheSameServerAgain()) {
+                    return Sight.refused(handshake.runId(), new Reply.NoVote(Sights.SEVERAL_SERVERS));
+                }
             }
             List<?> answer = (List<?>) call(connection, whole -> scripts.look(look, whole));
             Sight sight = Replies.sight(handshake.runId(), answer, nodes);
@@ -79,6 +83,13 @@ final class Lookout implements AutoCloseable {
             disconnect(); // The next look finds the reason.
             return false;
         }
+    }
+
+    /** Behind a balancer that takes turns, two processes that look in step would each always reach their own server. */
+    private boolean reachesTheSameServerAgain() {
+        String run = handshake.runId();
+        connect();
+        return handshake.runId().equals(run);
     }
 
     private void connect() {

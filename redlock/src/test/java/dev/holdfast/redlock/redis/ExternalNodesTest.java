@@ -6,11 +6,16 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.redlock.Acquisition;
+import dev.holdfast.redlock.ExternalNode.Look;
+import dev.holdfast.redlock.ExternalNode.Sight;
 import dev.holdfast.redlock.Lease;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.NodeStatus;
 import dev.holdfast.redlock.NodeStatus.State;
 import dev.holdfast.redlock.Redlock;
+import dev.holdfast.redlock.Reply;
+import dev.holdfast.redlock.Sights;
+import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -134,6 +139,19 @@ class ExternalNodesTest {
             assertThat(acquire(one).isHeld()).isTrue();
             awaitAllVoting(other);
             assertThat(other.acquire(LOCK, Duration.ZERO)).isInstanceOf(Acquisition.HeldByAnother.class);
+        }
+    }
+
+    @Test
+    void oneLookNoticesABalancerThatTakesTurns() throws Exception {
+        try (ExternalServers servers = new ExternalServers(1, LEASE);
+                Lookout lookout = new Lookout(servers.set(), 0, new SystemEnvironment())) {
+            servers.address(0)
+                    .leadTo(servers.server(0).endpoint(), servers.newServer().endpoint());
+
+            Sight sight = lookout.look(new Look("nonce", true, List.of(Look.NOBODY), 0, "", List.of()));
+
+            assertThat(sight.status()).isEqualTo(new Reply.NoVote(Sights.SEVERAL_SERVERS));
         }
     }
 
