@@ -256,7 +256,17 @@ final class Engine {
 
     Subscription subscribe(int node, String lock, Runnable look, Consumer<Reply.Observed> onChange) {
         flushLater();
-        return nodes.get(node).subscribe(lock, () -> run(look), change -> run(() -> onChange.accept(change)));
+        return nodes.get(node)
+                .subscribe(
+                        lock,
+                        () -> run(look),
+                        change -> run(() -> {
+                            // A waiter would try again with each change on a node that it must not ask.
+                            if (servers.isEmpty()
+                                    || servers.get().objection(node, now()).isEmpty()) {
+                                onChange.accept(change);
+                            }
+                        }));
     }
 
     private void flushLater() {

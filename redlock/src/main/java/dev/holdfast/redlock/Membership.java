@@ -98,6 +98,7 @@ final class Membership {
                             && earlier.disputed(other).isEmpty())
                     .forEach(lookAgain);
             Optional<Voter> disputed = now.disputed(node);
+            place.undisputedAt = disputed.isPresent() && earlier.disputed(node).isPresent() ? place.undisputedAt : sent;
             disputed.ifPresent(server -> settle(server, now));
             onStatus.accept(
                     disputed.isPresent()
@@ -106,11 +107,15 @@ final class Membership {
         });
     }
 
-    /** Makes the voters that missed a server's admission record it, or else makes it a new server. */
+    /**
+     * Makes the voters that missed a server's admission record it, or else makes it a new server. The latter waits until
+     * the other nodes were looked at again, because one of them may only have been restarting with its data.
+     */
     private void settle(Voter server, Sights sights) {
+        long disputedFor = engine.now().leastSince(places.get(server.place()).undisputedAt);
         if (sights.isConfirmed(server)) {
             enter(server.place(), server.member(), sights);
-        } else if (sights.isRefuted(server)) {
+        } else if (sights.isRefuted(server) && disputedFor > pause(NodeStatus.State.VOTING) * 3 / 2) {
             change(server.place(), new Change.Expel(server.generation()));
         }
     }
@@ -283,6 +288,9 @@ final class Membership {
     /** The last look at one node, and the new server there. */
     private static final class Place {
         private Tick lookedAt;
+        /** When the last look began that did not continue a dispute about the server. */
+        private Tick undisputedAt;
+
         private String signature = "";
         /** The latest turn that this process knew when the look began. The server that answered is not older. */
         private long turnBefore;
@@ -291,6 +299,7 @@ final class Membership {
 
         Place(Tick now) {
             this.lookedAt = now;
+            this.undisputedAt = now;
         }
     }
 

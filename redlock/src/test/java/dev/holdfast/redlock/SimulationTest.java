@@ -1,10 +1,13 @@
 package dev.holdfast.redlock;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatNoException;
 
 import dev.holdfast.redlock.Statistics.Count;
 import java.util.concurrent.ExecutionException;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Runs the engine through random schedules of faults, and checks the protocol's invariants after each event.
@@ -45,6 +48,13 @@ class SimulationTest {
             boolean isExternal = count == Count.MOVES || count == Count.FAILOVERS || count == Count.EXPELLED;
             assertThat((isExternal ? external : own).get(count)).as(count.text).isPositive();
         }
+    }
+
+    /** Waiters woke each other through nodes without a vote; a server was expelled while another one restarted. */
+    @ParameterizedTest
+    @ValueSource(longs = {19_145, 19_859})
+    void rareScheduleOnExternalNodes(long seed) {
+        assertThatNoException().isThrownBy(Simulation.of(Settings.external(seed))::run);
     }
 
     @Test
