@@ -31,6 +31,7 @@ final class Contestants {
                 new Callers(this),
                 new Http(this),
                 new Handover(this),
+                new Waiters(this),
                 new TakeOver(this),
                 new ApplicationDies(this),
                 new Footprint(this, image));

@@ -181,7 +181,10 @@ public final class Contender {
         /** An attempt failed, and the contender keeps waiting. */
         default void onRefusal(Acquisition refusal) {}
 
-        /** Another process holds the lock now, or none does. */
+        /**
+         * Another process holds the lock now, or none does. If many contenders of this process wait for one lock, only
+         * the first four receive each change. {@link Contender#holder} is current for all.
+         */
         default void onHolder(Optional<Holder> holder) {}
     }
 }

@@ -1,5 +1,6 @@
 package dev.holdfast.redlock;
 
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -22,6 +23,8 @@ final class Contenders {
 
     /** Makes each waiter poll a node. By the waiters' ids, which is their order in the queues. */
     private final Map<String, IntConsumer> polls = new TreeMap<>();
+
+    private final Map<Line.Key, Line> lines = new HashMap<>();
 
     Contenders(Engine engine, Claims claims, RedlockObserver observer) {
         this.engine = engine;
@@ -53,6 +56,15 @@ final class Contenders {
         } else {
             witnesses.remove(lock);
         }
+    }
+
+    /** The line in which others wait already, or else a new one that begins with what this waiter has seen. */
+    Line line(Line.Key key, Witness witness, Tick since) {
+        return lines.computeIfAbsent(key, _ -> new Line(witness, since));
+    }
+
+    void forget(Line.Key key) {
+        lines.remove(key);
     }
 
     void joined(String waiter, IntConsumer poll) {

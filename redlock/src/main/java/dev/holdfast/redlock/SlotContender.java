@@ -123,7 +123,7 @@ final class SlotContender {
 
     /** The lock's holder, as a quorum of nodes showed it last. */
     Optional<Holder> holder() {
-        return holder;
+        return queue.holderOr(holder);
     }
 
     // Everything below runs in tasks of the engine.
@@ -248,7 +248,10 @@ final class SlotContender {
             return;
         }
         state = State.WAITING;
-        queue.join();
+        Witness shared = queue.enter(witness, startedAt);
+        if (!onlyFromVanished) { // Otherwise it must notice each sign of life since its own first attempt.
+            witness = shared;
+        }
         evaluate();
     }
 
@@ -284,6 +287,9 @@ final class SlotContender {
             finish(Attempt.refusal(engine, witness, startedAt, Duration.ofNanos(until))
                     .orElse(lastRefusal));
             return;
+        }
+        if (!queue.isJoined()) {
+            return; // The answers to its first poll follow when it reaches the front of its line.
         }
         if (until > 0) {
             takeableSince = null;

@@ -1,9 +1,11 @@
 package dev.holdfast.redlock;
 
+import dev.holdfast.redlock.Acquisition.Holder;
 import dev.holdfast.redlock.LockNode.Subscription;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -11,14 +13,19 @@ import org.jspecify.annotations.Nullable;
  * from time to time, in case a notification was lost, and learns its rank. Waiters try in the order of their rank, a
  * little apart, so that a release causes one attempt and not a hundred. All of this only decides when the waiter tries,
  * so safety does not depend on it.
+ *
+ * <p>A waiter first stands in the {@link Line} of its process. Its id keeps its place among those of other processes.
  */
-final class WaitQueue {
+final class WaitQueue implements Line.Waiter {
 
     /** In nanoseconds. Each waiter tries this much later than the one ahead of it, which is a few round trips. */
     static final long STEP = 2_000_000;
 
     /** In nanoseconds. Nodes do not say when other waiters give up, so those ahead may be gone. */
     private static final long LONGEST_TURN = 64 * STEP;
+
+    /** A waiter that has counted down to this rank polls, because earlier waiters may have come out of their lines. */
+    static final int NEARLY_FIRST = 1;
 
     /** Nodes remove a waiter from the queue after it has missed this many polls. */
     private static final int POLLS_TO_STAY = 3;
@@ -40,7 +47,8 @@ final class WaitQueue {
     private final int[] ranks;
     private final String[] attempts;
     private Environment.@Nullable Timer nextPoll;
-    private boolean joined;
+    private volatile @Nullable Line line;
+    private volatile boolean joined;
     private long pollEvery;
 
     /** @param comesLast whether the waiter lets all others go first */
@@ -65,18 +73,40 @@ final class WaitQueue {
         Arrays.fill(attempts, LockRecord.FREE);
     }
 
+    /** Whether the waiter stands in the queue on the nodes. */
     boolean isJoined() {
         return joined;
     }
 
-    /** Polls all nodes now, and each again when its notifications begin, so that no change is missed in between. */
-    void join() {
-        if (joined) {
-            return;
+    /** The slot's holder if the waiter stands behind the front of its line, or else the given one. Thread-safe. */
+    Optional<Holder> holderOr(Optional<Holder> observed) {
+        Line in = line;
+        return in == null || joined ? observed : in.holder();
+    }
+
+    /**
+     * Begins to wait, unless the waiter waits already.
+     *
+     * @param witness what the waiter has seen since it began to contend
+     * @return the witness of the waiter's line
+     */
+    Witness enter(Witness witness, Tick since) {
+        Line in = line;
+        if (in == null) {
+            in = contenders.line(new Line.Key(name, comesLast), witness, since);
+            in.enter(this);
+            line = in;
+            engine.outside(() -> contenders.observer.joinedQueue(lock.name()));
         }
+        return in.witness;
+    }
+
+    /** Polls all nodes now, and each again when its notifications begin, so that no change is missed in between. */
+    @Override
+    public void advance(int ahead) {
         joined = true;
+        Arrays.fill(ranks, ahead);
         contenders.joined(waiterId, this::poll);
-        engine.outside(() -> contenders.observer.joinedQueue(lock.name()));
         for (int node = 0; node < ranks.length; node++) {
             int at = node;
             subscriptions.add(engine.subscribe(node, name, () -> poll(at), change -> onChange(at, change)));
@@ -85,12 +115,25 @@ final class WaitQueue {
     }
 
     void leave() {
-        if (!joined) {
+        Line in = line;
+        if (in == null) {
             return;
         }
+        line = null;
+        engine.outside(() -> contenders.observer.leftQueue(lock.name()));
+        // First, so that the nodes' queue never lacks this process, and the subscriptions go on.
+        in.leave(this);
+        if (in.isEmpty()) {
+            contenders.forget(new Line.Key(name, comesLast));
+        }
+        if (joined) {
+            withdraw();
+        }
+    }
+
+    private void withdraw() {
         joined = false;
         contenders.left(waiterId);
-        engine.outside(() -> contenders.observer.leftQueue(lock.name()));
         subscriptions.forEach(Subscription::cancel);
         subscriptions.clear();
         if (nextPoll != null) {
@@ -137,7 +180,7 @@ final class WaitQueue {
         if (reply instanceof Reply.Observed observed) {
             ranks[node] = observed.rank();
             attempts[node] = observed.record().attempt();
-            observer.observed(node, observed);
+            observed(node, observed);
         }
     }
 
@@ -146,9 +189,20 @@ final class WaitQueue {
         // Probably the first waiter in the queue took the lock.
         if (!record.isFree() && !record.attempt().equals(attempts[node]) && ranks[node] > 0) {
             ranks[node]--;
+            if (ranks[node] == NEARLY_FIRST) {
+                poll(node);
+            }
         }
         attempts[node] = record.attempt();
-        observer.observed(node, change);
+        observed(node, change);
+    }
+
+    private void observed(int node, Reply.Observed observed) {
+        observer.observed(node, observed);
+        Line in = line;
+        if (in != null) {
+            in.observed();
+        }
     }
 
     /** Receives what a node shows. */

@@ -21,7 +21,8 @@
  *   <li>{@code Lease}, {@code Acquisition} and {@code RedlockObserver} are what callers receive. Only these three know
  *       each other.
  *   <li>A {@code SlotContender} makes one {@code Attempt} after the other, when its {@code WaitQueue} gives it a turn.
- *       A {@code Contender} has one for each slot.
+ *       The waiters of a process stand in a {@code Line} for that. A {@code Contender} has one {@code SlotContender}
+ *       for each slot.
  *   <li>{@code Redlock} has the public calls.
  * </ol>
  */

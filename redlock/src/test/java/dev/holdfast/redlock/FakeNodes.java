@@ -37,6 +37,8 @@ final class FakeNodes {
         private final List<Subscriber> subscribers = new ArrayList<>();
         private boolean reachable = true;
         private int requests;
+        private int notifications;
+        private int waitersCounted;
 
         private Server() {
             beginGeneration();
@@ -61,6 +63,11 @@ final class FakeNodes {
             return requests;
         }
 
+        /** The requests, the notifications of single waiters, and the waiters that polls have found ahead. */
+        int work() {
+            return requests + notifications + waitersCounted;
+        }
+
         void forgetAll() {
             state.wipe();
         }
@@ -68,8 +75,10 @@ final class FakeNodes {
         private void publish(String lock, Reply.Observed change) {
             subscribers.stream()
                     .filter(subscriber -> subscriber.lock.equals(lock))
-                    .forEach(subscriber ->
-                            time.after(ROUND_TRIP.toNanos() / 2, () -> subscriber.observer.accept(change)));
+                    .forEach(subscriber -> {
+                        notifications++;
+                        time.after(ROUND_TRIP.toNanos() / 2, () -> subscriber.observer.accept(change));
+                    });
         }
     }
 
@@ -95,6 +104,7 @@ final class FakeNodes {
             queued.add(() -> {
                 if (server.reachable) {
                     Reply answer = server.state.apply(request, time.now / 1_000_000);
+                    server.waitersCounted += answer instanceof Reply.Observed observed ? observed.rank() : 0;
                     time.after(ROUND_TRIP.toNanos(), () -> reply.accept(answer));
                 } else {
                     time.after(request.timeout().toNanos(), () -> reply.accept(new Reply.Unreachable("cut off")));

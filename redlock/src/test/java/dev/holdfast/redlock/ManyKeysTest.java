@@ -75,12 +75,9 @@ class ManyKeysTest {
     void lateWaiterAcquiresSoonAfterTheOthersHaveGivenUp() {
         Lock lock = Lock.named("payments", Duration.ofSeconds(10));
         CompletableFuture<Acquisition> held = ask(nodes.client("holder"), lock, Duration.ZERO);
-        Redlock client = nodes.client("a");
-        for (int i = 0; i < 400; i++) {
-            ask(client, lock, Duration.ofSeconds(5));
-        }
+        queueUp(clients(100), lock, Duration.ofSeconds(5));
         nodes.time.pass(SECOND);
-        CompletableFuture<Acquisition> late = ask(client, lock, Contender.FOREVER);
+        CompletableFuture<Acquisition> late = ask(nodes.client("late"), lock, Contender.FOREVER);
         nodes.time.pass(Duration.ofSeconds(5));
         ((Acquisition.Acquired) held.join()).lease().release();
         nodes.time.pass(Duration.ofMillis(300));
@@ -110,13 +107,21 @@ class ManyKeysTest {
     void laterWaitersPollRarely() {
         Lock lock = Lock.named("payments", LEASE);
         ask(nodes.client("holder"), lock, Duration.ZERO);
-        Redlock client = nodes.client("a");
-        for (int i = 0; i < 500; i++) {
-            ask(client, lock, Contender.FOREVER);
-        }
+        List<Redlock> clients = clients(500 / Line.FRONT);
+        int idle = requestsIn(LEASE);
+        queueUp(clients, lock, Contender.FOREVER);
         nodes.time.pass(LEASE);
 
         // Each of the first waiters polls about eight times in this time.
-        assertThat(requestsIn(LEASE)).isLessThan(500 * 4);
+        assertThat(requestsIn(LEASE) - idle).isLessThan(500 * 4);
+    }
+
+    private List<Redlock> clients(int count) {
+        return IntStream.range(0, count).mapToObj(i -> nodes.client("p" + i)).toList();
+    }
+
+    /** Each client gets as many waiters as it puts into the queue on the nodes. */
+    private static void queueUp(List<Redlock> clients, Lock lock, Duration wait) {
+        clients.forEach(client -> IntStream.range(0, Line.FRONT).forEach(_ -> ask(client, lock, wait)));
     }
 }

@@ -1,0 +1,149 @@
+package dev.holdfast.benchmarks;
+
+import static dev.holdfast.benchmarks.Statistics.millis;
+
+import dev.holdfast.redlock.Acquisition;
+import dev.holdfast.redlock.Contender;
+import dev.holdfast.redlock.Lock;
+import dev.holdfast.redlock.Redlock;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Locale;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
+import redis.clients.jedis.Jedis;
+
+/** Measures how the time until all waiters of one key have had it grows with their number. */
+record Waiters(Contestants all) implements Row {
+    private static final Lock KEY = Lock.key("waiters", Duration.ofSeconds(10));
+
+    /** Pairs, of which the second has ten times the waiters. */
+    private static final List<Crowd> CROWDS = List.of(
+            new Crowd(Crowd.SIDECAR, 99),
+            new Crowd(Crowd.SIDECAR, 990),
+            new Crowd(1, 100),
+            new Crowd(1, 1000),
+            new Crowd(10, 100),
+            new Crowd(10, 1000),
+            new Crowd(10, 10),
+            new Crowd(100, 100));
+
+    /** @param clients how many clients of the library share the waiters, or {@link #SIDECAR} */
+    private record Crowd(int clients, int waiters) {
+        static final int SIDECAR = 0;
+    }
+
+    /** Both in nanoseconds. */
+    private record Cost(long elapsed, long onNode) {}
+
+    @Override
+    public String name() {
+        return "waiters";
+    }
+
+    @Override
+    public List<Contestant> contestants() {
+        return List.of(all.holdfast);
+    }
+
+    @Override
+    public Section run(Testbed testbed, List<Contestant> present, boolean quick) throws Exception {
+        var rounds = quick ? new Rounds(1, 3) : new Rounds(4, 9);
+        return new Section(
+                "Many waiters on one key",
+                "The time from the first request until each waiter has had the key. Each releases it at once. A client"
+                        + " stands for a pod, but all are in one process. Medians of " + rounds.measured()
+                        + " rounds, in turn.",
+                List.of("clients", "waiters", "all, ms", "each, ms", "× a tenth as many", "CPU of a node for each, ms"),
+                present.isEmpty() ? List.of() : lines(measure(testbed, rounds)),
+                List.of());
+    }
+
+    private static List<List<String>> lines(List<List<Cost>> costs) {
+        var lines = new ArrayList<List<String>>();
+        long before = 0;
+        for (var i = 0; i < CROWDS.size(); i++) {
+            var crowd = CROWDS.get(i);
+            var elapsed = median(costs.get(i).stream().mapToLong(Cost::elapsed).toArray());
+            var onNode = median(costs.get(i).stream().mapToLong(Cost::onNode).toArray());
+            lines.add(List.of(
+                    crowd.clients == Crowd.SIDECAR ? "a sidecar, by HTTP" : Integer.toString(crowd.clients),
+                    Integer.toString(crowd.waiters),
+                    Long.toString(elapsed / 1_000_000),
+                    millis(elapsed / crowd.waiters),
+                    i % 2 == 0 ? "" : String.format(Locale.ROOT, "%.1f", (double) elapsed / before),
+                    millis(onNode / crowd.waiters)));
+            before = elapsed;
+        }
+        return lines;
+    }
+
+    private static long median(long[] samples) {
+        return new Statistics(List.of(samples)).p50();
+    }
+
+    /** For each crowd, the costs of its rounds. */
+    private static List<List<Cost>> measure(Testbed testbed, Rounds rounds) throws IOException, InterruptedException {
+        var most = CROWDS.stream().mapToInt(Crowd::clients).max().orElseThrow();
+        var clients = IntStream.range(0, most)
+                .mapToObj(i -> Holdfast.nodeSet(testbed).open("pod-" + i))
+                .toList();
+        var costs = CROWDS.stream().<List<Cost>>map(_ -> new ArrayList<>()).toList();
+        try (var node = new Jedis("127.0.0.1", testbed.redisPorts().getFirst());
+                var byHttp = new HttpWaiters(Sidecar.start(testbed, "sidecar", KEY.leaseDuration()))) {
+            for (var turn = -rounds.warmUps(); turn < rounds.measured(); turn++) {
+                for (var i = 0; i < CROWDS.size(); i++) {
+                    var crowd = CROWDS.get(i);
+                    var onNode = processorNanos(node);
+                    var begin = System.nanoTime();
+                    if (crowd.clients == Crowd.SIDECAR) {
+                        byHttp.serve(crowd.waiters);
+                    } else {
+                        serve(crowd, clients);
+                    }
+                    if (turn >= 0) {
+                        costs.get(i).add(new Cost(System.nanoTime() - begin, processorNanos(node) - onNode));
+                    }
+                }
+            }
+        } finally {
+            clients.forEach(Redlock::close);
+        }
+        return costs;
+    }
+
+    private static void serve(Crowd crowd, List<Redlock> clients) throws InterruptedException {
+        var unserved = new CountDownLatch(crowd.waiters);
+        Contender.Listener releaseAtOnce = result -> {
+            if (result instanceof Acquisition.Acquired(var lease)) {
+                lease.release();
+                unserved.countDown();
+            }
+        };
+        // Held until all have asked, so that all have to wait.
+        var first = (Acquisition.Acquired) clients.getFirst().acquire(KEY, Contender.FOREVER);
+        for (var i = 0; i < crowd.waiters; i++) {
+            clients.get(i % crowd.clients)
+                    .contend(KEY, Contender.FOREVER, releaseAtOnce)
+                    .start();
+        }
+        clients.subList(0, crowd.clients)
+                .forEach(client -> client.inspect(KEY, 0).join());
+        first.lease().release();
+        if (!unserved.await(5, TimeUnit.MINUTES)) {
+            throw new IllegalStateException(unserved.getCount() + " waiters of " + crowd + " never had the key");
+        }
+    }
+
+    private static long processorNanos(Jedis node) {
+        var seconds = Arrays.stream(node.info("cpu").split("\r\n", -1))
+                .filter(line -> line.startsWith("used_cpu_sys:") || line.startsWith("used_cpu_user:"))
+                .mapToDouble(line -> Double.parseDouble(line.substring(line.indexOf(':') + 1)))
+                .sum();
+        return (long) (seconds * 1e9);
+    }
+}

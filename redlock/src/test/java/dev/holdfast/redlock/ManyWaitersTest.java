@@ -1,0 +1,183 @@
+package dev.holdfast.redlock;
+
+import static dev.holdfast.redlock.Asking.ask;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Random;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
+import java.util.stream.LongStream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** A process with more waiters for one key than the front of its {@link Line} holds. */
+class ManyWaitersTest {
+
+    private static final Duration LEASE = Duration.ofSeconds(10);
+    private static final Duration SECOND = Duration.ofSeconds(1);
+    private static final Duration MOMENT = FakeNodes.ROUND_TRIP.multipliedBy(3);
+    private static final Lock KEY = Lock.key("orders/1", LEASE);
+
+    private final FakeNodes nodes = new FakeNodes(LEASE);
+
+    @ParameterizedTest
+    @ValueSource(ints = {1, 5})
+    void tenTimesTheWaitersCostTenTimesAsMuch(int processes) {
+        int few = workToServe(100, processes);
+
+        assertThat(workToServe(1000, processes)).isLessThan(12 * few);
+    }
+
+    private static int workToServe(int waiters, int processes) {
+        FakeNodes own = new FakeNodes(LEASE);
+        List<Redlock> clients =
+                IntStream.range(0, processes).mapToObj(i -> own.client("p" + i)).toList();
+        Lease first = held(own, "holder");
+        List<CompletableFuture<Void>> served = IntStream.range(0, waiters)
+                .mapToObj(i -> ask(clients.get(i % processes), KEY, Contender.FOREVER)
+                        .thenAccept(result -> lease(result).release()))
+                .toList();
+        own.time.pass(MOMENT);
+        first.release();
+        own.time.pass(Duration.ofMillis(10L * waiters));
+        assertThat(served).allMatch(CompletableFuture::isDone);
+        return own.server(0).work();
+    }
+
+    @Test
+    void waitersOfSeveralProcessesAcquireInTheOrderOfTheirArrival() {
+        Lease first = held(nodes, "holder");
+        List<Redlock> clients = List.of(nodes.client("a"), nodes.client("b"), nodes.client("c"));
+        List<Integer> served = new ArrayList<>();
+        for (int i = 0; i < 120; i++) {
+            int number = i;
+            // Thirty of one process, thirty of another, and then all in turn.
+            Redlock client = clients.get(i < 60 ? i / 30 : i % 3);
+            ask(client, KEY, Contender.FOREVER).thenAccept(result -> {
+                served.add(number);
+                nodes.time.after(MOMENT.toNanos(), lease(result)::release);
+            });
+            nodes.time.pass(MOMENT);
+        }
+        first.release();
+        nodes.time.pass(SECOND.multipliedBy(2));
+
+        assertThat(served).hasSize(120).isSorted();
+    }
+
+    /** None of them is at the front for as long as the lease. */
+    @Test
+    void waitersThatGiveUpOneAfterTheOtherTakeOverFromACrashedHolder() {
+        Redlock holder = nodes.client("holder");
+        ask(holder, KEY, Duration.ZERO);
+        Redlock client = nodes.client("a");
+        List<CompletableFuture<Acquisition>> asked = IntStream.rangeClosed(1, 300)
+                .mapToObj(i -> ask(client, KEY, Duration.ofMillis(100L * i)))
+                .toList();
+        nodes.time.pass(LEASE.dividedBy(2));
+        holder.close();
+        nodes.time.pass(LEASE);
+
+        assertThat(asked)
+                .filteredOn(CompletableFuture::isDone)
+                .anyMatch(result -> result.join() instanceof Acquisition.Acquired);
+    }
+
+    @Test
+    void lastWaiterKnowsThePresentHolder() {
+        Lease first = held(nodes, "first");
+        ask(nodes.client("second"), KEY, Contender.FOREVER);
+        nodes.time.pass(MOMENT);
+        Redlock client = nodes.client("a");
+        IntStream.range(0, 20).forEach(_ -> ask(client, KEY, Contender.FOREVER));
+        CompletableFuture<Acquisition> result = new CompletableFuture<>();
+        Contender last = client.contend(KEY, SECOND, result::complete);
+        last.start();
+        nodes.time.pass(MOMENT);
+        assertThat(last.holder()).map(Acquisition.Holder::pod).hasValue("first");
+
+        first.release();
+        nodes.time.pass(SECOND.dividedBy(2));
+        assertThat(last.holder()).map(Acquisition.Holder::pod).hasValue("second");
+
+        nodes.time.pass(SECOND);
+        assertThat(result)
+                .isCompletedWithValueMatching(refusal -> refusal instanceof Acquisition.HeldByAnother held
+                        && held.holder().pod().equals("second"));
+    }
+
+    @Test
+    void waitersForAVanishedHolderAllNoticeItsNextRenewal() {
+        held(nodes, "holder");
+        Redlock client = nodes.client("a");
+        IntStream.range(0, 20).forEach(_ -> ask(client, KEY, Contender.FOREVER));
+        List<CompletableFuture<Acquisition>> asked = new ArrayList<>();
+        // Half of them come just before the renewal, which is due after a third of the lease.
+        for (Duration pause : List.of(LEASE.dividedBy(3).minusMillis(10), Duration.ofMillis(200))) {
+            IntStream.range(0, 50).forEach(_ -> asked.add(ask(client, KEY, Contender.WHILE_VANISHED)));
+            nodes.time.pass(pause);
+        }
+
+        assertThat(asked).allMatch(result -> result.getNow(null) instanceof Acquisition.HeldByAnother);
+    }
+
+    static LongStream seeds() {
+        return LongStream.rangeClosed(1, 40);
+    }
+
+    /** Waiters come, give up and withdraw, a process crashes, and nodes fail. */
+    @ParameterizedTest
+    @MethodSource("seeds")
+    void atMostOneHoldsAndNoWaiterIsForgotten(long seed) {
+        Random random = new Random(seed);
+        List<Redlock> clients = List.of(nodes.client("a"), nodes.client("b"), nodes.client("crashes"));
+        List<Lease> leases = new ArrayList<>();
+        List<CompletableFuture<Acquisition>> asked = new ArrayList<>();
+        List<CompletableFuture<Void>> checks = new ArrayList<>();
+        List<Duration> waits = List.of(Contender.FOREVER, Contender.FOREVER, Contender.WHILE_VANISHED, SECOND, MOMENT);
+        for (int i = 0; i < 150; i++) {
+            CompletableFuture<Acquisition> result =
+                    ask(clients.get(random.nextInt(3)), KEY, waits.get(random.nextInt(waits.size())));
+            asked.add(result);
+            checks.add(result.handle((acquisition, _) -> acquisition).thenAccept(acquisition -> {
+                if (acquisition instanceof Acquisition.Acquired(var lease)) {
+                    assertThat(leases)
+                            .noneMatch(Lease::isHeld)
+                            .allMatch(old -> old.fencingToken() < lease.fencingToken());
+                    leases.add(lease);
+                    nodes.time.after(random.nextLong(SECOND.toNanos() / 3), lease::release);
+                }
+            }));
+            if (random.nextInt(5) == 0) {
+                asked.get(random.nextInt(asked.size())).cancel(false);
+            }
+            if (random.nextInt(20) == 0) {
+                nodes.server(random.nextInt(3)).reachable(random.nextInt(3) > 0);
+            }
+            if (i == 100) {
+                clients.getLast().close();
+            }
+            nodes.time.pass(Duration.ofNanos(random.nextLong(50_000_000)));
+        }
+        IntStream.range(0, 3).forEach(node -> nodes.server(node).reachable(true));
+        nodes.time.pass(LEASE.multipliedBy(6));
+
+        assertThat(checks).allSatisfy(check -> assertThat(check).isCompleted());
+        assertThat(leases).hasSizeGreaterThan(15);
+    }
+
+    private static Lease held(FakeNodes on, String holder) {
+        CompletableFuture<Acquisition> result = ask(on.client(holder), KEY, Duration.ZERO);
+        on.time.pass(MOMENT);
+        return lease(result.join());
+    }
+
+    private static Lease lease(Acquisition result) {
+        return ((Acquisition.Acquired) result).lease();
+    }
+}
