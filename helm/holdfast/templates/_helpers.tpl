@@ -23,3 +23,9 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{ $image.repository }}:{{ $image.tag | default $chart.AppVersion }}
 {{- end -}}
 {{- end -}}
+
+{{/* The spec of the node set for a namespace that asks for its own nodes, as JSON. It leaves out pods and resources, which
+are sized for the whole cluster, and imagePullSecrets, which are in the release's namespace. */}}
+{{- define "holdfast.ownNodeSet" -}}
+{{ pick (include "holdfast.clusterNodeSet" . | fromJson) "image" "nodes" "tls" "maxLeaseDuration" "scheduling" "storage" | toJson }}
+{{- end -}}

@@ -86,6 +86,8 @@ spec:
             - name: HOLDFAST_CLUSTER_NODE_SET
               value: {{ include "holdfast.clusterNodeSet" . | quote }}
             {{- end }}
+            - name: HOLDFAST_OWN_NODE_SET
+              value: {{ include "holdfast.ownNodeSet" . | quote }}
             - name: HOLDFAST_LOG_LEVEL
               value: {{ .Values.operator.logLevel | quote }}
             - name: HOLDFAST_SECRET_PROPAGATION_TIMEOUT

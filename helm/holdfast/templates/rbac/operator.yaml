@@ -11,6 +11,10 @@ rules:
   - apiGroups: [holdfast.dev]
     resources: [distributedlocks, redisnodesets]
     verbs: [get, list, watch]
+  # The set own of a namespace with the label holdfast.dev/nodes. RBAC cannot limit the creation to a name.
+  - apiGroups: [holdfast.dev]
+    resources: [redisnodesets]
+    verbs: [create]
   - apiGroups: [holdfast.dev]
     resources: [distributedlocks/status, redisnodesets/status]
     verbs: [patch]

@@ -18,18 +18,7 @@ metadata:
   {{- end }}
 webhooks:
   - name: inject.holdfast.dev
-    admissionReviewVersions: [v1]
-    clientConfig:
-      {{- if eq .Values.webhook.certificate.source "Secret" }}
-      caBundle: {{ .Values.webhook.certificate.secret.caBundle | b64enc }}
-      {{- else if eq .Values.webhook.certificate.source "Operator" }}
-      # The operator adds the caBundle.
-      {{- end }}
-      service:
-        name: holdfast-webhook
-        namespace: {{ .Release.Namespace }}
-        path: /mutate
-        port: 443
+    {{- include "holdfast.webhook.call" . | nindent 4 }}
     rules:
       - apiGroups: [""]
         apiVersions: [v1]
@@ -41,20 +30,52 @@ webhooks:
         holdfast.dev/inject: "true"
     # The operator's own pods must start without the webhook.
     namespaceSelector:
-      matchExpressions:
-        - key: kubernetes.io/metadata.name
-          operator: NotIn
-          values:
-            - kube-system
-            - {{ .Release.Namespace }}
-        {{- with .Values.watchNamespaces }}
-        - key: kubernetes.io/metadata.name
-          operator: In
-          values:
-            {{- toYaml . | nindent 12 }}
-        {{- end }}
+      {{- include "holdfast.webhook.namespaces" . | nindent 6 }}
     failurePolicy: {{ .Values.webhook.failurePolicy }}
     matchPolicy: Equivalent
     reinvocationPolicy: IfNeeded
+    sideEffects: None
+    timeoutSeconds: {{ max 5 .Values.webhook.timeoutSeconds }}
+  # Gives a new lock the own nodes of its namespace. Only namespaces with the label depend on it.
+  - name: own-nodes.holdfast.dev
+    {{- include "holdfast.webhook.call" . | nindent 4 }}
+    rules:
+      - apiGroups: [holdfast.dev]
+        apiVersions: [v1alpha1]
+        operations: [CREATE]
+        resources: [distributedlocks]
+        scope: Namespaced
+    namespaceSelector:
+      matchLabels:
+        holdfast.dev/nodes: own
+      {{- include "holdfast.webhook.namespaces" . | nindent 6 }}
+    matchConditions:
+      - name: names-no-node-set
+        expression: "!object.?spec.?nodeSet.hasValue()"
+    # Otherwise the lock would stay on the cluster's Redis for good.
+    failurePolicy: Fail
+    matchPolicy: Equivalent
+    sideEffects: None
+    timeoutSeconds: {{ max 5 .Values.webhook.timeoutSeconds }}
+  # The file of such a lock has no nodeSet, so kubectl replace would remove it. The namespace may have lost its label since.
+  - name: keep-nodes.holdfast.dev
+    {{- include "holdfast.webhook.call" . | nindent 4 }}
+    rules:
+      - apiGroups: [holdfast.dev]
+        apiVersions: [v1alpha1]
+        operations: [UPDATE]
+        resources: [distributedlocks]
+        scope: Namespaced
+    # It is enough that the old lock has the label.
+    objectSelector:
+      matchLabels:
+        holdfast.dev/nodes: own
+    namespaceSelector:
+      {{- include "holdfast.webhook.namespaces" . | nindent 6 }}
+    matchConditions:
+      - name: leaves-out-the-node-set
+        expression: oldObject.?spec.?nodeSet.hasValue() && !object.?spec.?nodeSet.hasValue()
+    failurePolicy: Fail
+    matchPolicy: Equivalent
     sideEffects: None
     timeoutSeconds: {{ max 5 .Values.webhook.timeoutSeconds }}

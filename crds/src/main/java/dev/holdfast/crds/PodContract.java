@@ -24,6 +24,15 @@ public final class PodContract {
     /** The RedisNodeSet of the cluster's Redis, which locks without {@code nodeSet} use. */
     public static final String CLUSTER_NODE_SET = "cluster";
 
+    /**
+     * With the value {@link #OWN_NODE_SET} on a namespace, its new locks without {@code nodeSet} get that set. The
+     * webhook labels each such lock with the set that it got.
+     */
+    public static final String NODES_LABEL = "holdfast.dev/nodes";
+
+    /** The RedisNodeSet that the operator creates in a namespace with {@link #NODES_LABEL}. */
+    public static final String OWN_NODE_SET = "own";
+
     /** The Secret with which a namespace's sidecars reach the cluster's Redis. */
     public static final String CLUSTER_CREDENTIALS = "holdfast-cluster";
 

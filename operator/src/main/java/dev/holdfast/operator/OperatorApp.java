@@ -26,6 +26,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * All parts of a replica. Each replica serves the webhook and fills the caches of the reconcile loops. Only the leader
@@ -46,6 +47,8 @@ final class OperatorApp implements AutoCloseable {
     private final Leadership leadership;
     private final HttpServer health;
     private volatile boolean leaving;
+    /** Null before the first campaign. */
+    private volatile @Nullable Reconciliation newestLoops;
 
     /** @param nodes connects to the Redis nodes */
     OperatorApp(OperatorConfig config, KubernetesClient client, Nodes nodes) {
@@ -55,7 +58,7 @@ final class OperatorApp implements AutoCloseable {
         this.webhook = new WebhookServer(
                 vertx,
                 config.webhookPort(),
-                new AdmissionHandler(config.injection(), this::find, metrics::countAdmission));
+                new AdmissionHandler(config.injection(), new ClusterLookup(), metrics::countAdmission));
         this.certificate = certificate(served -> webhook.present(served.chain(), served.key()));
         this.leadership =
                 new Leadership(client, config.namespace(), config.pod() + '_' + UUID.randomUUID(), this::loops);
@@ -63,13 +66,21 @@ final class OperatorApp implements AutoCloseable {
         this.health = vertx.createHttpServer().requestHandler(probesAndMetrics());
     }
 
-    /**
-     * Finds a lock or a node set for the webhook. Users often apply a lock together with its pods, so the API server may
-     * know it before any cache does.
-     */
-    private <T extends HasMetadata> Optional<T> find(Class<T> kind, String namespace, String name) {
-        return Optional.ofNullable(
-                client.resources(kind).inNamespace(namespace).withName(name).get());
+    /** Answers the webhook's questions. */
+    private final class ClusterLookup implements AdmissionHandler.Lookup {
+
+        /** Users often apply a lock together with its pods, so the API server may know it before any cache does. */
+        @Override
+        public <T extends HasMetadata> Optional<T> find(Class<T> kind, String namespace, String name) {
+            return Optional.ofNullable(
+                    client.resources(kind).inNamespace(namespace).withName(name).get());
+        }
+
+        @Override
+        public boolean hasPodsOnClusterRedis(String namespace, String lock) {
+            Reconciliation loops = newestLoops;
+            return loops != null && loops.hasPodsOnClusterRedis(namespace, lock);
+        }
     }
 
     private ServingCertificate certificate(Consumer<Pair> server) {
@@ -82,14 +93,17 @@ final class OperatorApp implements AutoCloseable {
     }
 
     private Reconciliation loops(KubernetesClient impatient, LeaderElectionConfiguration election) {
-        return new Reconciliation(
+        Reconciliation loops = new Reconciliation(
                 impatient,
                 nodes,
                 config.injection().namespaces(),
                 new NodeSetReconciler.Settings(
                         config.namespace(), config.secretPropagationTimeout(), config.clusterNodeSet()),
+                config.ownNodeSet(),
                 MicrometerMetrics.withoutPerResourceMetrics(metrics.forNewLoops()),
                 election);
+        newestLoops = loops;
+        return loops;
     }
 
     /** Why this replica cannot serve the webhook. It does not need to lead for that. */

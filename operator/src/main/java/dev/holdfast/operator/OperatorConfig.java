@@ -26,6 +26,7 @@ import java.util.stream.Collectors;
  * @param webhookPort 0 for any port, in tests only
  * @param healthPort like {@code webhookPort}, but another port
  * @param secretPropagationTimeout how long kubelets may take to bring a changed Secret to pods
+ * @param ownNodeSet the spec of the RedisNodeSet for a namespace that asks for its own nodes, from the chart
  */
 record OperatorConfig(
         String namespace,
@@ -35,7 +36,8 @@ record OperatorConfig(
         String webhookCertificate,
         int webhookPort,
         int healthPort,
-        Duration secretPropagationTimeout) {
+        Duration secretPropagationTimeout,
+        Map<String, Object> ownNodeSet) {
 
     private static final int WEBHOOK_PORT = 9443;
     private static final int HEALTH_PORT = 8080;
@@ -43,6 +45,28 @@ record OperatorConfig(
     private static final Duration SECRET_PROPAGATION_TIMEOUT = Duration.ofMinutes(5);
 
     private static final ObjectMapper JSON = new ObjectMapper();
+
+    /** The own nodes of namespaces get the defaults of a RedisNodeSet. */
+    OperatorConfig(
+            String namespace,
+            String pod,
+            InjectionSettings injection,
+            Optional<Map<String, Object>> clusterNodeSet,
+            String webhookCertificate,
+            int webhookPort,
+            int healthPort,
+            Duration secretPropagationTimeout) {
+        this(
+                namespace,
+                pod,
+                injection,
+                clusterNodeSet,
+                webhookCertificate,
+                webhookPort,
+                healthPort,
+                secretPropagationTimeout,
+                Map.of());
+    }
 
     /**
      * Checks only what the chart's schema has not checked.
@@ -52,10 +76,7 @@ record OperatorConfig(
     static OperatorConfig read(Map<String, String> environment) {
         Variables variables = new Variables(environment);
         Optional<Map<String, Object>> clusterNodeSet = variables.parse(
-                "HOLDFAST_CLUSTER_NODE_SET",
-                Optional.empty(),
-                "a JSON object",
-                text -> Optional.of(JSON.readValue(text, new TypeReference<Map<String, Object>>() {})));
+                "HOLDFAST_CLUSTER_NODE_SET", Optional.empty(), "a JSON object", text -> Optional.of(object(text)));
         return new OperatorConfig(
                 variables.require("HOLDFAST_NAMESPACE", "the operator's own namespace"),
                 variables.require("HOLDFAST_POD", "the name of the operator's own pod"),
@@ -78,7 +99,12 @@ record OperatorConfig(
                         "HOLDFAST_SECRET_PROPAGATION_TIMEOUT",
                         SECRET_PROPAGATION_TIMEOUT,
                         "a duration such as 90s or 5m",
-                        text -> DurationText.parse(text).orElseThrow()));
+                        text -> DurationText.parse(text).orElseThrow()),
+                variables.parse("HOLDFAST_OWN_NODE_SET", Map.of(), "a JSON object", OperatorConfig::object));
+    }
+
+    private static Map<String, Object> object(String text) throws JsonProcessingException {
+        return JSON.readValue(text, new TypeReference<Map<String, Object>>() {});
     }
 
     private static Set<String> names(String list) {

@@ -8,6 +8,7 @@ import dev.holdfast.operator.nodeset.NamespaceNodeSets;
 import dev.holdfast.operator.nodeset.NodeSetReconciler;
 import dev.holdfast.operator.nodeset.Nodes;
 import dev.holdfast.operator.nodeset.Nodes.PatientNodes;
+import dev.holdfast.operator.nodeset.OwnNodeSet;
 import io.fabric8.kubernetes.api.model.HasMetadata;
 import io.fabric8.kubernetes.api.model.ListOptionsBuilder;
 import io.fabric8.kubernetes.client.KubernetesClient;
@@ -19,6 +20,7 @@ import io.javaoperatorsdk.operator.api.reconciler.Reconciler;
 import io.javaoperatorsdk.operator.processing.Controller;
 import java.time.Clock;
 import java.time.Duration;
+import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -42,14 +44,27 @@ final class Reconciliation implements AutoCloseable {
     private final Set<String> leftOut;
     private final NodeSetReconciler.Settings settings;
     private final Operator operator;
+    private final LockReconciler lockReconciler;
     private final Controller<DistributedLock> locks;
     private final Controller<RedisNodeSet> nodeSets;
+
+    /** The own nodes of namespaces get the defaults of a RedisNodeSet. */
+    Reconciliation(
+            KubernetesClient client,
+            Nodes nodes,
+            Set<String> watched,
+            NodeSetReconciler.Settings settings,
+            Metrics metrics,
+            @Nullable LeaderElectionConfiguration election) {
+        this(client, nodes, watched, settings, Map.of(), metrics, election);
+    }
 
     /**
      * Calls the API server, but does not start the loops yet. Leaves out namespaces whose locks the operator may not
      * read. Otherwise one deleted namespace would stop the operator for all others.
      *
      * @param watched the namespaces of locks; empty for all
+     * @param ownNodeSet the spec of the set for a namespace that asks for its own nodes
      * @param election null to start the loops without an election
      */
     Reconciliation(
@@ -57,6 +72,7 @@ final class Reconciliation implements AutoCloseable {
             Nodes nodes,
             Set<String> watched,
             NodeSetReconciler.Settings settings,
+            Map<String, Object> ownNodeSet,
             Metrics metrics,
             @Nullable LeaderElectionConfiguration election) {
         this.client = client;
@@ -75,8 +91,9 @@ final class Reconciliation implements AutoCloseable {
                 .withExecutorService(threads.executor)
                 .withReconciliationTerminationTimeout(LAST_WORDS)
                 .withMetrics(metrics));
-        this.locks = register(
-                new LockReconciler(client, wallClock, System::nanoTime, settings, namespaces::provide), served);
+        this.lockReconciler = new LockReconciler(
+                client, wallClock, System::nanoTime, settings, namespaces::provide, new OwnNodeSet(client, ownNodeSet));
+        this.locks = register(lockReconciler, served);
         this.nodeSets = register(
                 new NodeSetReconciler(client, patient, namespaces, wallClock, settings),
                 served.isEmpty() ? served : settings.watched(served));
@@ -131,6 +148,11 @@ final class Reconciliation implements AutoCloseable {
     /** Returns when the caches are filled. Throws if the API server refuses a request. */
     void start() {
         operator.start();
+    }
+
+    /** Answers from the cache of pods, which every replica has. */
+    boolean hasPodsOnClusterRedis(String namespace, String lock) {
+        return lockReconciler.hasPodsOnClusterRedis(namespace, lock);
     }
 
     /** Applies the cluster's node set. Only the leader does this. */

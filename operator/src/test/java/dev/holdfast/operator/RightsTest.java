@@ -68,6 +68,19 @@ class RightsTest {
         return new FakeNodes(_ -> "", Optional.of(redis.nodes()));
     }
 
+    /** The API server does not reach the webhook here, so the lock has already what the webhook would add. */
+    private static void askForOwnNodes(ApiServer server, TestNamespace namespace) throws Exception {
+        server.kubectl("label", "namespace", namespace.name(), "holdfast.dev/nodes=own");
+        // The policies see the label with a delay.
+        await().atMost(SOON).ignoreExceptions().untilAsserted(() -> namespace.apply("""
+                apiVersion: holdfast.dev/v1alpha1
+                kind: DistributedLock
+                metadata: {name: bound, labels: {holdfast.dev/nodes: own}}
+                spec: {nodeSet: own}
+                """));
+        await().atMost(SOON).until(() -> namespace.nodeSet("own") != null);
+    }
+
     private static void damageTheCertificate(ApiServer server) {
         server.client()
                 .secrets()
@@ -108,6 +121,7 @@ class RightsTest {
                 await().atMost(SOON).until(() -> next.obstacles().isEmpty());
                 other.createLock("elsewhere", "{}");
                 Scenario.run(server, watched, next, redis);
+                askForOwnNodes(server, watched);
             }
 
             assertThat(account.calls()).noneMatch(call -> call.status() == FORBIDDEN);

@@ -10,6 +10,7 @@ import dev.holdfast.operator.ManagedResources;
 import dev.holdfast.operator.UnknownValues;
 import dev.holdfast.operator.nodeset.LockNodes;
 import dev.holdfast.operator.nodeset.NodeSetReconciler;
+import dev.holdfast.operator.nodeset.OwnNodeSet;
 import dev.holdfast.operator.nodeset.SecretStore;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.Secret;
@@ -41,6 +42,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Creates what a lock needs in its namespace, and shows which pods hold it. Sidecars acquire and release locks without
@@ -70,6 +72,7 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
     private final Clock wallClock;
     private final NodeSetReconciler.Settings nodeSets;
     private final Function<String, LockNodes> clusterNodes;
+    private final OwnNodeSet ownNodeSet;
     private final LockStatus status;
     private final PodPatches patches;
     private final NodeSetMigration migration;
@@ -82,6 +85,9 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
     private final ManagedResources<RoleBinding, DistributedLock> roleBindings =
             new ManagedResources<>(RoleBinding.class, LockResources::isSidecarBinding);
 
+    /** Null before event sources are prepared. */
+    private volatile @Nullable InformerEventSource<Pod, DistributedLock> injectedPods;
+
     /**
      * Reconciles all locks, on many threads.
      *
@@ -89,16 +95,19 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
      * @param nanoClock monotonic, in nanoseconds
      * @param nodeSets the settings of the node sets
      * @param clusterNodes returns a namespace's nodes on the cluster's Redis; may block
+     * @param ownNodeSet creates the set of a namespace that asks for its own nodes
      */
     public LockReconciler(
             KubernetesClient client,
             Clock wallClock,
             LongSupplier nanoClock,
             NodeSetReconciler.Settings nodeSets,
-            Function<String, LockNodes> clusterNodes) {
+            Function<String, LockNodes> clusterNodes,
+            OwnNodeSet ownNodeSet) {
         this.wallClock = wallClock;
         this.nodeSets = nodeSets;
         this.clusterNodes = clusterNodes;
+        this.ownNodeSet = ownNodeSet;
         EventRecorder events = new EventRecorder(client, wallClock);
         this.status = new LockStatus(client, events, wallClock);
         this.patches = new PodPatches(client, wallClock);
@@ -158,6 +167,9 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
         }
         boolean isOnCluster = lock.getSpec().nodeSet() == null;
         String name = nodeSetOf(lock).getName();
+        if (set.isEmpty() && OwnNodeSet.isWantedBy(lock)) {
+            return new LockNodes.Waiting("NodeSetStarting", "the operator creates " + LockStatus.nodeSet(name));
+        }
         if (set.isEmpty()) {
             return new LockNodes.Waiting("NodeSetMissing", isOnCluster ? WITHOUT_CLUSTER : withoutNodeSet(name));
         }
@@ -193,6 +205,11 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
             DistributedLock lock, LockNodes nodes, LockHolders holders, Context<DistributedLock> context) {
         LockResources wanted = new LockResources(lock);
         ApplyErrors errors = new ApplyErrors();
+        if (OwnNodeSet.isWantedBy(lock)
+                && context.getSecondaryResource(RedisNodeSet.class).isEmpty()) {
+            errors.applyOrThrow(
+                    "RedisNodeSet", () -> ownNodeSet.create(lock.getMetadata().getNamespace()));
+        }
         if (nodes instanceof LockNodes.Ready ready) {
             // Without nodes, the sidecars keep their old configuration.
             errors.collect("Secret", () -> secrets.apply(lock, List.of(wanted.configuration(ready.nodes())), context));
@@ -218,13 +235,15 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
     public List<EventSource<?, DistributedLock>> prepareEventSources(EventSourceContext<DistributedLock> context) {
         List<EventSource<?, DistributedLock>> sources = new ArrayList<>(
                 EventSourceUtils.dependentEventSources(context, secrets, services, endpoints, roleBindings));
-        sources.add(new InformerEventSource<>(
+        InformerEventSource<Pod, DistributedLock> pods = new InformerEventSource<>(
                 InformerEventSourceConfiguration.from(Pod.class, DistributedLock.class)
                         .withLabelSelector(PodContract.INJECT_LABEL + "=true")
                         .withInformerListLimit(NodeSetReconciler.PAGE_SIZE)
                         .withSecondaryToPrimaryMapper(LockReconciler::locksOf)
                         .build(),
-                context));
+                context);
+        sources.add(pods);
+        injectedPods = pods;
         var informer = context.getControllerConfiguration().getInformerConfig();
         Set<String> namespaces =
                 informer.watchAllNamespaces() ? informer.getNamespaces() : nodeSets.watched(informer.getNamespaces());
@@ -237,6 +256,26 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
                         .build(),
                 context));
         return sources;
+    }
+
+    /**
+     * Whether a lock of this name has pods, and the webhook gave all of them the cluster's Redis. The lock need not
+     * exist. Reads only the cache, so it is false while the cache is not filled. Thread-safe.
+     */
+    public boolean hasPodsOnClusterRedis(String namespace, String lock) {
+        InformerEventSource<Pod, DistributedLock> cache = injectedPods;
+        if (cache == null || !cache.isRunning()) {
+            return false;
+        }
+        List<Pod> named = cache.list(namespace, pod -> LockHolders.locksOf(pod).contains(lock))
+                .toList();
+        List<Pod> living = LockHolders.of(lock, named).living();
+        String note = lock + '=' + PodContract.CLUSTER_NODE_SET;
+        return !living.isEmpty()
+                && living.stream()
+                        .map(pod ->
+                                pod.getMetadata().getAnnotations().getOrDefault(PodContract.NODE_SETS_ANNOTATION, ""))
+                        .allMatch(notes -> List.of(notes.split(",", -1)).contains(note));
     }
 
     private static Set<ResourceID> locksOf(Pod pod) {

@@ -8,6 +8,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.holdfast.operator.webhook.Injection.Addition;
 import dev.holdfast.operator.webhook.Injection.Deny;
 import dev.holdfast.operator.webhook.Injection.Inject;
 import dev.holdfast.operator.webhook.Injection.Skip;
@@ -16,6 +17,7 @@ import io.fabric8.kubernetes.api.model.Pod;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
@@ -44,6 +46,8 @@ public final class AdmissionHandler {
                     .build())
             .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
             .build();
+    private final InjectionSettings settings;
+    private final Lookup lookup;
     private final PodInjector injector;
     private final BiConsumer<String, String> count;
     private final Duration patience;
@@ -53,6 +57,8 @@ public final class AdmissionHandler {
     }
 
     AdmissionHandler(InjectionSettings settings, Lookup lookup, BiConsumer<String, String> count, Duration patience) {
+        this.settings = settings;
+        this.lookup = lookup;
         this.injector = new PodInjector(settings, lookup);
         this.count = count;
         this.patience = patience;
@@ -78,9 +84,27 @@ public final class AdmissionHandler {
         if (uid.isEmpty()) {
             return Answer.refusal(400, "the AdmissionReview has no request.uid");
         }
+        Optional<LockBinding> binding = LockBinding.decide(request, settings, lookup);
+        if (binding.isPresent()) {
+            return Answer.review(bind(uid, request, binding.get()));
+        }
         Injection injection = isNewPod(request) ? decide(request) : new Skip(Skip.Reason.NOT_A_NEW_POD);
         count.accept(injection.decision(), injection.reasonName());
         return Answer.review(write(uid, injection));
+    }
+
+    private String bind(String uid, JsonNode request, LockBinding binding) {
+        count.accept(LockBinding.DECISION, binding.reasonName());
+        log.atInfo()
+                .addKeyValue("namespace", request.path("namespace").asText())
+                .addKeyValue("lock", request.path("name").asText())
+                .addKeyValue("decision", LockBinding.DECISION)
+                .addKeyValue("reason", binding.reasonName())
+                .log("lock admission decided");
+        ObjectNode review = json.createObjectNode();
+        ObjectNode response = respond(review, uid, true, LockBinding.DECISION + ' ' + binding.reasonName());
+        addPatch(response, binding.patch(request.path("object")));
+        return review.toString();
     }
 
     private static boolean isNewPod(JsonNode request) {
@@ -145,15 +169,11 @@ public final class AdmissionHandler {
 
     private String write(String uid, Injection injection) {
         ObjectNode review = json.createObjectNode();
-        review.put("apiVersion", API_VERSION).put("kind", "AdmissionReview");
-        ObjectNode response = review.putObject("response");
-        response.put("uid", uid).put("allowed", !(injection instanceof Deny));
-        response.putObject("auditAnnotations").put("decision", injection.decision() + ' ' + injection.reasonName());
+        ObjectNode response =
+                respond(review, uid, !(injection instanceof Deny), injection.decision() + ' ' + injection.reasonName());
         switch (injection) {
             case Inject inject -> {
-                String patch = json.valueToTree(inject.patch()).toString();
-                // Jackson writes bytes as Base64, which the API server expects.
-                response.put("patchType", "JSONPatch").put("patch", patch.getBytes(StandardCharsets.UTF_8));
+                addPatch(response, inject.patch());
                 if (!inject.warnings().isEmpty()) {
                     inject.warnings().forEach(response.putArray("warnings")::add);
                 }
@@ -171,11 +191,34 @@ public final class AdmissionHandler {
         return review.toString();
     }
 
-    /** Finds the lock or the node set that a pod needs. */
+    /** Fills in what every answer has, and returns its response. */
+    private static ObjectNode respond(ObjectNode review, String uid, boolean allowed, String decision) {
+        review.put("apiVersion", API_VERSION).put("kind", "AdmissionReview");
+        ObjectNode response = review.putObject("response");
+        response.put("uid", uid).put("allowed", allowed);
+        response.putObject("auditAnnotations").put("decision", decision);
+        return response;
+    }
+
+    private void addPatch(ObjectNode response, List<Addition> additions) {
+        String patch = json.valueToTree(additions).toString();
+        // Jackson writes bytes as Base64, which the API server expects.
+        response.put("patchType", "JSONPatch").put("patch", patch.getBytes(StandardCharsets.UTF_8));
+    }
+
+    /** What the webhook needs to know about the cluster. */
     public interface Lookup {
 
-        /** May block. The creation of the pod waits for it. */
+        /** Finds the lock or the node set that a pod needs. May block. The creation of the pod waits for it. */
         <T extends HasMetadata> Optional<T> find(Class<T> kind, String namespace, String name);
+
+        /**
+         * Whether a lock of this name has pods, and all of them use the cluster's Redis. Does not block, and is false if
+         * it is unknown. A wrong answer gives no second holder, because a lock moves only when its pods are gone.
+         */
+        default boolean hasPodsOnClusterRedis(String namespace, String lock) {
+            return false;
+        }
     }
 
     /** The HTTP response. */

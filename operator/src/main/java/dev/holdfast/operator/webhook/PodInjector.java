@@ -7,6 +7,7 @@ import dev.holdfast.crds.DistributedLockSpec.ReadinessGate;
 import dev.holdfast.crds.PodContract;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.UnknownValues;
+import dev.holdfast.operator.nodeset.OwnNodeSet;
 import dev.holdfast.operator.webhook.AdmissionHandler.Lookup;
 import dev.holdfast.operator.webhook.Injection.Addition;
 import dev.holdfast.operator.webhook.Injection.Deny;
@@ -22,6 +23,7 @@ import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.PodReadinessGate;
 import io.fabric8.kubernetes.api.model.PodSpec;
 import io.fabric8.kubernetes.api.model.Volume;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
@@ -41,6 +43,11 @@ final class PodInjector {
      * once.
      */
     private static final List<String> RESTARTABLE = List.of("ReplicaSet", "StatefulSet", "DaemonSet");
+
+    /** With {@link #BETWEEN_LOOKS}, half of the time that a decision may take. */
+    private static final int MORE_LOOKS = 8;
+
+    private static final Duration BETWEEN_LOOKS = Duration.ofMillis(250);
 
     private final InjectionSettings settings;
     private final Lookup lookup;
@@ -93,10 +100,12 @@ final class PodInjector {
                 }
                 credentials.addAll(WantedCredentials.OF_CLUSTER);
             } else {
-                Optional<RedisNodeSet> nodeSet = nodeSets.computeIfAbsent(
-                        lock.nodeSet(), set -> lookup.find(RedisNodeSet.class, namespace, set));
+                boolean isBound = OwnNodeSet.isWantedBy(found.get());
+                boolean isComing = isBound && found.get().getStatus() == null;
+                Optional<RedisNodeSet> nodeSet =
+                        nodeSets.computeIfAbsent(lock.nodeSet(), set -> nodeSet(namespace, set, isComing));
                 if (nodeSet.isEmpty()) {
-                    return withoutNodeSet(pod, namespace, lock);
+                    return isBound ? withoutOwnNodes(pod, namespace, lock) : withoutNodeSet(pod, namespace, lock);
                 }
                 unknown = UnknownValues.in(nodeSet.get());
                 if (unknown.isPresent()) {
@@ -131,6 +140,32 @@ final class PodInjector {
         return patch.isEmpty()
                 ? new Skip(Skip.Reason.ALREADY_INJECTED)
                 : new Inject(patch, PodValidation.warnings(pod));
+    }
+
+    /**
+     * Users apply a lock together with its pods, and nobody creates a refused bare pod again. So this waits for a set
+     * that the operator is about to create.
+     */
+    private Optional<RedisNodeSet> nodeSet(String namespace, String name, boolean isComing) {
+        Optional<RedisNodeSet> set = lookup.find(RedisNodeSet.class, namespace, name);
+        for (int look = 0; isComing && set.isEmpty() && look < MORE_LOOKS; look++) {
+            try {
+                Thread.sleep(BETWEEN_LOOKS);
+            } catch (InterruptedException _) {
+                Thread.currentThread().interrupt();
+                break;
+            }
+            set = lookup.find(RedisNodeSet.class, namespace, name);
+        }
+        return set;
+    }
+
+    private static Deny withoutOwnNodes(Pod pod, String namespace, WantedLock lock) {
+        return new Deny(
+                Deny.Reason.UNKNOWN_NODE_SET,
+                "lock \"" + lock.name() + "\" uses the own nodes of namespace \"" + namespace
+                        + "\", and the operator has not created their RedisNodeSet yet; if this lasts, kubectl describe dlock "
+                        + lock.name() + " says why" + andAgain(pod));
     }
 
     /** Does not list the names of other locks, because any pod in the cluster can call the webhook. */

@@ -1,0 +1,121 @@
+{{- if .Values.policies.injected.enabled }}
+{{- /* Policies for the locks and the node set of a namespace with the label holdfast.dev/nodes: own. */}}
+{{- $policies := dict
+  "holdfast-lock-bound" "Deny"
+  "holdfast-lock-label" "Deny"
+  "holdfast-lock-warnings" "Warn"
+  "holdfast-own-nodes-in-use" "Deny" }}
+{{- range $name, $action := $policies }}
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: {{ $name }}
+  labels:
+    {{- include "holdfast.labels" $ | nindent 4 }}
+spec:
+  {{- if eq $name "holdfast-lock-bound" }}
+  # During an upgrade, a replica of an older version may answer the webhook. It admits the lock without a change.
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [holdfast.dev]
+        apiVersions: [v1alpha1]
+        operations: [CREATE]
+        resources: [distributedlocks]
+    namespaceSelector:
+      matchLabels:
+        holdfast.dev/nodes: own
+      {{- include "holdfast.webhook.namespaces" $ | nindent 6 }}
+  validations:
+    - expression: object.?spec.?nodeSet.hasValue() || object.metadata.?labels[?'holdfast.dev/nodes'].orValue('') == 'cluster'
+      message: >-
+        this namespace has the label holdfast.dev/nodes=own, but the operator gave the lock no nodes; apply it again when
+        the upgrade of Holdfast is complete (kubectl -n {{ $.Release.Namespace }} rollout status deployment/holdfast-operator)
+      reason: Forbidden
+  {{- else if eq $name "holdfast-lock-label" }}
+  # The operator creates a node set for a lock with this label. The right to write locks must not be enough for that.
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [holdfast.dev]
+        apiVersions: [v1alpha1]
+        operations: [CREATE, UPDATE]
+        resources: [distributedlocks]
+    objectSelector:
+      matchLabels:
+        holdfast.dev/nodes: own
+  matchConditions:
+    - name: adds-the-label
+      expression: oldObject == null || oldObject.metadata.?labels[?'holdfast.dev/nodes'].orValue('') != 'own'
+  validations:
+    - expression: namespaceObject.metadata.?labels[?'holdfast.dev/nodes'].orValue('') == 'own'
+      messageExpression: >-
+        'the label holdfast.dev/nodes belongs on the namespace; remove it from the lock, or run kubectl label namespace ' +
+        request.namespace + ' holdfast.dev/nodes=own'
+      reason: Forbidden
+  {{- else if eq $name "holdfast-lock-warnings" }}
+  # The policy only warns.
+  failurePolicy: Ignore
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [holdfast.dev]
+        apiVersions: [v1alpha1]
+        operations: [CREATE, UPDATE]
+        resources: [distributedlocks]
+    namespaceSelector:
+      matchLabels:
+        holdfast.dev/nodes: own
+      {{- include "holdfast.webhook.namespaces" $ | nindent 6 }}
+  validations:
+    - expression: >-
+        object.?spec.?nodeSet.hasValue() ||
+        (oldObject == null && object.metadata.?labels[?'holdfast.dev/nodes'].orValue('') != 'cluster')
+      messageExpression: >-
+        'lock ' + object.metadata.name + " stays on the cluster's Redis, because " +
+        (oldObject == null ? 'its pods run there' : 'a lock never changes its nodes') +
+        "; to move it to this namespace's own nodes, scale its pods to zero, delete it and apply it again"
+  {{- else }}
+  # Without its nodes, a lock stops until all its pods are gone. That gives no second holder, so the policy may fail open.
+  failurePolicy: Ignore
+  # The policy runs once for each lock that the webhook has bound to the set.
+  paramKind:
+    apiVersion: holdfast.dev/v1alpha1
+    kind: DistributedLock
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [holdfast.dev]
+        apiVersions: [v1alpha1]
+        operations: [DELETE]
+        resources: [redisnodesets]
+  matchConditions:
+    - name: is-the-set-own
+      expression: oldObject.metadata.name == 'own'
+  validations:
+    # A namespace that is being deleted takes its locks along.
+    - expression: >-
+        params.spec.?nodeSet.orValue('') != 'own' || params.?status.?candidates.orValue(0) == 0 ||
+        has(namespaceObject.metadata.deletionTimestamp)
+      messageExpression: >-
+        'pods of lock ' + params.metadata.name + ' run on RedisNodeSet own, and would lose the lock; scale them to zero first'
+      reason: Forbidden
+  {{- end }}
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: {{ $name }}
+  labels:
+    {{- include "holdfast.labels" $ | nindent 4 }}
+spec:
+  policyName: {{ $name }}
+  {{- if eq $name "holdfast-own-nodes-in-use" }}
+  paramRef:
+    selector:
+      matchLabels:
+        holdfast.dev/nodes: own
+    parameterNotFoundAction: Allow
+  {{- end }}
+  validationActions: [{{ $action }}]
+{{- end }}
+{{- end }}
