@@ -1,6 +1,8 @@
 package dev.holdfast.redlock.redis;
 
 import java.net.UnknownHostException;
+import java.util.List;
+import java.util.Map;
 import javax.net.ssl.SSLException;
 import redis.clients.jedis.exceptions.JedisAccessControlException;
 import redis.clients.jedis.exceptions.JedisDataException;
@@ -13,7 +15,33 @@ final class Failures {
 
     static final String FULL = "it is out of memory; it renews and releases leases, but grants no locks";
 
-    /** A node may send any text, and the status contains it. */
+    /** How the errors of Redis begin, and what they mean. The first that fits counts. */
+    private static final List<Map.Entry<String, String>> ERRORS = List.of(
+            Map.entry("NOAUTH", "it needs a password"),
+            Map.entry("WRONGPASS", "the user or the password is wrong"),
+            Map.entry("NOPERM", "the user lacks a right; see ACL LOG on the node"),
+            Map.entry("DENIED", "it runs in protected mode"),
+            Map.entry("LOADING", "it is loading its data"),
+            Map.entry("BUSY", "it is busy with a script"),
+            Map.entry("OOM", "it is out of memory"),
+            Map.entry("MISCONF", "it cannot write to its disk"),
+            Map.entry("READONLY", "it is a replica"),
+            Map.entry("MASTERDOWN", "it is a replica"),
+            Map.entry("NOREPLICAS", "it waits for replicas"),
+            Map.entry("MOVED", "it runs in cluster mode"),
+            Map.entry("CROSSSLOT", "it runs in cluster mode"),
+            Map.entry("CLUSTERDOWN", "it runs in cluster mode"),
+            Map.entry("NOSCRIPT", "it has lost the scripts"),
+            Map.entry("NOPROTO", "it does not speak the protocol"),
+            Map.entry("WRONGTYPE", "another program has written one of the keys"),
+            Map.entry("ERR max number of clients reached", "raise maxclients"),
+            Map.entry("ERR unknown command", "it is too old, or a command is disabled"),
+            Map.entry("ERR Function not found", "it has lost the functions"),
+            Map.entry("ERR AUTH", "it has no password"),
+            Map.entry("ERR these are not the keys of a node set", "the functions refuse the call"),
+            Map.entry("ERR the texts are too long", "the functions refuse the call"),
+            Map.entry("ERR", "it refused a command; see INFO errorstats on the node"));
+
     private static final int LONGEST = 200;
 
     private Failures() {}
@@ -33,7 +61,10 @@ final class Failures {
 
     private static String reason(Throwable e) {
         if (e instanceof JedisAccessControlException) {
-            return "it refused the user or a command: " + message(e);
+            return "it refused the user or a command: " + error(message(e));
+        }
+        if (e instanceof JedisDataException) {
+            return error(message(e));
         }
         Throwable root = e;
         boolean tls = false;
@@ -56,6 +87,9 @@ final class Failures {
             return NOT_REDIS;
         }
         String text = message(root);
+        if (root instanceof JedisDataException) {
+            return error(text);
+        }
         return switch (text) {
             // This process closed it, because no answer came.
             case "Socket closed", "Socket is closed", "Attempting to read from a broken connection." ->
@@ -63,6 +97,18 @@ final class Failures {
             case "Unexpected end of stream." -> "it closed the connection";
             default -> text;
         };
+    }
+
+    /**
+     * Repeats only words that are known here. Users choose the addresses of external nodes and read the result in a
+     * status, so they must not learn what another service in the network answers.
+     */
+    private static String error(String line) {
+        return ERRORS.stream()
+                .filter(known -> line.equals(known.getKey()) || line.startsWith(known.getKey() + ' '))
+                .findFirst()
+                .map(known -> known.getKey() + ": " + known.getValue())
+                .orElse(NOT_REDIS);
     }
 
     private static String message(Throwable e) {

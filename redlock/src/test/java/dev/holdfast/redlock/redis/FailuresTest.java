@@ -5,7 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.net.UnknownHostException;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
+import redis.clients.jedis.exceptions.JedisAccessControlException;
 import redis.clients.jedis.exceptions.JedisConnectionException;
 import redis.clients.jedis.exceptions.JedisDataException;
 
@@ -22,11 +24,35 @@ class FailuresTest {
         assertThat(Failures.describe(failure)).isEqualTo("DNS has no address for its name");
     }
 
-    /** A node may send any text, and its status contains that text. */
-    @Test
-    void errorOfANodeBecomesOneShortLine() {
-        String text = Failures.describe(new JedisDataException("ERR first\nsecond" + "x".repeat(10_000)));
+    /** Users choose the addresses, and must not read what other services answer. */
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+                    ERR secret                         | ERR: it refused a command; see INFO errorstats on the node
+                    ERR max number of clients reached  | ERR max number of clients reached: raise maxclients
+                    LOADING secret                     | LOADING: it is loading its data
+                    LOADINGsecret                      | its answer is not from Redis; check the address and the TLS setting
+                    secret                             | its answer is not from Redis; check the address and the TLS setting
+                    """)
+    void errorOfANodeIsNotRepeated(String line, String reason) {
+        JedisDataException error = new JedisDataException(line);
 
-        assertThat(text).startsWith("ERR first secondxxx").hasSizeLessThan(300);
+        assertThat(Failures.describe(error)).isEqualTo(reason);
+        assertThat(Failures.describe(new JedisConnectionException("cannot set up the connection", error)))
+                .isEqualTo(reason);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"NOAUTH", "WRONGPASS", "NOPERM"})
+    void refusalOfAUserKeepsOnlyItsCode(String code) {
+        assertThat(Failures.describe(new JedisAccessControlException(code + " secret")))
+                .startsWith("it refused the user or a command: " + code + ": ")
+                .doesNotContain("secret");
+    }
+
+    @Test
+    void reasonIsOneShortLine() {
+        String text = Failures.describe(new IllegalStateException("first\nsecond" + "x".repeat(10_000)));
+
+        assertThat(text).startsWith("first secondxxx").hasSizeLessThan(300);
     }
 }
