@@ -141,6 +141,7 @@ spec:
                               - type: "string"
                               description: "The container's port or its name. The\
                                 \ default is the Service's port."
+                              maxLength: 15
                               x-kubernetes-int-or-string: true
                           required:
                           - "port"
@@ -249,17 +250,22 @@ spec:
                 items:
                   properties:
                     lastTransitionTime:
+                      maxLength: 317
                       type: "string"
                     message:
+                      maxLength: 32768
                       type: "string"
                     observedGeneration:
                       format: "int64"
                       type: "integer"
                     reason:
+                      maxLength: 1024
                       type: "string"
                     status:
+                      maxLength: 317
                       type: "string"
                     type:
+                      maxLength: 317
                       type: "string"
                   required:
                   - "type"
@@ -268,6 +274,7 @@ spec:
                   - "reason"
                   - "message"
                   type: "object"
+                maxItems: 32
                 type: "array"
                 x-kubernetes-list-map-keys:
                 - "type"
@@ -275,6 +282,7 @@ spec:
               heldBy:
                 description: "The names of the pods that hold the lock, for kubectl\
                   \ get."
+                maxLength: 2048
                 type: "string"
               holder:
                 description: "The first of holders. Absent if no pod holds the lock."
@@ -286,10 +294,12 @@ spec:
                     type: "integer"
                   pod:
                     description: "The holder's pod."
+                    maxLength: 317
                     type: "string"
                   since:
                     description: "When the pod acquired the lock, by the clock of\
                       \ its machine."
+                    maxLength: 317
                     type: "string"
                   slot:
                     description: "The holder's slot, from 0. Absent if the lock has\
@@ -298,6 +308,7 @@ spec:
                     type: "integer"
                   uid:
                     description: "The pod's uid."
+                    maxLength: 317
                     type: "string"
                 type: "object"
               holders:
@@ -312,10 +323,12 @@ spec:
                       type: "integer"
                     pod:
                       description: "The holder's pod."
+                      maxLength: 317
                       type: "string"
                     since:
                       description: "When the pod acquired the lock, by the clock of\
                         \ its machine."
+                      maxLength: 317
                       type: "string"
                     slot:
                       description: "The holder's slot, from 0. Absent if the lock\
@@ -324,8 +337,10 @@ spec:
                       type: "integer"
                     uid:
                       description: "The pod's uid."
+                      maxLength: 317
                       type: "string"
                   type: "object"
+                maxItems: 1000
                 type: "array"
               observedGeneration:
                 description: "The generation of the spec that this status describes."

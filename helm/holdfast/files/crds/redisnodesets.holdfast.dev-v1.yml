@@ -282,17 +282,22 @@ spec:
                 items:
                   properties:
                     lastTransitionTime:
+                      maxLength: 317
                       type: "string"
                     message:
+                      maxLength: 32768
                       type: "string"
                     observedGeneration:
                       format: "int64"
                       type: "integer"
                     reason:
+                      maxLength: 1024
                       type: "string"
                     status:
+                      maxLength: 317
                       type: "string"
                     type:
+                      maxLength: 317
                       type: "string"
                   required:
                   - "type"
@@ -301,6 +306,7 @@ spec:
                   - "reason"
                   - "message"
                   type: "object"
+                maxItems: 32
                 type: "array"
                 x-kubernetes-list-map-keys:
                 - "type"
@@ -311,13 +317,16 @@ spec:
                   properties:
                     address:
                       description: "The address that sidecars connect to."
+                      maxLength: 317
                       type: "string"
                     name:
                       description: "The node's StatefulSet. For an external node,\
                         \ its position in endpoints, from 0."
+                      maxLength: 317
                       type: "string"
                     reason:
                       description: "Why the node does not vote."
+                      maxLength: 32768
                       type: "string"
                     state:
                       description: "Whether the node votes."
@@ -327,6 +336,7 @@ spec:
                       - "Voting"
                       type: "string"
                   type: "object"
+                maxItems: 9
                 type: "array"
               observedGeneration:
                 description: "The generation of the spec that this status describes."

@@ -2,6 +2,7 @@ package dev.holdfast.crds;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonPropertyDescription;
+import io.fabric8.generator.annotation.Size;
 import io.fabric8.kubernetes.api.model.Condition;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -15,10 +16,14 @@ public record DistributedLockStatus(
         @JsonPropertyDescription("The first of holders. Absent if no pod holds the lock.") @Nullable
         Holder holder,
 
-        @JsonPropertyDescription("The pods that hold the lock, by slot. Always empty in mode Mutex.") @Nullable
+        @JsonPropertyDescription("The pods that hold the lock, by slot. Always empty in mode Mutex.")
+        @Size(max = 1000)
+        @Nullable
         List<Holder> holders,
 
-        @JsonPropertyDescription("The names of the pods that hold the lock, for kubectl get.") @Nullable
+        @JsonPropertyDescription("The names of the pods that hold the lock, for kubectl get.")
+        @Size(max = 2048)
+        @Nullable
         String heldBy,
 
         @JsonPropertyDescription("How many pods of the lock have a running sidecar, including the holder.")

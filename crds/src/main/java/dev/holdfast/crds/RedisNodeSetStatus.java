@@ -2,6 +2,7 @@ package dev.holdfast.crds;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonPropertyDescription;
+import io.fabric8.generator.annotation.Size;
 import io.fabric8.kubernetes.api.model.Condition;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -14,7 +15,8 @@ public record RedisNodeSetStatus(
                         + " also has CapacitySufficient.")
         List<Condition> conditions,
 
-        @JsonPropertyDescription("The nodes, in order.") List<Node> nodes,
+        @JsonPropertyDescription("The nodes, in order.") @Size(max = 9)
+        List<Node> nodes,
 
         @JsonPropertyDescription("How many nodes vote now.") int voting,
 
@@ -49,6 +51,6 @@ public record RedisNodeSetStatus(
             @JsonPropertyDescription("Whether the node votes.")
             State state,
 
-            @JsonPropertyDescription("Why the node does not vote.") @Nullable
+            @JsonPropertyDescription("Why the node does not vote.") @Size(max = 32_768) @Nullable
             String reason) {}
 }

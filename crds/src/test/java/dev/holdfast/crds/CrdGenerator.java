@@ -29,6 +29,8 @@ final class CrdGenerator {
     /** The longest name of a label, including its prefix. */
     private static final long LONGEST = 317;
 
+    private static final long LONGEST_PORT_NAME = 15;
+
     private static final List<String> COLUMNS =
             List.of("Mode", "Holder", "Token", "Since", "Candidates", "Nodes", "Voting", "Quorum", "Ready", "Age");
 
@@ -81,7 +83,12 @@ final class CrdGenerator {
                 .getItems()
                 .getSchema()
                 .setRequired(List.of("type", "status", "lastTransitionTime", "reason", "message"));
+        conditions.setMaxItems(32L);
+        // As in the conditions of Kubernetes.
+        property(conditions.getItems().getSchema(), "message").setMaxLength(32_768L);
+        property(conditions.getItems().getSchema(), "reason").setMaxLength(1024L);
         limit(spec);
+        limit(status);
         DURATIONS.forEach((name, otherwise) -> {
             JSONSchemaProps duration = spec.getProperties().get(name);
             if (duration != null) {
@@ -120,6 +127,9 @@ final class CrdGenerator {
                 && schema.getMaxLength() == null
                 && schema.getEnum().isEmpty()) {
             schema.setMaxLength(LONGEST);
+        }
+        if (Boolean.TRUE.equals(schema.getXKubernetesIntOrString())) {
+            schema.setMaxLength(LONGEST_PORT_NAME);
         }
         if (schema.getAdditionalProperties() != null) {
             schema.setMaxProperties(50L);
