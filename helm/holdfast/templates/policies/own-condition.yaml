@@ -68,6 +68,23 @@ spec:
         variables.newConditions.all(c, !c.type.startsWith('holdfast.dev/') || c.type in variables.locks)
       message: a workload may set only the conditions of the locks in its pod's annotation holdfast.dev/locks
       reason: Forbidden
+    # Only what changes counts. Otherwise an older condition could keep a sidecar from giving up its lock.
+    - expression: >-
+        size(variables.newConditions) <= size(variables.oldConditions) ||
+        size(variables.newConditions.filter(c, c.type.startsWith('holdfast.dev/'))) <= 64
+      message: a pod has at most 64 conditions holdfast.dev/<lock>
+      reason: Forbidden
+    - expression: >-
+        variables.newConditions.all(c,
+          (size(c.?message.orValue('')) <= 1024 && size(c.?reason.orValue('')) <= 128 && size(c.?status.orValue('')) <= 16) ||
+          c in variables.oldConditions)
+      message: a condition has at most 1024 characters in its message, 128 in its reason and 16 in its status
+      reason: Forbidden
+    - expression: >-
+        variables.newAnnotations.all(k, !k.startsWith('fencing-token.holdfast.dev/') || size(variables.newAnnotations[k]) <= 64 ||
+          (k in variables.oldAnnotations && variables.newAnnotations[k] == variables.oldAnnotations[k]))
+      message: the annotation of a fencing token has at most 64 characters
+      reason: Forbidden
     - expression: >-
         variables.newStatus.all(k, k == 'conditions' ||
           (k in variables.oldStatus && variables.newStatus[k] == variables.oldStatus[k])) &&

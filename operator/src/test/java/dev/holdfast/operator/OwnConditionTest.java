@@ -5,10 +5,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.crds.PodContract;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.Status;
 import io.fabric8.kubernetes.client.http.HttpResponse;
 import io.fabric8.kubernetes.client.utils.Serialization;
+import java.util.List;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
@@ -143,6 +147,47 @@ class OwnConditionTest {
     void aPodChangesNothingElseOfItself(String patch, String message) {
         try (PodStatusWriter workload = workload("own")) {
             assertRefused(workload.patch("own", patch), message);
+        }
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', quoteCharacter = '`', textBlock = """
+                    {"status":{"conditions":[{"type":"holdfast.dev/reports","message":"%s"}]}} | 1024 | 1024 characters in its message
+                    {"status":{"conditions":[{"type":"holdfast.dev/reports","reason":"%s"}]}} | 128 | 128 in its reason
+                    {"status":{"conditions":[{"type":"holdfast.dev/reports","status":"%s"}]}} | 16 | 16 in its status
+                    {"metadata":{"annotations":{"fencing-token.holdfast.dev/reports":"%s"}}} | 64 | at most 64 characters
+                    """)
+    void aPodWritesNoLongTexts(String patch, int longest, String message) {
+        try (PodStatusWriter workload = workload("own")) {
+            assertThat(workload.patch("own", patch.formatted("x".repeat(longest)))
+                            .code())
+                    .isEqualTo(200);
+            assertRefused(workload.patch("own", patch.formatted("x".repeat(longest + 1))), message);
+        }
+    }
+
+    @Test
+    void aPodHasNoMoreConditionsThanItMayHaveLocks() {
+        List<String> locks = IntStream.rangeClosed(0, PodContract.MOST_LOCKS)
+                .mapToObj(i -> "lock-" + i)
+                .toList();
+        namespace.apply("""
+                apiVersion: v1
+                kind: Pod
+                metadata:
+                  name: many
+                  labels: {holdfast.dev/inject: "false"}
+                  annotations: {holdfast.dev/locks: "%s"}
+                spec: {serviceAccountName: app, containers: [{name: app, image: app}]}
+                """.formatted(String.join(",", locks)));
+        String allowed = locks.stream()
+                .skip(1)
+                .map("{\"type\":\"holdfast.dev/%s\",\"status\":\"False\"}"::formatted)
+                .collect(Collectors.joining(",", "{\"status\":{\"conditions\":[", "]}}"));
+
+        try (PodStatusWriter workload = workload("many")) {
+            assertThat(workload.patch("many", allowed).code()).isEqualTo(200);
+            assertRefused(workload.patch("many", condition("holdfast.dev/lock-0", "False")), "at most 64 conditions");
         }
     }
 
