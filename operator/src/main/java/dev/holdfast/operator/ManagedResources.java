@@ -1,15 +1,22 @@
 package dev.holdfast.operator;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import io.fabric8.kubernetes.api.model.HasMetadata;
-import io.javaoperatorsdk.operator.api.config.informer.InformerConfiguration;
+import io.fabric8.kubernetes.api.model.Secret;
 import io.javaoperatorsdk.operator.api.reconciler.Context;
+import io.javaoperatorsdk.operator.api.reconciler.EventSourceContext;
 import io.javaoperatorsdk.operator.api.reconciler.dependent.GarbageCollected;
 import io.javaoperatorsdk.operator.processing.dependent.CRUDKubernetesBulkDependentResource;
+import io.javaoperatorsdk.operator.processing.dependent.Matcher.Result;
 import io.javaoperatorsdk.operator.processing.dependent.kubernetes.KubernetesDependentResource;
 import io.javaoperatorsdk.operator.processing.dependent.kubernetes.KubernetesDependentResourceConfigBuilder;
 import io.javaoperatorsdk.operator.processing.event.ResourceID;
+import io.javaoperatorsdk.operator.processing.event.source.informer.InformerEventSource;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.UUID;
 import java.util.function.BiPredicate;
 import java.util.function.Function;
 import java.util.stream.Collectors;
@@ -26,7 +33,31 @@ public final class ManagedResources<R extends HasMetadata, P extends HasMetadata
         extends KubernetesDependentResource<R, P>
         implements CRUDKubernetesBulkDependentResource<R, P>, GarbageCollected<P> {
 
+    /**
+     * How many objects a list request returns. They are trimmed while they arrive, but the API server must prepare a
+     * page of the largest objects before the request times out.
+     */
+    public static final long PAGE_SIZE = 50;
+
+    /** If an object is forgotten, it is applied once more, which changes nothing. */
+    private static final int MOST_REMEMBERED = 2048;
+
     private final BiPredicate<P, R> isKnown;
+
+    /** What was last applied to objects that are too large to compare, by their uids, the oldest first. */
+    private final LinkedHashMap<String, Applied> applied = new LinkedHashMap<>();
+
+    /**
+     * @param version of the object afterwards
+     * @param wanted a digest of what was applied
+     */
+    private record Applied(String version, UUID wanted) {
+
+        static Applied of(HasMetadata found, HasMetadata wanted, Context<?> context) {
+            String json = context.getClient().getKubernetesSerialization().asJson(wanted);
+            return new Applied(found.getMetadata().getResourceVersion(), UUID.nameUUIDFromBytes(json.getBytes(UTF_8)));
+        }
+    }
 
     /** For objects that are wanted as long as their owner exists. Deletes nothing. */
     public ManagedResources(Class<R> kind) {
@@ -44,9 +75,6 @@ public final class ManagedResources<R extends HasMetadata, P extends HasMetadata
         configureWith(new KubernetesDependentResourceConfigBuilder<R>()
                 // Never take over an object that the operator did not create.
                 .withCreateResourceOnlyIfNotExistingWithSSA(true)
-                .withKubernetesDependentInformerConfig(InformerConfiguration.builder(kind)
-                        .withLabelSelector(Labels.SELECTOR)
-                        .build())
                 .build());
     }
 
@@ -54,6 +82,51 @@ public final class ManagedResources<R extends HasMetadata, P extends HasMetadata
     public void apply(P owner, List<R> wanted, Context<P> context) {
         context.managedWorkflowAndDependentResourceContext().put(this, wanted);
         reconcile(owner, context);
+    }
+
+    @Override
+    protected InformerEventSource<R, P> createEventSource(EventSourceContext<P> context) {
+        return new TidyEventSource<>(
+                informerConfigurationBuilder(context)
+                        .withName(name())
+                        .withLabelSelector(Labels.SELECTOR)
+                        .withInformerListLimit(PAGE_SIZE)
+                        .withSecondaryToPrimaryMapper(
+                                getSecondaryToPrimaryMapper(context).orElseThrow())
+                        .build(),
+                context);
+    }
+
+    /** An object that is too large to compare is applied once after each change, of itself or of what is wanted. */
+    @Override
+    public Result<R> match(R found, R wanted, P owner, Context<P> context) {
+        if (!Trimmed.isIncomplete(found)) {
+            return super.match(found, wanted, owner, context);
+        }
+        addReferenceHandlingMetadata(wanted, owner);
+        Applied now = Applied.of(found, wanted, context);
+        synchronized (applied) {
+            return Result.computed(now.equals(applied.get(found.getMetadata().getUid())), wanted);
+        }
+    }
+
+    @Override
+    public R update(R found, R wanted, P owner, Context<P> context) {
+        // The SDK replaces Secrets, and applies all other kinds.
+        R whole = found instanceof Secret secret
+                ? resourceType().cast(SecretView.forUpdate(context.getClient(), secret))
+                : found;
+        R updated = super.update(whole, wanted, owner, context);
+        if (Trimmed.isIncomplete(updated)) {
+            Applied now = Applied.of(updated, wanted, context);
+            synchronized (applied) {
+                applied.putLast(updated.getMetadata().getUid(), now);
+                if (applied.size() > MOST_REMEMBERED) {
+                    applied.pollFirstEntry();
+                }
+            }
+        }
+        return updated;
     }
 
     @Override

@@ -34,7 +34,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class UnknownValues {
 
-    private static final String ANNOTATION = "holdfast.dev/unknown-value";
+    public static final String ANNOTATION = "holdfast.dev/unknown-value";
     private static final Set<Class<?>> KINDS = Set.of(DistributedLock.class, RedisNodeSet.class);
     private static final String SPEC = "/spec/";
     private static final int SHOWN = 100;

@@ -11,6 +11,7 @@ import dev.holdfast.operator.EventRecorder;
 import dev.holdfast.operator.Labels;
 import dev.holdfast.operator.ManagedResources;
 import dev.holdfast.operator.StatusPatch;
+import dev.holdfast.operator.TidyEventSource;
 import dev.holdfast.operator.UnknownValues;
 import dev.holdfast.operator.nodeset.NodeBootstrap.Progress;
 import dev.holdfast.operator.nodeset.NodeReplacement.Plan;
@@ -63,8 +64,8 @@ import org.jspecify.annotations.Nullable;
 public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
 
     static final String NAME = "redisnodeset";
-    /** How many objects a list request returns. Users write these objects, and all at once could exceed the memory. */
-    public static final long PAGE_SIZE = 20;
+    /** How many objects a list request returns. */
+    public static final long PAGE_SIZE = ManagedResources.PAGE_SIZE;
 
     /** The SDK's name for the gauge of node sets with a majority on one machine. */
     public static final String CROWDED_METRIC = "crowded.node.sets";
@@ -150,7 +151,7 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
 
     @Override
     public List<EventSource<?, RedisNodeSet>> prepareEventSources(EventSourceContext<RedisNodeSet> context) {
-        InformerEventSource<Secret, RedisNodeSet> secrets = new InformerEventSource<>(
+        InformerEventSource<Secret, RedisNodeSet> secrets = new TidyEventSource<>(
                 InformerEventSourceConfiguration.from(Secret.class, RedisNodeSet.class)
                         .withLabelSelector(Labels.SELECTOR)
                         .withInformerListLimit(PAGE_SIZE)
@@ -159,7 +160,7 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
                 context);
         nodeSetSecrets = new NodeSetSecrets(
                 context.getPrimaryCache()::list,
-                new SecretStore(client, secrets),
+                new SecretStore(client, secrets, settings.operatorNamespace()),
                 nodes,
                 events,
                 wallClock,
@@ -167,7 +168,7 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
         List<EventSource<?, RedisNodeSet>> sources = new ArrayList<>(
                 EventSourceUtils.dependentEventSources(context, services, statefulSets, budgets, networkPolicies));
         sources.add(secrets);
-        locks = new InformerEventSource<>(
+        locks = new TidyEventSource<>(
                 InformerEventSourceConfiguration.from(DistributedLock.class, RedisNodeSet.class)
                         .withInformerListLimit(PAGE_SIZE)
                         .withSecondaryToPrimaryMapper(lock -> Optional.ofNullable(
@@ -180,7 +181,7 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
                         .build(),
                 context);
         sources.add(locks);
-        sources.add(new InformerEventSource<>(
+        sources.add(new TidyEventSource<>(
                 InformerEventSourceConfiguration.from(Pod.class, RedisNodeSet.class)
                         .withLabelSelector(Labels.SELECTOR + ',' + Labels.NODE_SET)
                         .withInformerListLimit(PAGE_SIZE)

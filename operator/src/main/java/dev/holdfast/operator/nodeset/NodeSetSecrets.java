@@ -5,6 +5,7 @@ import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.crds.RedisNodeSetSpec.External;
 import dev.holdfast.operator.ApplyErrors;
 import dev.holdfast.operator.EventRecorder;
+import dev.holdfast.operator.SecretView;
 import dev.holdfast.operator.certificates.StoredCertificates;
 import dev.holdfast.operator.certificates.StoredCertificates.Purpose;
 import dev.holdfast.operator.nodeset.NodeFiles.Tls;
@@ -361,7 +362,7 @@ final class NodeSetSecrets {
     Nodes.Credentials external(RedisNodeSet set) {
         return Optional.ofNullable(set.getSpec().external())
                 .map(External::credentialsSecret)
-                .flatMap(name -> store.get(set.getMetadata().getNamespace(), name))
+                .flatMap(name -> store.get(set.getMetadata().getNamespace(), name, SecretView.CREDENTIALS))
                 .map(secret -> new Nodes.Credentials(
                         SecretStore.value(secret, "username"),
                         SecretStore.value(secret, "password"),

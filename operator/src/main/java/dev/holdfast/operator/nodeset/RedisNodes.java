@@ -32,6 +32,9 @@ public final class RedisNodes implements Nodes, AutoCloseable {
     /** In characters. Users write the credentials of external nodes, and this process keeps them for a while. */
     private static final int LONGEST_CREDENTIALS = 256 << 10;
 
+    /** In characters. The refusal of a script may repeat what the node has stored. */
+    private static final int LONGEST_REASON = 400;
+
     private final Function<String, Endpoint> endpoints;
     /** One for each node set. */
     private final Map<Reached, SharedQuarantine> watched = new HashMap<>();
@@ -94,9 +97,17 @@ public final class RedisNodes implements Nodes, AutoCloseable {
     private static Node node(String name, String address, NodeStatus seen) {
         return switch (seen.state()) {
             case VOTING -> new Node(name, address, State.Voting, null);
-            case QUARANTINED -> new Node(name, address, State.Quarantined, seen.reason());
-            case UNREACHABLE -> new Node(name, address, State.Unreachable, seen.reason());
+            case QUARANTINED -> new Node(name, address, State.Quarantined, reason(seen));
+            case UNREACHABLE -> new Node(name, address, State.Unreachable, reason(seen));
         };
+    }
+
+    /** Never splits a character, because the API server would store another text than the operator compares. */
+    private static String reason(NodeStatus seen) {
+        String text = seen.reason();
+        return text.codePointCount(0, text.length()) > LONGEST_REASON
+                ? text.substring(0, text.offsetByCodePoints(0, LONGEST_REASON)) + '…'
+                : text;
     }
 
     @Override

@@ -4,6 +4,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.Labels;
+import dev.holdfast.operator.SecretView;
+import dev.holdfast.operator.Trimmed;
 import io.fabric8.kubernetes.api.model.HasMetadata;
 import io.fabric8.kubernetes.api.model.Namespace;
 import io.fabric8.kubernetes.api.model.OwnerReference;
@@ -27,8 +29,11 @@ import java.util.TreeMap;
  * the API server. Thread-safe.
  *
  * @param cache all Secrets that the operator created
+ * @param operatorNamespace users cannot write its Secrets, so they are read whole. The record of the cluster's Redis may
+ *     have 1 MiB
  */
-public record SecretStore(KubernetesClient client, InformerEventSource<Secret, RedisNodeSet> cache) {
+public record SecretStore(
+        KubernetesClient client, InformerEventSource<Secret, RedisNodeSet> cache, String operatorNamespace) {
 
     private static final int CONFLICT = 409;
     private static final int FORBIDDEN = 403;
@@ -36,12 +41,14 @@ public record SecretStore(KubernetesClient client, InformerEventSource<Secret, R
 
     /** Empty also for a Secret that the operator did not create. */
     Optional<Secret> find(String namespace, String name) {
-        return cache.get(new ResourceID(name, namespace)).or(() -> read(namespace, name));
+        return cache.get(new ResourceID(name, namespace))
+                .filter(secret -> !Trimmed.isIncomplete(secret) || !namespace.equals(operatorNamespace))
+                .or(() -> read(namespace, name));
     }
 
     /** The same, but always from the API server. */
     Optional<Secret> read(String namespace, String name) {
-        return get(namespace, name)
+        return get(namespace, name, SecretView.CACHED)
                 .filter(secret ->
                         Labels.HOLDFAST.equals(secret.getMetadata().getLabels().get(Labels.MANAGED_BY)));
     }
@@ -52,10 +59,14 @@ public record SecretStore(KubernetesClient client, InformerEventSource<Secret, R
      *
      * @throws IllegalStateException if the API server cannot read it now. That is no refusal, so no status shows it
      */
-    Optional<Secret> get(String namespace, String name) {
+    Optional<Secret> get(String namespace, String name, SecretView view) {
         try {
-            return Optional.ofNullable(
-                    client.secrets().inNamespace(namespace).withName(name).get());
+            return view == SecretView.CACHED && namespace.equals(operatorNamespace)
+                    ? Optional.ofNullable(client.secrets()
+                            .inNamespace(namespace)
+                            .withName(name)
+                            .get())
+                    : view.read(client, namespace, name);
         } catch (KubernetesClientException e) {
             if (e.getCode() == FORBIDDEN) {
                 return Optional.empty();
@@ -116,7 +127,7 @@ public record SecretStore(KubernetesClient client, InformerEventSource<Secret, R
         if (isAsWanted(found, wanted)) {
             return;
         }
-        Secret edited = new SecretBuilder(found)
+        Secret edited = new SecretBuilder(SecretView.forUpdate(client, found))
                 .withData(wanted.getData())
                 .editMetadata()
                 .addToLabels(wanted.getMetadata().getLabels())
@@ -141,7 +152,8 @@ public record SecretStore(KubernetesClient client, InformerEventSource<Secret, R
     }
 
     private static boolean isAsWanted(Secret found, Secret wanted) {
-        return found.getData().equals(wanted.getData())
+        return !Trimmed.isIncomplete(found)
+                && found.getData().equals(wanted.getData())
                 && found.getMetadata()
                         .getAnnotations()
                         .entrySet()

@@ -1,0 +1,15 @@
+package dev.holdfast.operator;
+
+import io.fabric8.kubernetes.api.model.HasMetadata;
+
+/** Marks an object that was too large to keep all that the operator compares. The mark exists only in memory. */
+public final class Trimmed {
+
+    public static final String ANNOTATION = "holdfast.dev/too-large";
+
+    private Trimmed() {}
+
+    public static boolean isIncomplete(HasMetadata object) {
+        return object.getMetadata().getAnnotations().containsKey(ANNOTATION);
+    }
+}

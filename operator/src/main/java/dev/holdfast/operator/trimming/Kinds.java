@@ -1,0 +1,347 @@
+package dev.holdfast.operator.trimming;
+
+import static dev.holdfast.operator.trimming.Shape.REST;
+import static dev.holdfast.operator.trimming.Shape.fields;
+import static dev.holdfast.operator.trimming.Shape.items;
+import static dev.holdfast.operator.trimming.Shape.start;
+import static dev.holdfast.operator.trimming.Shape.text;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.holdfast.crds.PodContract;
+import dev.holdfast.operator.Labels;
+import dev.holdfast.operator.SecretView;
+import dev.holdfast.operator.Trimmed;
+import dev.holdfast.operator.UnknownValues;
+import dev.holdfast.operator.trimming.Shape.Fields;
+import dev.holdfast.operator.trimming.Shape.Resource;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.BiConsumer;
+import java.util.function.BiPredicate;
+import java.util.function.Predicate;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+
+/**
+ * What the operator keeps of each kind that users can write. A field that decides something is named here, so that no
+ * other field can take its room.
+ */
+final class Kinds {
+
+    /** @param isOurs whether a cache keeps the trimmed object */
+    record Kind(Resource shape, Predicate<JsonNode> isOurs) {}
+
+    private static final int KIB = 1 << 10;
+
+    /** A number, a time, a uid, or the value of a label. */
+    private static final Shape WORD = text(64);
+
+    private static final Shape NAME = text(320);
+
+    /** The answer to a refused request, and to some deletions. Its message may repeat what a user wrote. */
+    private static final Fields STATUS = fields().with(WORD, "apiVersion", "kind", "status", "code", "reason")
+            .with(start(4 * KIB), "message")
+            .with(REST, "details");
+
+    static final Resource REFUSAL = new Resource(STATUS, 4 * KIB, (_, _) -> {});
+
+    private static final Pattern OWN_KEY = Pattern.compile("([\\w-]+\\.)?holdfast\\.dev/.+");
+
+    /** The SDK applies objects under the names of the controllers. */
+    private static final Set<String> MANAGERS = Set.of("distributedlock", "redisnodeset");
+
+    private static final Fields IDENTITY = fields().with(NAME, "name")
+            .with(WORD, "namespace", "uid", "resourceVersion", "generation", "creationTimestamp", "deletionTimestamp");
+
+    private static final Fields OWNER =
+            fields().with(NAME, "name").with(WORD, "apiVersion", "kind", "uid", "controller", "blockOwnerDeletion");
+
+    private static final Shape CONTROLLER =
+            items(1, OWNER).where((owner, _) -> owner.path("controller").asBoolean());
+
+    private static final Fields OWN_KEYS = fields().andRest(OWN_KEY.asMatchPredicate());
+
+    private static final Fields ANNOTATIONS = OWN_KEYS.with(text(16 * KIB), "holdfast.dev/rotate-credentials")
+            .with(WORD, "holdfast.dev/password-since", "holdfast.dev/trusted-since", "holdfast.dev/moves");
+
+    private static final Fields LABELS = OWN_KEYS.with(
+            WORD,
+            Labels.MANAGED_BY,
+            Labels.NODE_SET,
+            Labels.SLOT,
+            "app.kubernetes.io/name",
+            "app.kubernetes.io/instance",
+            "app.kubernetes.io/component",
+            "kubernetes.io/service-name",
+            "endpointslice.kubernetes.io/managed-by");
+
+    /** In Base64, so 12 KiB. The largest valid configuration of a lock has 8 KiB. */
+    private static final int SECRET_VALUE = 16 * KIB;
+
+    /** In Base64. A little more than the 256 KiB that credentials may have, so that the operator sees the excess. */
+    private static final int CREDENTIAL = 342 * KIB;
+
+    private static final Fields DATA_OF_A_SET = fields().with(text(KIB), "username", "password", "operator-password")
+            .with(text(SECRET_VALUE), "users.acl", "redis.conf", "ca.crt", "ca.key", "tls.crt", "tls.key")
+            .andRest();
+
+    private static final Resource SECRET = secret();
+
+    private static final Map<String, Kind> BY_PLURAL = Map.ofEntries(
+            Map.entry("distributedlocks", new Kind(lock(), _ -> true)),
+            Map.entry("redisnodesets", new Kind(custom(fields().andRest(), 128 * KIB), _ -> true)),
+            Map.entry("pods", new Kind(pod(), Ownership::namesLocksOrIsNode)),
+            Map.entry("secrets", new Kind(SECRET, it -> Ownership.hasOwner(it) || Ownership.isClusterCredentials(it))),
+            Map.entry("services", service()),
+            Map.entry(
+                    "endpointslices",
+                    applied(
+                            Ownership::fitsOrIsLock,
+                            STATUS.with(WORD, "addressType").with(REST, "endpoints", "ports"),
+                            16 * KIB)),
+            Map.entry("rolebindings", applied(Ownership::fits, STATUS.with(REST, "roleRef", "subjects"), 8 * KIB)),
+            Map.entry("statefulsets", applied(Ownership::fits, statefulSet(), 48 * KIB)),
+            Map.entry("networkpolicies", applied(Ownership::fits, STATUS.with(REST, "spec"), 8 * KIB)),
+            Map.entry(
+                    "poddisruptionbudgets",
+                    applied(
+                            Ownership::fits,
+                            STATUS.with(REST, "spec").with(fields().with(WORD, "disruptionsAllowed"), "status"),
+                            8 * KIB)),
+            Map.entry("replicasets", uncached(replicaSet())),
+            Map.entry(
+                    "persistentvolumeclaims",
+                    uncached(STATUS.with(IDENTITY, "metadata").with(fields().with(NAME, "volumeName"), "spec"))));
+
+    private Kinds() {}
+
+    /** Empty for a kind that only administrators write. */
+    static Optional<Kind> of(String plural) {
+        return Optional.ofNullable(BY_PLURAL.get(plural));
+    }
+
+    static Resource of(SecretView view) {
+        return switch (view) {
+            case CACHED -> SECRET;
+            case CREDENTIALS ->
+                new Resource(
+                        STATUS.with(IDENTITY, "metadata")
+                                .with(fields().with(start(CREDENTIAL), "username", "password", "ca.crt"), "data"),
+                        0,
+                        (_, _) -> {});
+            case METADATA ->
+                new Resource(
+                        // An update without managedFields leaves them as they are.
+                        STATUS.with(IDENTITY.andRest(name -> !name.equals("managedFields")), "metadata"),
+                        SecretView.LARGEST_METADATA,
+                        markIfCut("metadata"));
+        };
+    }
+
+    private static Resource lock() {
+        // Older definitions allowed any length. The API server still refuses a Service with the start of such a name.
+        Shape ports = items(20, fields().with(start(64), "targetPort").andRest());
+        Shape service = fields().with(ports, "ports").andRest();
+        return custom(
+                fields().with(WORD, "mode", "nodeSet")
+                        .with(fields().with(service, "service").andRest(), "exposure")
+                        .andRest(),
+                16 * KIB);
+    }
+
+    /** @param room enough for every spec that the definition allows */
+    private static Resource custom(Fields spec, int room) {
+        Fields condition = fields().with(WORD, "type", "status", "reason", "lastTransitionTime", "observedGeneration")
+                .with(start(8 * KIB), "message");
+        Fields holder = fields().with(NAME, "pod").with(WORD, "uid", "slot", "fencingToken", "since");
+        Fields status = fields().with(items(32, condition), "conditions")
+                .with(items(1000, holder), "holders")
+                .andRest();
+        Shape annotations =
+                fields().with(text(16 * KIB), "holdfast.dev/rotate-credentials").with(NAME, "holdfast.dev/applied");
+        return new Resource(
+                STATUS.with(IDENTITY.with(annotations, "annotations"), "metadata")
+                        .with(spec, "spec")
+                        .with(status, "status"),
+                room,
+                (resource, cut) -> {
+                    if (cut.contains("spec")) {
+                        annotate(resource, UnknownValues.ANNOTATION, "a spec of more than " + room / KIB + " KiB");
+                    }
+                });
+    }
+
+    private static Resource pod() {
+        Fields metadata = IDENTITY.with(CONTROLLER, "ownerReferences")
+                .with(OWN_KEYS.with(WORD, Labels.NODE_SET, "controller-revision-hash"), "labels")
+                .with(
+                        OWN_KEYS.with(text(8 * KIB), PodContract.LOCKS_ANNOTATION, PodContract.NODE_SETS_ANNOTATION)
+                                .with(WORD, PodContract.START_ANNOTATION, "controller.kubernetes.io/pod-deletion-cost"),
+                        "annotations");
+        Shape ports = items(100, fields().with(WORD, "name", "containerPort")).where((port, _) -> port.has("name"));
+        Shape containers = items(10, fields().with(ports, "ports"))
+                .where((container, _) -> !container.path("ports").isEmpty());
+        Shape gates = items(PodContract.MOST_LOCKS, fields().with(text(80), "conditionType"))
+                .where((gate, _) -> isOwn(gate.path("conditionType")));
+        Fields spec = fields().with(NAME, "nodeName", "serviceAccountName")
+                .with(gates, "readinessGates")
+                .with(containers, "containers", "initContainers");
+        return new Resource(
+                STATUS.with(metadata, "metadata").with(spec, "spec").with(podStatus(), "status"),
+                40 * KIB,
+                (pod, _) -> joinPorts(pod));
+    }
+
+    private static Fields podStatus() {
+        Fields condition = fields().with(text(80), "type")
+                .with(start(32), "status", "reason", "lastTransitionTime")
+                // The operator reads only the message of a holder, which is shorter.
+                .with(text(160), "message");
+        Shape conditions = items(PodContract.MOST_LOCKS + 4, condition)
+                .where((it, _) -> isOwn(it.path("type"))
+                        || Set.of("Ready", "ContainersReady")
+                                .contains(it.path("type").asText()));
+        Fields state = fields().with(fields().with(WORD, "startedAt", "finishedAt"), "running", "terminated");
+        Shape sidecar = items(
+                        1,
+                        fields().with(WORD, "name")
+                                .with(start(128), "containerID")
+                                .with(state, "state", "lastState"))
+                .where((container, _) -> container.path("name").asText().equals(PodContract.SIDECAR));
+        return fields().with(WORD, "phase", "podIP")
+                .with(conditions, "conditions")
+                .with(sidecar, "initContainerStatuses");
+    }
+
+    private static boolean isOwn(JsonNode conditionType) {
+        return conditionType.asText().startsWith(PodContract.conditionType(""));
+    }
+
+    /** Keeps the first 100 named ports in one container, because the Service of a lock may refer to them. */
+    private static void joinPorts(ObjectNode pod) {
+        if (pod.path("spec") instanceof ObjectNode spec) {
+            List<JsonNode> ports = Stream.of("containers", "initContainers")
+                    .flatMap(name -> spec.path(name).valueStream())
+                    .flatMap(container -> container.path("ports").valueStream())
+                    .limit(100)
+                    .toList();
+            spec.remove("initContainers");
+            spec.putArray("containers").addObject().putArray("ports").addAll(ports);
+        }
+    }
+
+    private static Resource secret() {
+        Shape owner = items(1, OWNER)
+                .where((it, secret) -> Ownership.fits(it, secret) || Ownership.isClusterCredentials(secret));
+        // A configuration that is too long must not read as absent, because its lock could move to other nodes then.
+        // Its start names no nodes, so the lock waits until its pods are gone.
+        Shape data = new Fields(Map.of(), (key, secret) -> {
+            String name = Ownership.name(secret);
+            if (!name.endsWith("-lock")) {
+                return DATA_OF_A_SET.of(key, secret);
+            }
+            boolean isConfiguration =
+                    key.endsWith(".json") && name.equals(PodContract.lockObject(key.replaceFirst("\\.json$", "")));
+            return isConfiguration ? start(SECRET_VALUE) : null;
+        });
+        return new Resource(
+                STATUS.with(metadata(owner), "metadata")
+                        .with(NAME, "type", "immutable")
+                        .with(data, "data"),
+                2 * KIB,
+                markIfCut("data"));
+    }
+
+    private static Kind service() {
+        Resource shape = applied(Ownership::fitsOrIsLock, STATUS.with(REST, "spec"), 8 * KIB)
+                .shape();
+        return new Kind(
+                new Resource(shape.fields(), shape.room(), (service, cut) -> {
+                    // The operator deletes a lock's surplus Services only if they have this label. Others may stay in
+                    // any number. One of them may be the lock's Service of format 0, so their identity is kept.
+                    if (Ownership.isLock(Ownership.owner(service))
+                            && !service.at("/metadata/labels")
+                                    .path("app.kubernetes.io/component")
+                                    .asText()
+                                    .equals("holder")) {
+                        service.remove("spec");
+                        service.withObjectProperty("metadata").remove(List.of("labels", "annotations"));
+                        mark(service);
+                    } else {
+                        shape.finish().accept(service, cut);
+                    }
+                }),
+                Ownership::hasOwner);
+    }
+
+    private static Fields statefulSet() {
+        Fields spread = fields().with(WORD, "whenUnsatisfiable", "minDomains").andRest();
+        Fields pod = path(fields().andRest(), "affinity", "podAntiAffinity")
+                .with(items(8, spread), "topologySpreadConstraints");
+        Fields claim = path(WORD, "spec", "resources", "requests", "storage");
+        return STATUS.with(path(pod, "template", "spec").with(items(2, claim), "volumeClaimTemplates"), "spec")
+                .with(
+                        fields().with(WORD, "observedGeneration", "replicas", "readyReplicas", "updatedReplicas")
+                                .with(NAME, "updateRevision"),
+                        "status");
+    }
+
+    /** Nested objects that always keep the value at this path, and the rest as far as the room lasts. */
+    private static Fields path(Shape value, String name, String... names) {
+        Shape inner = names.length == 0 ? value : path(value, names[0], Arrays.copyOfRange(names, 1, names.length));
+        return fields().with(inner, name).andRest();
+    }
+
+    private static Fields replicaSet() {
+        return STATUS.with(
+                IDENTITY.with(CONTROLLER, "ownerReferences")
+                        .with(fields().with(WORD, "deployment.kubernetes.io/revision"), "annotations"),
+                "metadata");
+    }
+
+    /** A kind that the operator writes with server-side apply. The SDK compares it by the operator's managed fields. */
+    private static Kind applied(BiPredicate<JsonNode, JsonNode> owners, Fields content, int room) {
+        Shape managed = items(1, fields().with(WORD, "manager", "operation").andRest())
+                .where((entry, _) -> MANAGERS.contains(entry.path("manager").asText())
+                        && entry.path("operation").asText().equals("Apply"));
+        Fields metadata = metadata(items(1, OWNER).where(owners)).with(managed, "managedFields");
+        return new Kind(
+                new Resource(content.with(metadata, "metadata"), room, (resource, cut) -> {
+                    if (!cut.isEmpty()) {
+                        mark(resource);
+                    }
+                }),
+                Ownership::hasOwner);
+    }
+
+    private static Kind uncached(Fields fields) {
+        return new Kind(new Resource(fields, 0, (_, _) -> {}), _ -> true);
+    }
+
+    private static Fields metadata(Shape owner) {
+        return IDENTITY.with(LABELS, "labels").with(ANNOTATIONS, "annotations").with(owner, "ownerReferences");
+    }
+
+    private static BiConsumer<ObjectNode, Set<String>> markIfCut(String part) {
+        return (resource, cut) -> {
+            if (cut.contains(part)) {
+                mark(resource);
+            }
+        };
+    }
+
+    private static void mark(ObjectNode resource) {
+        resource.withObjectProperty("metadata").remove("managedFields");
+        annotate(resource, Trimmed.ANNOTATION, "");
+    }
+
+    private static void annotate(ObjectNode resource, String name, String value) {
+        resource.withObjectProperty("metadata")
+                .withObjectProperty("annotations")
+                .put(name, value);
+    }
+}

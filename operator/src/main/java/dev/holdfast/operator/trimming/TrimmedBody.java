@@ -1,0 +1,70 @@
+package dev.holdfast.operator.trimming;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.io.IOException;
+import java.net.http.HttpResponse.BodySubscriber;
+import java.nio.ByteBuffer;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Flow;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/** Passes on the trimmed body of a response. */
+final class TrimmedBody<T> implements BodySubscriber<T> {
+
+    private final Trimmer trimmer;
+    private final BodySubscriber<T> reader;
+    private Flow.@Nullable Subscription subscription;
+
+    TrimmedBody(Trimmer trimmer, BodySubscriber<T> reader) {
+        this.trimmer = trimmer;
+        this.reader = reader;
+    }
+
+    @Override
+    public CompletionStage<T> getBody() {
+        return reader.getBody();
+    }
+
+    @Override
+    public void onSubscribe(Flow.Subscription started) {
+        subscription = started;
+        reader.onSubscribe(started);
+    }
+
+    @Override
+    public void onNext(List<ByteBuffer> parts) {
+        Flow.Subscription source = Objects.requireNonNull(subscription);
+        String documents;
+        try {
+            documents = parts.stream().map(trimmer::read).collect(Collectors.joining());
+        } catch (RuntimeException e) {
+            source.cancel();
+            reader.onError(new IOException("the answer is no JSON", e));
+            return;
+        }
+        if (documents.isEmpty()) {
+            source.request(1);
+        } else {
+            reader.onNext(List.of(ByteBuffer.wrap(documents.getBytes(UTF_8))));
+        }
+    }
+
+    @Override
+    public void onError(Throwable failure) {
+        reader.onError(failure);
+    }
+
+    @Override
+    public void onComplete() {
+        if (trimmer.isUnfinished()) {
+            // An empty body would read as an object that does not exist.
+            reader.onError(new IOException("the answer ends within an object"));
+        } else {
+            reader.onComplete();
+        }
+    }
+}

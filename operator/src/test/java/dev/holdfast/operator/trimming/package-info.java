@@ -1,0 +1,4 @@
+@NullMarked
+package dev.holdfast.operator.trimming;
+
+import org.jspecify.annotations.NullMarked;
