@@ -41,7 +41,9 @@ class MemoryTest {
 
     /** No controller aggregates the role {@code edit} here, so the tenant gets its source. */
     private static final String TENANT = """
-            {apiVersion: v1, kind: ServiceAccount, metadata: {name: tenant}}
+            apiVersion: v1
+            kind: ServiceAccount
+            metadata: {name: tenant}
             ---
             apiVersion: rbac.authorization.k8s.io/v1
             kind: Role
