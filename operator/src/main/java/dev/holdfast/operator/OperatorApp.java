@@ -4,6 +4,7 @@ import dev.holdfast.operator.certificates.MountedCertificate;
 import dev.holdfast.operator.certificates.ServingCertificate;
 import dev.holdfast.operator.certificates.ServingCertificate.Pair;
 import dev.holdfast.operator.certificates.WebhookCertificate;
+import dev.holdfast.operator.http.Port;
 import dev.holdfast.operator.nodeset.NodeSetReconciler;
 import dev.holdfast.operator.nodeset.Nodes;
 import dev.holdfast.operator.webhook.AdmissionHandler;
@@ -60,7 +61,7 @@ final class OperatorApp implements AutoCloseable {
         this.leadership =
                 new Leadership(client, config.namespace(), config.pod() + '_' + UUID.randomUUID(), this::loops);
         metrics.showLeading(leadership::isLeading);
-        this.health = vertx.createHttpServer().requestHandler(probesAndMetrics());
+        this.health = Port.forProbes(vertx, probesAndMetrics());
     }
 
     /**

@@ -1,23 +1,25 @@
 package dev.holdfast.operator.webhook;
 
-import dev.holdfast.operator.webhook.AdmissionHandler.Answer;
-import io.vertx.core.Context;
+import dev.holdfast.operator.http.Exchange;
+import dev.holdfast.operator.http.Port;
+import dev.holdfast.operator.http.Port.Limits;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
+import io.vertx.core.http.HttpMethod;
 import io.vertx.core.http.HttpServer;
-import io.vertx.core.http.HttpServerOptions;
+import io.vertx.core.http.HttpServerRequest;
 import io.vertx.core.net.PemKeyCertOptions;
-import io.vertx.core.net.ServerSSLOptions;
-import io.vertx.ext.web.Router;
-import io.vertx.ext.web.RoutingContext;
-import io.vertx.ext.web.handler.BodyHandler;
+import java.time.Duration;
 import java.util.Locale;
 import java.util.Objects;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import javax.net.ssl.KeyManagerFactory;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLEngine;
+import javax.net.ssl.TrustManager;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -30,27 +32,33 @@ public final class WebhookServer implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(WebhookServer.class);
     private static final String PATH = "/mutate";
     /** The API server's limit for a request. A review contains the object of such a request. */
-    private static final long BODY_LIMIT = 3L << 20;
+    private static final int BODY_LIMIT = 3 << 20;
 
-    /** A review with more bytes is large. The review of a pod usually has a few kilobytes. */
-    private static final long LARGE = 128L << 10;
-    /** How many large reviews may run at a time. More could fill the memory and delay other pods. */
-    private static final int LARGE_AT_A_TIME = 8;
+    /** An API server opens a connection for each pod that it creates at the same time. */
+    static final Limits LIMITS = new Limits(512, 16L << 20, Duration.ofSeconds(5));
 
-    private static final int IDLE_SECONDS = 300;
+    /** By default Java remembers 20,480 TLS sessions, which any caller can create. */
+    private static final int MOST_SESSIONS = 256;
+
     private static final long PATIENCE_SECONDS = 10;
 
     private final Vertx vertx;
     private final int port;
-    private final AdmissionHandler handler;
-    private final Semaphore placesForLarge = new Semaphore(LARGE_AT_A_TIME);
+    private final Limits limits;
+    private final Reviews reviews;
+    private volatile @Nullable SSLContext tls;
     private @Nullable HttpServer server;
 
     /** @param port 0 for any */
     public WebhookServer(Vertx vertx, int port, AdmissionHandler handler) {
+        this(vertx, port, handler, LIMITS);
+    }
+
+    WebhookServer(Vertx vertx, int port, AdmissionHandler handler, Limits limits) {
         this.vertx = vertx;
         this.port = port;
-        this.handler = handler;
+        this.limits = limits;
+        this.reviews = new Reviews(vertx, handler);
     }
 
     /**
@@ -61,19 +69,12 @@ public final class WebhookServer implements AutoCloseable {
      * @param key PEM, PKCS #8
      */
     public synchronized void present(String chain, String key) {
-        PemKeyCertOptions certificate =
-                new PemKeyCertOptions().addCertValue(Buffer.buffer(chain)).addKeyValue(Buffer.buffer(key));
-        HttpServer listening = server;
-        if (listening != null) {
-            await(listening.updateSSLOptions(new ServerSSLOptions().setKeyCertOptions(certificate)));
-            return;
+        tls = tls(chain, key);
+        if (server == null) {
+            server = await(Port.withTls(vertx, "webhook", limits, this::engine, this::answer)
+                    .listen(port));
+            log.atInfo().addKeyValue("port", port()).log("webhook listens");
         }
-        HttpServerOptions options = new HttpServerOptions()
-                .setSsl(true)
-                .setKeyCertOptions(certificate)
-                .setIdleTimeout(IDLE_SECONDS);
-        server = await(vertx.createHttpServer(options).requestHandler(routes()).listen(port));
-        log.atInfo().addKeyValue("port", port()).log("webhook listens");
     }
 
     /** The port it listens on; 0 before the first certificate. */
@@ -88,73 +89,46 @@ public final class WebhookServer implements AutoCloseable {
         }
     }
 
-    private Router routes() {
-        Router router = Router.router(vertx);
-        router.post(PATH).handler(WebhookServer::requireJson);
-        router.post(PATH).handler(this::limitLarge);
-        router.post(PATH)
-                .handler(BodyHandler.create(false).setBodyLimit(BODY_LIMIT))
-                .handler(this::mutate);
-        router.errorHandler(404, call -> refuse(call, 404, "there is nothing here; POST to " + PATH));
-        router.errorHandler(405, call -> refuse(call, 405, "use POST"));
-        router.errorHandler(413, call -> refuse(call, 413, "a review has at most " + BODY_LIMIT + " bytes"));
-        return router;
-    }
-
-    private static void requireJson(RoutingContext call) {
-        String type = Objects.requireNonNullElse(call.request().getHeader("Content-Type"), "");
-        if (type.split(";", 2)[0].strip().toLowerCase(Locale.ROOT).equals("application/json")) {
-            call.next();
-        } else {
-            refuse(call, 415, "send application/json");
-        }
-    }
-
-    /** Limits how many large reviews run at a time. A request without Content-Length counts as large. */
-    private void limitLarge(RoutingContext call) {
-        String length = Objects.requireNonNullElse(call.request().getHeader("Content-Length"), "");
-        if (length.matches("\\d{1,9}") && Long.parseLong(length) <= LARGE) {
-            call.next();
-        } else if (placesForLarge.tryAcquire()) {
-            call.addEndHandler(_ -> placesForLarge.release());
-            call.next();
-        } else {
-            refuse(call, 503, "too many reviews of more than " + LARGE + " bytes at once; try again");
-        }
-    }
-
-    /** Handles each review on a thread of its own, because it may block. */
-    private void mutate(RoutingContext call) {
-        Context eventLoop = vertx.getOrCreateContext();
-        Buffer body = call.body().buffer();
-        byte[] bytes = body == null ? new byte[0] : body.getBytes();
-        Thread.ofVirtual().name("review").start(() -> {
-            Answer answer = answer(bytes);
-            eventLoop.runOnContext(_ -> send(call, answer));
-        });
-    }
-
-    private Answer answer(byte[] body) {
+    private SSLContext tls(String chain, String key) {
         try {
-            return handler.handle(body);
-        } catch (RuntimeException e) {
-            log.atError().setCause(e).log("a review was not answered");
-            return Answer.refusal(500, "the operator's log says what went wrong");
+            KeyManagerFactory keys = new PemKeyCertOptions()
+                    .addCertValue(Buffer.buffer(chain))
+                    .addKeyValue(Buffer.buffer(key))
+                    .getKeyManagerFactory(vertx);
+            SSLContext context = SSLContext.getInstance("TLS");
+            // It asks for no certificates of callers, so it need not load Java's authorities.
+            context.init(keys.getKeyManagers(), new TrustManager[0], null);
+            context.getServerSessionContext().setSessionCacheSize(MOST_SESSIONS);
+            return context;
+        } catch (Exception e) {
+            throw new IllegalStateException("the webhook's server failed: " + e.getMessage(), e);
         }
     }
 
-    private static void refuse(RoutingContext call, int status, String message) {
-        send(call, Answer.refusal(status, message));
+    private SSLEngine engine() {
+        SSLEngine engine = Objects.requireNonNull(tls).createSSLEngine();
+        engine.setUseClientMode(false);
+        engine.setEnabledProtocols(new String[] {"TLSv1.3", "TLSv1.2"});
+        return engine;
     }
 
-    private static void send(RoutingContext call, Answer answer) {
-        if (call.response().ended() || call.response().closed()) {
-            return;
+    private void answer(Exchange exchange) {
+        HttpServerRequest request = exchange.request();
+        if (!PATH.equals(request.path())) {
+            exchange.refuse(404, "there is nothing here; POST to " + PATH);
+        } else if (!HttpMethod.POST.equals(request.method())) {
+            request.response().putHeader("Allow", "POST");
+            exchange.refuse(405, "use POST");
+        } else if (!isJson(request)) {
+            exchange.refuse(415, "send application/json");
+        } else {
+            exchange.readBody(BODY_LIMIT, () -> reviews.add(exchange));
         }
-        call.response()
-                .setStatusCode(answer.status())
-                .putHeader("Content-Type", answer.contentType())
-                .end(Buffer.buffer(answer.body()));
+    }
+
+    private static boolean isJson(HttpServerRequest request) {
+        String type = Objects.requireNonNullElse(request.getHeader("Content-Type"), "");
+        return type.split(";", 2)[0].strip().toLowerCase(Locale.ROOT).equals("application/json");
     }
 
     private static <T> T await(Future<T> future) {

@@ -2,7 +2,6 @@ package dev.holdfast.operator.webhook;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.awaitility.Awaitility.await;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -156,31 +155,26 @@ class WebhookServerTest {
     }
 
     @Test
-    void largeReviewsDoNotBlockSmallOnes() throws Exception {
+    void unfinishedLargeReviewsBlockNoOthers() throws Exception {
         // Given
         List<Socket> unfinished = new ArrayList<>();
         String padded = " ".repeat(200_000) + review();
         try {
-            for (int i = 0; i < 8; i++) {
+            for (int i = 0; i < 16; i++) {
                 unfinished.add(client().begin("/mutate", padded));
             }
-
-            // When
-            await().until(
-                            () -> client().post("/mutate", "application/json", padded)
-                                    .status(),
-                            status -> status == 503);
 
             // Then
             assertThat(client().post("/mutate", "application/json", review().toString())
                             .status())
+                    .isEqualTo(200);
+            assertThat(client().post("/mutate", "application/json", padded).status())
                     .isEqualTo(200);
         } finally {
             for (Socket socket : unfinished) {
                 socket.close();
             }
         }
-        await().until(() -> client().post("/mutate", "application/json", padded).status(), status -> status == 200);
     }
 
     @Test
@@ -263,7 +257,10 @@ class WebhookServerTest {
         assertThat(waiting).allSatisfy(call -> assertThat(call.get().status()).isEqualTo(200));
     }
 
-    /** There are more such reviews than processors, so they would block the other review if they took long. */
+    /**
+     * On a small machine there are more such reviews than processors, so they would block the other review if they took
+     * long. More than five of them would not fit the limit of bytes.
+     */
     @ParameterizedTest
     @ValueSource(ints = {100_000, 2_500_000})
     @Timeout(30)
@@ -274,7 +271,7 @@ class WebhookServerTest {
         ObjectNode longList = review();
         longList.withObject("/request/object/metadata/annotations").put("holdfast.dev/locks", names);
         List<CompletableFuture<HttpsReply>> others = IntStream.rangeClosed(
-                        0, Runtime.getRuntime().availableProcessors())
+                        0, Math.min(4, Runtime.getRuntime().availableProcessors()))
                 .mapToObj(_ -> post(longList))
                 .toList();
 

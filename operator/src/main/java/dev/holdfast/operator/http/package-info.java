@@ -1,0 +1,9 @@
+/**
+ * Bounds what callers can make the operator's ports keep, because every pod can reach them. {@code Port} has the limits
+ * and decides who gives way, {@code Connection} knows what one connection keeps, and {@code Exchange} is a request with
+ * its answer.
+ */
+@NullMarked
+package dev.holdfast.operator.http;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,261 @@
+package dev.holdfast.operator.webhook;
+
+import static dev.holdfast.operator.webhook.SlowCallers.POST;
+import static dev.holdfast.operator.webhook.SlowCallers.answer;
+import static dev.holdfast.operator.webhook.SlowCallers.post;
+import static dev.holdfast.operator.webhook.SlowCallers.send;
+import static dev.holdfast.operator.webhook.SlowCallers.unfinished;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.holdfast.operator.certificates.IssuedCertificates;
+import dev.holdfast.operator.certificates.ServingCertificate.Pair;
+import dev.holdfast.operator.http.Port.Limits;
+import dev.holdfast.operator.webhook.AdmissionHandler.Lookup;
+import io.fabric8.kubernetes.api.model.HasMetadata;
+import io.vertx.core.Vertx;
+import java.net.Socket;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.Semaphore;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Who gives way at the webhook. Unless a test is about deadlines, none passes while it runs. */
+@Timeout(60)
+@SuppressWarnings("NullAway.Init") // Each test starts the server with its own limits.
+class WebhookLimitsTest {
+    private static final Scenario PLAIN = new Scenario(Scenario.FOLDERS.resolve(Path.of("deployment-pod")));
+    private static final Duration NEVER = Duration.ofMinutes(10);
+    private static final long BYTES = WebhookServer.LIMITS.bytes();
+    private static final String OK = "HTTP/1.1 200";
+    private static final String GET = "GET /mutate HTTP/1.1\r\nHost: webhook\r\n\r\n";
+
+    private final Vertx vertx = Vertx.vertx();
+    private final IssuedCertificates certificates = new IssuedCertificates();
+    private final BlockingQueue<String> lookedUp = new LinkedBlockingQueue<>();
+    private final Semaphore lookups = new Semaphore(0);
+    private WebhookServer server;
+    private SlowCallers apiServer;
+    private SlowCallers pod;
+
+    private void listen(int connections, long bytes, Duration patience) throws Exception {
+        AdmissionHandler handler = new AdmissionHandler(Scenario.SETTINGS, new HeldLookups(), (_, _) -> {}, NEVER);
+        server = new WebhookServer(vertx, 0, handler, new Limits(connections, bytes, patience));
+        Pair certificate = certificates.first();
+        server.present(certificate.chain(), certificate.key());
+        apiServer = new SlowCallers(server.port(), certificates.authority(), "127.0.0.1");
+        pod = new SlowCallers(server.port(), certificates.authority(), "127.0.0.2");
+    }
+
+    @AfterEach
+    void close() throws Exception {
+        lookups.release(1000);
+        apiServer.close();
+        pod.close();
+        server.close();
+        vertx.close().toCompletionStage().toCompletableFuture().get();
+    }
+
+    @Test
+    void reviewsOfEachSizeAreAnsweredWhileUnfinishedOnesFillTheRoom() throws Exception {
+        listen(512, BYTES, NEVER);
+        // From the same address, as behind a proxy.
+        Socket oldest = apiServer.secure(unfinished(131_000));
+        for (int i = 0; i < 16; i++) {
+            apiServer.secure(unfinished(1_000_000));
+            apiServer.secure(unfinished(131_000));
+            apiServer.secure(POST + "Transfer-Encoding: chunked\r\n\r\n1\r\n \r\n");
+        }
+
+        assertThat(answer(oldest)).startsWith("HTTP/1.1 503").contains("16777216 bytes are under way");
+        for (int padding : List.of(0, 200_000, 1_500_000)) {
+            assertThat(answer(apiServer.secure(post(" ".repeat(padding) + review()))))
+                    .startsWith(OK)
+                    .contains("JSONPatch");
+        }
+    }
+
+    @Test
+    void addressWithTheMostBytesGivesWayEvenIfAnotherRequestIsOlder() throws Exception {
+        listen(512, 1_000_000, NEVER);
+        String request = post(" ".repeat(50_000) + review());
+        Socket older = apiServer.secure(request.substring(0, 40_000));
+        Socket first = pod.secure(unfinished(400_000));
+        pod.secure(unfinished(400_000));
+        pod.secure(unfinished(400_000));
+
+        assertThat(answer(first)).startsWith("HTTP/1.1 503");
+        send(older, request.substring(40_000));
+        assertThat(answer(older)).startsWith(OK);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"handshake", "idle", "headers", "body"})
+    void addressWithTheMostConnectionsGivesWay(String stopsAt) throws Exception {
+        listen(8, BYTES, NEVER);
+        Socket pooled = apiServer.secure(GET);
+        assertThat(answer(pooled)).startsWith("HTTP/1.1 405");
+        Socket oldest = stop(stopsAt);
+        for (int i = 0; i < 12; i++) {
+            stop(stopsAt);
+        }
+
+        assertThat(answer(oldest)).matches(stopsAt.equals("body") ? "(?s)HTTP/1.1 503.*8 connections.*" : "");
+        assertThat(answer(oldest)).isEmpty();
+        send(pooled, post(review()));
+        assertThat(answer(pooled)).startsWith(OK);
+        assertThat(answer(apiServer.secure(post(review())))).startsWith(OK);
+    }
+
+    private Socket stop(String at) throws Exception {
+        return switch (at) {
+            case "handshake" -> pod.plain("\026\003\001");
+            case "idle" -> pod.secure("");
+            case "headers" -> pod.secure(POST);
+            default -> pod.secure(unfinished(1000));
+        };
+    }
+
+    @Test
+    void unfinishedRequestsEndAtTheirDeadlineButIdleConnectionsStay() throws Exception {
+        listen(512, BYTES, Duration.ofSeconds(2));
+        Socket pooled = apiServer.secure(GET);
+        assertThat(answer(pooled)).startsWith("HTTP/1.1 405");
+        Socket handshake = stop("handshake");
+        Socket headers = stop("headers");
+        Socket dripping = pod.secure(POST + "Content-Length: 100000\r\n\r\n");
+        Socket body = stop("body");
+        Thread drip = Thread.ofVirtual()
+                .start(() -> await().forever().until(() -> {
+                    send(dripping, " ");
+                    return dripping.isClosed();
+                }));
+
+        assertThat(answer(body)).startsWith("HTTP/1.1 408").contains("within 2000 ms");
+        assertThat(answer(dripping)).doesNotContain(OK);
+        assertThat(List.of(answer(handshake), answer(headers), answer(body))).containsOnly("");
+        send(pooled, GET);
+        assertThat(answer(pooled)).startsWith("HTTP/1.1 405");
+        dripping.close();
+        drip.join();
+    }
+
+    @Test
+    void completeLargeReviewsWaitForAPlaceAndAddressesTakeTurns() throws Exception {
+        listen(512, BYTES, NEVER);
+        List<Socket> ofPod = new ArrayList<>();
+        for (int i = 0; i < 12; i++) {
+            ofPod.add(pod.secure(post(held("pod"))));
+        }
+        for (int i = 0; i < 8; i++) {
+            assertThat(lookedUp.take()).isEqualTo("held-pod");
+        }
+        Socket large = apiServer.secure(post(held("api")));
+
+        assertThat(answer(apiServer.secure(post(review())))).startsWith(OK);
+        assertThat(lookedUp).isEmpty();
+        lookups.release(2);
+        assertThat(List.of(lookedUp.take(), lookedUp.take())).containsExactlyInAnyOrder("held-pod", "held-api");
+        lookups.release(1000);
+        assertThat(answer(large)).startsWith(OK);
+        assertThat(ofPod).allSatisfy(socket -> assertThat(answer(socket)).startsWith(OK));
+    }
+
+    @Test
+    void shortReviewOfManyObjectsTakesTheWholeLaneAndOthersWaitUntilTheirDeadline() throws Exception {
+        listen(512, BYTES, Duration.ofSeconds(2));
+        String objects = "{\"more\":[" + "{},".repeat(40_000) + "{}],";
+        Socket running = pod.secure(post(objects + held("pod").strip().substring(1)));
+        lookedUp.take();
+
+        assertThat(answer(pod.secure(post(held("pod")))))
+                .startsWith("HTTP/1.1 503")
+                .contains("too many requests wait");
+        lookups.release(1000);
+        assertThat(answer(running)).startsWith(OK);
+    }
+
+    @Test
+    void unreadAnswersGiveWay() throws Exception {
+        listen(512, 2_500_000, NEVER);
+        // The answer repeats the uid.
+        String request = post(review().replace(Review.UID, "x".repeat(1_000_000)));
+        List<Socket> unread = new ArrayList<>();
+        for (int i = 0; i < 3; i++) {
+            unread.add(pod.secure(request));
+            assertThat(unread.getLast().getInputStream().read()).isEqualTo('H');
+        }
+
+        assertThat(answer(unread.getFirst()).length()).isLessThan(1_000_000);
+        assertThat(answer(unread.getLast()).length()).isGreaterThan(1_000_000);
+    }
+
+    @Test
+    void requestBeforeTheLastAnswerEndsTheConnection() throws Exception {
+        listen(512, BYTES, NEVER);
+        Socket hasty = pod.secure(post(review()) + GET.repeat(100));
+
+        assertThat(answer(hasty)).startsWith(OK);
+        assertThat(answer(hasty)).isEmpty();
+    }
+
+    @Test
+    void tooManyHeadersAndTooLongChunkedBodiesAreRefused() throws Exception {
+        listen(512, BYTES, NEVER);
+        String chunks = "Transfer-Encoding: chunked\r\n\r\n300001\r\n" + " ".repeat(0x300001);
+
+        assertThat(answer(pod.secure(POST + "a:\r\n".repeat(100)))).contains(" 431 ");
+        assertThat(answer(pod.secure(POST + chunks))).startsWith("HTTP/1.1 413");
+    }
+
+    @Test
+    void bracesInStringsAreNoEntries() throws Exception {
+        listen(512, BYTES, NEVER);
+        ObjectNode review = Review.of(PLAIN.pod(), Scenario.NAMESPACE);
+        review.withObject("/request/object/metadata/annotations").put("note", "\\\"" + "{}".repeat(6000) + "\\");
+        String containers = review.toString().replace("\"containers\":[", "\"containers\":[" + "{},".repeat(6000));
+        String utf16 = new String(containers.getBytes(StandardCharsets.UTF_16LE), StandardCharsets.ISO_8859_1);
+
+        assertThat(answer(pod.secure(post(review.toString())))).startsWith(OK);
+        assertThat(answer(pod.secure(post(containers))))
+                .startsWith("HTTP/1.1 400")
+                .contains("at most 5000 containers");
+        assertThat(answer(pod.secure(post(utf16)))).startsWith("HTTP/1.1 400").contains("UTF-8");
+    }
+
+    private static String review() {
+        return Review.of(PLAIN.pod(), Scenario.NAMESPACE).toString();
+    }
+
+    /** A large review whose lookup waits for the test. */
+    private static String held(String name) {
+        ObjectNode review = Review.of(PLAIN.pod(), Scenario.NAMESPACE);
+        review.withObject("/request/object/metadata/annotations").put("holdfast.dev/locks", "held-" + name);
+        return " ".repeat(250_000) + review;
+    }
+
+    private final class HeldLookups implements Lookup {
+        private final Lookup others = PLAIN.locks();
+
+        @Override
+        public <T extends HasMetadata> Optional<T> find(Class<T> kind, String namespace, String name) {
+            if (!name.startsWith("held-")) {
+                return others.find(kind, namespace, name);
+            }
+            lookedUp.add(name);
+            lookups.acquireUninterruptibly();
+            return Optional.empty();
+        }
+    }
+}
