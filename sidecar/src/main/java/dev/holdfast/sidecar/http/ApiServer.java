@@ -25,6 +25,9 @@ public final class ApiServer {
     /** How many calls may wait or stream at once. One pod needs far fewer. */
     static final int MOST_WAITING = 1000;
 
+    /** For unfinished requests and unread answers. A usual request on each connection at once fits. */
+    private static final int MOST_BYTES = 3 << 20;
+
     private static final String LOOPBACK = "127.0.0.1";
     private static final Set<String> LOCAL = Set.of("localhost", LOOPBACK, "::1", "[::1]");
     private static final String DESCRIPTION = "openapi.yaml";
@@ -57,7 +60,7 @@ public final class ApiServer {
             Leases leases,
             int mostWaiting,
             Function<HttpServerRequest, Optional<Problem>> guard) {
-        this.connections = new Connections(vertx, 2 * MOST_WAITING, mostWaiting, Connections.PATIENCE);
+        this.connections = new Connections(vertx, new Connections.Limits(2 * MOST_WAITING, mostWaiting, MOST_BYTES));
         this.routes = new Routes(vertx, connections, guard);
         Locks locks = Locks.of(elections, mutexes);
         new LeaderRoutes(locks).addTo(routes);

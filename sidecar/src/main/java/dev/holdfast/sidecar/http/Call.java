@@ -29,7 +29,7 @@ import org.slf4j.LoggerFactory;
 final class Call {
 
     /** In bytes. This is many times what any call needs. */
-    private static final int LARGEST_BODY = 4096;
+    static final int LARGEST_BODY = 4096;
 
     /** JSON, and the defaults of clients that do not set a type, such as curl. */
     private static final Set<String> BODY_TYPES = Set.of("", "application/json", "application/x-www-form-urlencoded");
@@ -44,8 +44,9 @@ final class Call {
     private final List<String> path;
     private final List<String> names;
     private final boolean endsConnection;
-    private final Buffer body = Buffer.buffer(0);
     private final List<Runnable> atEnd = new ArrayList<>(4);
+    private @Nullable Buffer body;
+    private boolean awaitsBody;
     private boolean over;
 
     /**
@@ -83,9 +84,14 @@ final class Call {
         return request.response();
     }
 
-    /** The body; empty if there is none. */
+    /** The body; empty if there is none. It is dropped when the route's action returns. */
     Buffer body() {
-        return body;
+        return body == null ? Buffer.buffer(0) : body;
+    }
+
+    /** Whether it cannot run yet, because its body is not complete. */
+    boolean awaitsBody() {
+        return awaitsBody;
     }
 
     /** A parameter of the path, decoded. */
@@ -151,19 +157,22 @@ final class Call {
                     "the body is of type \"" + type + "\"; send JSON, with Content-Type: application/json"));
             return;
         }
+        awaitsBody = true;
         request.handler(part -> {
             if (isOver()) {
                 return;
             }
-            body.appendBuffer(part);
+            body = body == null ? part.copy() : body.appendBuffer(part);
             if (body.length() > LARGEST_BODY) {
                 refuse(new Problem(413, "Content Too Large", "a body has at most " + LARGEST_BODY + " bytes"));
             }
         });
         request.endHandler(_ -> {
+            awaitsBody = false;
             if (!isOver()) {
                 next.run();
             }
+            body = null;
         });
     }
 
@@ -190,9 +199,6 @@ final class Call {
                             + " calls wait or stream at once; end some, or ask without waiting"));
             return false;
         }
-        // No code needs the headers any more. A thousand times the largest headers would be a good part of this
-        // process's memory.
-        request.headers().clear();
         return true;
     }
 

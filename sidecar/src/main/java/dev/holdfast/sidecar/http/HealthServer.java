@@ -9,7 +9,6 @@ import io.vertx.core.http.HttpServer;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
-import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 /** Serves probes for the kubelet, and metrics. It only reads, because the whole network can call it. */
@@ -23,6 +22,9 @@ public final class HealthServer {
      * connection.
      */
     private static final int MOST_WAITING = 10;
+
+    /** For unfinished requests and unread answers. */
+    private static final int MOST_BYTES = 1 << 20;
 
     /** Shorter than the timeout of the kubelet's startup probe. */
     private static final Duration LONGEST_WAIT = Duration.ofSeconds(25);
@@ -49,28 +51,18 @@ public final class HealthServer {
     private HealthServer(Vertx vertx, List<Election> awaited, Optional<String> obstacle, Supplier<String> metrics) {
         this.obstacle = obstacle;
         this.awaited = awaited.stream().map(LockEvents::new).toList();
-        Connections connections = new Connections(vertx, MOST_CONNECTIONS, MOST_WAITING, Connections.PATIENCE);
+        Connections connections =
+                new Connections(vertx, new Connections.Limits(MOST_CONNECTIONS, MOST_WAITING, MOST_BYTES));
         // No probe reports unreachable nodes, because they are no reason to restart this process or to stop a rollout.
         this.routes = new Routes(vertx, connections, _ -> Optional.empty())
-                .get("/livez", once(call -> call.response().end("ok\n")))
-                .get("/startupz", once(this::start))
+                .oneCallEach()
+                .get("/livez", call -> call.response().end("ok\n"))
+                .get("/startupz", this::start)
                 .get(
                         "/metrics",
-                        once(call -> call.response()
+                        call -> call.response()
                                 .putHeader(HttpHeaders.CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8")
-                                .end(metrics.get())));
-    }
-
-    /**
-     * Closes the connection after the answer. Otherwise a caller that sends requests but reads no answers would fill
-     * the memory.
-     */
-    private static Consumer<Call> once(Consumer<Call> action) {
-        return call -> {
-            call.response().putHeader(HttpHeaders.CONNECTION, HttpHeaders.CLOSE);
-            call.atEnd(() -> call.request().connection().close());
-            action.accept(call);
-        };
+                                .end(metrics.get()));
     }
 
     /**

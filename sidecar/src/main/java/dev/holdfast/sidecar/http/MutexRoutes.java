@@ -6,37 +6,27 @@ import dev.holdfast.redlock.Contender;
 import dev.holdfast.redlock.LeaseTiming;
 import dev.holdfast.redlock.Redlock.Inspection;
 import dev.holdfast.redlock.Tick;
+import dev.holdfast.sidecar.http.Requests.Request;
+import dev.holdfast.sidecar.http.Requests.RequestId;
 import dev.holdfast.sidecar.mutex.Key;
 import dev.holdfast.sidecar.mutex.KeyLease;
 import dev.holdfast.sidecar.mutex.Mutex;
 import dev.holdfast.sidecar.mutex.Mutex.Outcome;
 import dev.holdfast.sidecar.mutex.Mutex.Terms;
-import io.vertx.core.Vertx;
 import io.vertx.core.http.HttpHeaders;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.time.Duration;
 import java.util.Comparator;
-import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
-import java.util.regex.Pattern;
-import org.jspecify.annotations.Nullable;
 
 /** The calls on keys of Mutex locks, which acquire a key, hold it while a stream is open, or inspect it. */
 final class MutexRoutes {
 
-    private static final Pattern REQUEST_ID = Pattern.compile("[A-Za-z0-9_-]{1,64}");
-
     private final Locks locks;
-
-    /** If there are more, a request is forgotten when its lease ends. */
-    private static final int MANY = 10_000;
-
-    /** Keeps each request while it waits, while its lease is held, and usually for one lease duration afterwards. */
-    private final Map<RequestId, Request> requests = new ConcurrentHashMap<>();
+    private final Requests requests = new Requests();
 
     MutexRoutes(Locks locks) {
         this.locks = locks;
@@ -112,7 +102,7 @@ final class MutexRoutes {
                         .orElse(mutex.leaseDuration()),
                 wait(body),
                 body.flag("autoRenew"));
-        Optional<RequestId> id = body.text("requestId").map(text -> RequestId.of(mutex, key, text));
+        Optional<RequestId> id = body.text("requestId").map(text -> RequestId.of(mutex.lock(), key, text));
         if (call.mayWait()) {
             acquire(call, mutex, key, terms, id, mutex.now());
         }
@@ -134,7 +124,7 @@ final class MutexRoutes {
     }
 
     private void acquire(Call call, Mutex mutex, Key key, Terms terms, Optional<RequestId> id, Tick asked) {
-        Request earlier = id.map(requests::get).orElse(null);
+        Request earlier = id.flatMap(known -> requests.find(known, mutex.now())).orElse(null);
         if (earlier != null) {
             repeat(call, mutex, key, terms, id.orElseThrow(), earlier, asked);
             return;
@@ -146,7 +136,7 @@ final class MutexRoutes {
                 terms,
                 lease -> answer(call, 201, lease, mutex, asked),
                 refused -> call.refuse(refusal(refused)));
-        id.ifPresent(known -> remember(call, known, terms, outcome));
+        id.ifPresent(known -> requests.remember(known, terms, outcome, mutex::now));
     }
 
     /** Answers a request whose id was sent before. */
@@ -165,36 +155,12 @@ final class MutexRoutes {
                         call.refuse(refusal(known.orElseThrow()));
                     case null, default -> {
                         // The earlier caller hung up while it waited, or without reading the answer.
-                        requests.remove(id, earlier);
+                        requests.forget(id, earlier);
                         acquire(call, mutex, key, terms, Optional.of(id), asked);
                     }
                 }
             });
         }
-    }
-
-    private void remember(Call call, RequestId id, Terms terms, CompletableFuture<Outcome> outcome) {
-        Vertx vertx = call.vertx(); // The call itself would stay in memory for as long as the lease.
-        Request request = new Request(terms, outcome);
-        requests.put(id, request);
-        outcome.whenComplete((known, _) -> {
-            if (known instanceof Outcome.Acquired(var lease)) {
-                Request ended = new Request(terms, null);
-                lease.ended().thenRun(() -> {
-                    if (requests.size() > MANY) {
-                        requests.remove(id, request);
-                    } else if (requests.replace(id, request, ended)) {
-                        vertx.setTimer(terms.leaseDuration().toMillis(), _ -> requests.remove(id, ended));
-                    }
-                });
-                lease.givenBack().thenRun(() -> {
-                    requests.remove(id, request);
-                    requests.remove(id, ended);
-                });
-            } else {
-                requests.remove(id, request);
-            }
-        });
     }
 
     private static void answer(Call call, int status, KeyLease lease, Mutex mutex, Tick asked) {
@@ -302,19 +268,4 @@ final class MutexRoutes {
                         .put("holder", holder.orElse(null))
                         .put("retryAfterMs", Math.max(1, retryAfter.toMillis())));
     }
-
-    /** The id that a caller chose for its request. If the caller repeats the request, it gets the same lease. */
-    private record RequestId(String lock, Key key, String text) {
-
-        static RequestId of(Mutex mutex, Key key, String text) {
-            if (!REQUEST_ID.matcher(text).matches()) {
-                throw new IllegalArgumentException(
-                        "requestId is \"" + text + "\"; use 1 to 64 letters, digits, '-' and '_'");
-            }
-            return new RequestId(mutex.lock(), key, text);
-        }
-    }
-
-    /** @param outcome null when its lease has ended, because a lease takes much more memory than this */
-    private record Request(Terms terms, @Nullable CompletableFuture<Outcome> outcome) {}
 }

@@ -25,15 +25,13 @@ import java.util.stream.Collectors;
  */
 final class Routes {
 
-    /** In bytes. This limits the request line, and also all headers together. */
-    private static final int LARGEST_HEAD = 4096;
-
     private static final int SEND_BUFFER = 16 * 1024;
 
     private final Vertx vertx;
     private final Connections connections;
     private final Function<HttpServerRequest, Optional<Problem>> guard;
     private final List<Route> routes = new ArrayList<>();
+    private boolean keepsAlive = true;
 
     /** @param guard returns the problem to refuse a call with; empty if it admits the call */
     Routes(Vertx vertx, Connections connections, Function<HttpServerRequest, Optional<Problem>> guard) {
@@ -56,6 +54,12 @@ final class Routes {
         return add(HttpMethod.POST, path, call -> call.readBody(() -> call.run(action)));
     }
 
+    /** Closes each connection after its first answer. */
+    Routes oneCallEach() {
+        keepsAlive = false;
+        return this;
+    }
+
     private Routes add(HttpMethod method, String path, Consumer<Call> action) {
         routes.add(new Route(method, path, segments(path), action));
         return this;
@@ -69,14 +73,14 @@ final class Routes {
     /** Listens on this address. Fails if the port is in use. */
     Future<HttpServer> listen(String address, int port) {
         HttpServerOptions options = new HttpServerOptions()
-                .setMaxHeaderSize(LARGEST_HEAD)
-                .setMaxInitialLineLength(LARGEST_HEAD)
                 .setHandle100ContinueAutomatically(true)
                 // With HTTP/2, connections would count only after their first bytes.
                 .setHttp2ClearTextEnabled(false)
                 // This server has no WebSockets, but each request would pass through their handlers.
                 .setPerFrameWebSocketCompressionSupported(false)
                 .setPerMessageWebSocketCompressionSupported(false)
+                // Only the event loop writes. Otherwise each connection would have a queue of 4 KiB for other threads.
+                .setStrictThreadMode(true)
                 // Otherwise the kernel would buffer many events for a slow reader, which would then read outdated ones.
                 .setSendBufferSize(SEND_BUFFER);
         return vertx.createHttpServer(options)
@@ -94,13 +98,26 @@ final class Routes {
                 matching.add(route);
             }
         }
-        Call call = new Call(
-                vertx,
-                request,
-                connections,
-                path,
-                matching.isEmpty() ? path : matching.getFirst().segments());
-        connections.begin(call);
+        // A path without a route may have thousands of segments, which the call would keep.
+        Call call = matching.isEmpty()
+                ? new Call(vertx, request, connections, List.of(), List.of())
+                : new Call(
+                        vertx, request, connections, path, matching.getFirst().segments());
+        Connection connection = connections.begin(call);
+        if (connection == null) {
+            return;
+        }
+        if (!keepsAlive) {
+            call.response().putHeader(HttpHeaders.CONNECTION, HttpHeaders.CLOSE);
+            connection.takeNoMore();
+        }
+        dispatch(call, matching);
+        // No code needs the headers any more, and those of a thousand calls could fill this process's memory.
+        request.headers().clear();
+    }
+
+    private void dispatch(Call call, List<Route> matching) {
+        HttpServerRequest request = call.request();
         Optional<Problem> refusal = guard.apply(request);
         if (refusal.isPresent()) {
             call.refuse(refusal.get());
@@ -135,16 +152,17 @@ final class Routes {
         Throwable cause = request.decoderResult().cause();
         Problem problem = switch (cause) {
             case TooLongHttpLineException _ ->
-                new Problem(414, "URI Too Long", "the request line has at most " + LARGEST_HEAD + " bytes");
+                new Problem(414, "URI Too Long", "the request line has at most " + Connection.LARGEST_HEAD + " bytes");
             case TooLongHttpHeaderException _ ->
                 new Problem(
                         431,
                         "Request Header Fields Too Large",
-                        "headers have at most " + LARGEST_HEAD + " bytes together");
+                        "headers have at most " + Connection.LARGEST_HEAD + " bytes together");
             case null, default -> new Problem(400, "Bad Request", "this is not an HTTP request");
         };
         request.response().putHeader(HttpHeaders.CONNECTION, HttpHeaders.CLOSE);
         problem.send(request.response());
+        request.headers().clear();
     }
 
     /** @param segments of the path. One that begins with a colon matches any text */

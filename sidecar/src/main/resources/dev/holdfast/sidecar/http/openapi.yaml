@@ -11,8 +11,13 @@ info:
     `validForMs` is a promise: no other pod holds the lock before it has passed, however the lock changes hands. Only you can end it
     earlier, by `resign` with the token, or by releasing a key.
 
-    At most 2000 connections are open at once. For a new one, the one that has been idle longest is closed. If all have a call under
-    way, the new one is closed. A connection that is idle for two minutes is closed as well.
+    At most 2000 connections are open at once. For a new one, the oldest connection that is idle or has an unfinished request is closed.
+    A call that runs, waits or streams keeps its connection. If all have such a call, the new one is closed. A connection that is idle
+    for two minutes is closed as well.
+
+    Send a request within 10 seconds from its first byte. Unfinished requests and unread answers may take 3 MiB of memory together,
+    and beyond that the oldest gives way. In both cases the sidecar closes the connection. If it was waiting for the body, it first
+    answers with a problem of status 408 or 503. That call has not run, so you can send it again.
 
     A copy of a pod by `kubectl debug` takes no lock. Its sidecar answers each call about a lock, a key or a lease with status 503 and a
     problem that says so.
@@ -234,7 +239,7 @@ paths:
                   description: |
                     An id of your choice for this request. Send the same request again if the answer did not arrive, and you get the same
                     lease with status 200. The id is kept while the call waits, while the key is held, and for one leaseDuration
-                    afterwards. A sidecar with thousands of them forgets it as soon as the key is released.
+                    afterwards. Of the ids whose leases have ended, the sidecar keeps the latest 10,000.
                   type: string
                   pattern: "^[A-Za-z0-9_-]{1,64}$"
             example: {wait: 5s}

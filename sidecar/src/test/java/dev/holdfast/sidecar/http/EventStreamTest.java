@@ -38,7 +38,7 @@ class EventStreamTest {
     /** Starts a server that writes events as fast as the reader takes them. */
     @BeforeEach
     void start() throws Exception {
-        Connections connections = new Connections(vertx, 10, 10, Connections.PATIENCE);
+        Connections connections = new Connections(vertx, new Connections.Limits(10, 10, 1 << 20));
         server = new Routes(vertx, connections, _ -> Optional.empty())
                 .get("/", call -> {
                     EventStream stream = new EventStream(call, new Counter(), patience);

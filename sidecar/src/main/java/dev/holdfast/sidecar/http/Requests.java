@@ -1,0 +1,121 @@
+package dev.holdfast.sidecar.http;
+
+import dev.holdfast.redlock.Tick;
+import dev.holdfast.sidecar.mutex.Key;
+import dev.holdfast.sidecar.mutex.Mutex.Outcome;
+import dev.holdfast.sidecar.mutex.Mutex.Terms;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.Optional;
+import java.util.SequencedMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Remembers each request for a key that has an id: while it waits, while its lease is held, and for one lease duration
+ * afterwards. If the caller repeats the request, it gets the same lease. Thread-safe.
+ */
+final class Requests {
+
+    /** How many requests are remembered after their leases have ended. Each takes about 200 bytes. */
+    static final int MOST_ENDED = 10_000;
+
+    /** The limit of keys bounds these. */
+    private final Map<RequestId, Request> current = new HashMap<>();
+
+    /** The oldest first. */
+    private final SequencedMap<RequestId, Ended> ended = new LinkedHashMap<>();
+
+    /** The earlier request with this id, if it is still remembered. */
+    synchronized Optional<Request> find(RequestId id, Tick now) {
+        Request request = current.get(id);
+        if (request != null) {
+            return Optional.of(request);
+        }
+        return Optional.ofNullable(ended.get(id))
+                .filter(it -> !it.isOver(now))
+                .map(it -> new Request(it.terms(), null));
+    }
+
+    void remember(RequestId id, Terms terms, CompletableFuture<Outcome> outcome, Supplier<Tick> clock) {
+        Request request = new Request(terms, outcome);
+        synchronized (this) {
+            ended.remove(id);
+            current.put(id, request);
+        }
+        outcome.whenComplete((known, _) -> {
+            if (known instanceof Outcome.Acquired(var lease)) {
+                lease.ended().thenRun(() -> {
+                    Ended end = new Ended(terms, clock.get());
+                    if (end(id, request, end)) {
+                        lease.givenBack().thenRun(() -> forget(id, end));
+                    }
+                });
+                lease.givenBack().thenRun(() -> forget(id, request));
+            } else {
+                forget(id, request);
+            }
+        });
+    }
+
+    /** Returns false if the request has been forgotten. */
+    private synchronized boolean end(RequestId id, Request request, Ended end) {
+        if (!current.remove(id, request)) {
+            return false;
+        }
+        ended.put(id, end);
+        while (!ended.isEmpty()
+                && (ended.size() > MOST_ENDED || ended.firstEntry().getValue().isOver(end.at()))) {
+            ended.pollFirstEntry();
+        }
+        return true;
+    }
+
+    /** Forgets a request of whose outcome no caller knows, so that it can be sent again. */
+    synchronized void forget(RequestId id, Request request) {
+        current.remove(id, request);
+    }
+
+    private synchronized void forget(RequestId id, Ended end) {
+        ended.remove(id, end);
+    }
+
+    /** @param outcome null when its lease has ended, because a lease takes much more memory than this */
+    record Request(Terms terms, @Nullable CompletableFuture<Outcome> outcome) {}
+
+    private record Ended(Terms terms, Tick at) {
+
+        boolean isOver(Tick now) {
+            return now.leastSince(at) > terms.leaseDuration().toNanos();
+        }
+    }
+
+    /** 128 bits of a digest of the lock, the key and the caller's id, which would take up to 500 bytes. */
+    record RequestId(long high, long low) {
+        private static final Pattern TEXT = Pattern.compile("[A-Za-z0-9_-]{1,64}");
+
+        /** @throws IllegalArgumentException if the text is no id. The message says what is allowed */
+        static RequestId of(String lock, Key key, String text) {
+            if (!TEXT.matcher(text).matches()) {
+                throw new IllegalArgumentException(
+                        "requestId is \"" + text + "\"; use 1 to 64 letters, digits, '-' and '_'");
+            }
+            // Only the key can contain a slash.
+            byte[] all = (lock + '/' + text + '/' + key.text()).getBytes(StandardCharsets.UTF_8);
+            try {
+                ByteBuffer digest =
+                        ByteBuffer.wrap(MessageDigest.getInstance("SHA-256").digest(all));
+                return new RequestId(digest.getLong(), digest.getLong());
+            } catch (NoSuchAlgorithmException e) {
+                throw new IllegalStateException("every Java has SHA-256", e);
+            }
+        }
+    }
+}
