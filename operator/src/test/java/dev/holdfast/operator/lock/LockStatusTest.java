@@ -4,16 +4,23 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.holdfast.crds.DistributedLock;
+import dev.holdfast.crds.DistributedLockStatus;
 import dev.holdfast.operator.EventRecorder;
 import dev.holdfast.operator.RealApiServer;
 import dev.holdfast.operator.nodeset.LockNodes;
 import io.fabric8.kubernetes.api.model.ObjectMetaBuilder;
+import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import io.fabric8.kubernetes.client.KubernetesClientException;
+import io.fabric8.kubernetes.client.utils.Serialization;
 import java.time.Clock;
 import java.util.List;
+import java.util.UUID;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 @ExtendWith(RealApiServer.class)
 class LockStatusTest {
@@ -55,6 +62,34 @@ class LockStatusTest {
                         .getMessage())
                 .isEqualTo("newer");
         client.resource(cached).delete();
+    }
+
+    /** The operator caches each status, and every reader of the lock gets it. */
+    @ParameterizedTest
+    @CsvSource({"1, 2500", "50, 22000"})
+    void aStatusGrowsWithItsHoldersAndNotWithItsCandidates(int holders, int mostBytes, KubernetesClient client) {
+        DistributedLock lock = create(client);
+        List<Pod> pods =
+                IntStream.range(0, 5000).mapToObj(i -> pod(i, i < holders)).toList();
+        LockStatus status = new LockStatus(client, new EventRecorder(client, Clock.systemUTC()), Clock.systemUTC());
+
+        status.show(lock, new LockNodes.Waiting("NodeSetStarting", "starting"), LockHolders.of("late", pods));
+
+        DistributedLockStatus shown = client.resource(lock).get().getStatus();
+        client.resource(lock).delete();
+        assertThat(shown.candidates()).isEqualTo(pods.size());
+        assertThat(shown.holders()).hasSize(holders);
+        assertThat(Serialization.asJson(shown)).hasSizeLessThan(mostBytes);
+    }
+
+    /** With the longest name that a pod can have. A holder has the slot of its number. */
+    private static Pod pod(int number, boolean holds) {
+        return Serialization.unmarshal(
+                """
+                {"metadata":{"name":"%0253d","uid":"%s","annotations":{"fencing-token.holdfast.dev/late":"1798237223000000 %d"}},
+                 "status":{"initContainerStatuses":[{"name":"holdfast","state":{"running":{}}}],
+                  "conditions":[{"type":"holdfast.dev/late","status":"%s","lastTransitionTime":"2026-01-01T00:00:00Z"}]}}
+                """.formatted(number, UUID.randomUUID(), number, holds ? "True" : "False"), Pod.class);
     }
 
     private static DistributedLock create(KubernetesClient client) {

@@ -6,6 +6,9 @@ import io.fabric8.kubernetes.api.model.Secret;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Base64;
@@ -29,6 +32,8 @@ public final class ClusterRedis implements AutoCloseable {
     private final Path executable;
     private final String namespace;
     private final Map<String, ConfiguredRedis> servers = new ConcurrentHashMap<>();
+    /** The port of servers that do not run. It refuses connections, and no other program can take it. */
+    private final Socket absent = new Socket();
 
     /** Starts no server yet. */
     public ClusterRedis(KubernetesClient client, String namespace) throws IOException {
@@ -39,6 +44,7 @@ public final class ClusterRedis implements AutoCloseable {
                 .findFirst()
                 .orElseThrow(() -> new TestAbortedException("install Redis 7 or Valkey to run this test"));
         this.namespace = namespace;
+        absent.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
     }
 
     /** Finds the servers by the names of their Services. */
@@ -67,9 +73,13 @@ public final class ClusterRedis implements AutoCloseable {
         }
     }
 
+    /** Finds the server behind the Service of a node. A server that the test runs on 127.0.0.1 keeps its address. */
     public Endpoint endpoint(String address) {
+        if (address.startsWith("127.0.0.1:")) {
+            return Endpoint.parse(address);
+        }
         ConfiguredRedis server = servers.get(address.substring(0, address.indexOf('.')));
-        return new Endpoint("localhost", server == null ? 1 : server.port());
+        return new Endpoint("localhost", server == null ? absent.getLocalPort() : server.port());
     }
 
     /**
@@ -78,12 +88,22 @@ public final class ClusterRedis implements AutoCloseable {
      * @param node such as {@code holdfast-cluster-0}
      */
     public void start(String node) throws IOException {
-        servers.put(node, new ConfiguredRedis(executable, files(node)));
+        start(namespace, node);
+    }
+
+    /** Starts a server of a set in another namespace. No other set may have its name. */
+    public void start(String ofNamespace, String node) throws IOException {
+        servers.put(node, new ConfiguredRedis(executable, files(ofNamespace, node)));
+    }
+
+    /** Like a lost machine. {@link #replace} brings the server back under its address. */
+    public void kill(String node) {
+        Objects.requireNonNull(servers.get(node)).end();
     }
 
     /** Like a replaced pod, which has lost all data. */
     public void replace(String node) throws IOException {
-        Objects.requireNonNull(servers.get(node)).replace(files(node));
+        Objects.requireNonNull(servers.get(node)).replace(files(namespace, node));
     }
 
     /** Like a restarted container, which has the users of its old files again. */
@@ -107,11 +127,11 @@ public final class ClusterRedis implements AutoCloseable {
         Objects.requireNonNull(servers.remove(node)).close();
     }
 
-    private Map<String, byte[]> files(String node) {
+    private Map<String, byte[]> files(String ofNamespace, String node) {
         Map<String, byte[]> files = new HashMap<>();
         MOUNTED.forEach((name, keys) -> {
             Secret secret = client.secrets()
-                    .inNamespace(namespace)
+                    .inNamespace(ofNamespace)
                     .withName(node.substring(0, node.lastIndexOf('-')) + name)
                     .get();
             if (secret != null) {
@@ -128,5 +148,10 @@ public final class ClusterRedis implements AutoCloseable {
     @Override
     public void close() {
         servers.values().forEach(ConfiguredRedis::close);
+        try {
+            absent.close();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
     }
 }

@@ -104,7 +104,7 @@ final class ConfiguredRedis implements AutoCloseable {
         return Files.readString(directory.resolve("log"));
     }
 
-    private void end() {
+    void end() {
         process.descendants().forEach(ProcessHandle::destroyForcibly);
         process.destroyForcibly();
         try {

@@ -1,0 +1,292 @@
+package dev.holdfast.operator;
+
+import static dev.holdfast.operator.SharedInstallation.NODES;
+import static dev.holdfast.operator.TestNamespace.SOON;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import dev.holdfast.redlock.Acquisition;
+import dev.holdfast.redlock.Acquisition.Acquired;
+import dev.holdfast.redlock.Acquisition.NoQuorum;
+import dev.holdfast.redlock.Lease;
+import dev.holdfast.redlock.Lease.Renewal.Renewed;
+import dev.holdfast.redlock.Lock;
+import dev.holdfast.redlock.NodeStatus;
+import dev.holdfast.redlock.NodeStatus.State;
+import dev.holdfast.redlock.Redlock;
+import dev.holdfast.redlock.redis.NodeLogin;
+import dev.holdfast.redlock.redis.NodeSet;
+import io.fabric8.kubernetes.api.model.Pod;
+import io.fabric8.kubernetes.api.model.Secret;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.ExtendWith;
+
+/** What teams can still do without the operator, and without the cluster's Redis, as {@code docs/outages.md} says. */
+@Tag("thorough")
+@Timeout(120)
+@ExtendWith(RealApiServer.class)
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+class SharedOutagesTest {
+
+    /** Also the length of a quarantine. */
+    private static final Duration LEASE = Duration.ofSeconds(4);
+
+    private static final String SPEC = "{leaseDuration: 4s}";
+
+    private ApiServer server;
+    private SharedInstallation cluster;
+    private Tenant a;
+    private Tenant b;
+
+    @BeforeAll
+    void install(ApiServer given) throws Exception {
+        server = given;
+        cluster = new SharedInstallation(
+                server,
+                "{\"maxLeaseDuration\":\"4s\",\"resources\":{\"requests\":{\"memory\":\"8Mi\"},\"limits\":{\"memory\":\"8Mi\"}}}");
+        cluster.install();
+        a = cluster.a;
+        b = cluster.b;
+        a.createReadyLock("payments", SPEC);
+        b.createReadyLock("payments", SPEC);
+    }
+
+    @AfterAll
+    void uninstall() {
+        if (cluster != null) {
+            cluster.close();
+        }
+    }
+
+    @Test
+    void withoutTheOperatorLocksChangeHandsButKubernetesShowsTheOldHolder() throws Exception {
+        // Given
+        a.own.apply("apiVersion: v1\nkind: ServiceAccount\nmetadata: {name: default}");
+        a.createReadyLock("web", "{leaseDuration: 4s, exposure: {service: {ports: [{port: 80}]}}}");
+        a.run("app-1", "web", "10.1.1.1");
+        Pod second = a.run("app-2", "web", "10.1.1.2");
+        try (Redlock holder = a.nodes("web").open("app-1")) {
+            Lease first = acquire(holder, "web");
+            a.administered.pods().hold("app-1", "web", first.fencingToken());
+            a.own.awaitHolder("web", "app-1:" + first.fencingToken());
+
+            // When
+            cluster.stopOperator();
+            Lease next;
+            try (Redlock restarted = a.nodes("web").open("app-2");
+                    PodStatusWriter status = new PodStatusWriter(server, a.name(), "default", second)) {
+                b.own.createLockOnCluster("later", SPEC);
+                cluster.redis.replace(NODES.getFirst());
+
+                // Then
+                await().atMost(SOON).until(() -> states(holder).contains(State.QUARANTINED));
+                awaitAllVotes(holder);
+                awaitRenewal(first);
+                first.close();
+                next = acquire(restarted, "web");
+                assertThat(next.fencingToken()).isGreaterThan(first.fencingToken());
+                assertThat(status.patch("app-2", held("web", next)).code())
+                        .as("the condition of a readiness gate")
+                        .isEqualTo(200);
+                assertThat(a.own.holderOf("web")).isEqualTo("app-1:" + first.fencingToken());
+                assertThat(a.own.endpoints("web")).containsExactly("10.1.1.1");
+                assertThat(b.own.configuration("later")).isNull();
+                Pod pod = b.pod("new", "payments");
+                assertThatThrownBy(() -> b.admit(pod)).hasMessageContaining("but no Holdfast sidecar");
+                pod.getMetadata().getLabels().clear();
+                pod.getMetadata().getAnnotations().clear();
+                assertThat(b.admit(pod).getSpec().getInitContainers()).isEmpty();
+            } finally {
+                cluster.startOperator();
+            }
+
+            a.own.awaitHolder("web", "app-2:" + next.fencingToken());
+            assertThat(a.own.endpoints("web")).containsExactly("10.1.1.2");
+            b.own.awaitLock("later", "Ready", "Ready");
+            assertThat(b.admit(b.pod("new", "later")).getSpec().getInitContainers())
+                    .hasSize(1);
+        }
+        awaitAllVotesForAll();
+    }
+
+    private static String held(String lock, Lease lease) {
+        return """
+                {"status":{"conditions":[{"type":"holdfast.dev/%s","status":"True","reason":"Held",
+                  "message":"holds it with fencing token %d"}]}}""".formatted(lock, lease.fencingToken());
+    }
+
+    @Test
+    void theLossOfOneNodeStopsNoLockAndOfAMajorityAllButThoseOnOwnNodes() throws Exception {
+        // Given
+        b.administered.createNodeSet("own", "{nodes: 1, maxLeaseDuration: 4s}");
+        await().atMost(SOON).until(() -> b.own.exists(Secret.class, "holdfast-own-nodes"));
+        cluster.redis.start(b.name(), "holdfast-own-0");
+        b.administered.bringUpNodes("own", 1);
+        b.createReadyLock("apart", "{nodeSet: own, leaseDuration: 4s}");
+        try (Redlock shared = a.nodes("payments").open("app");
+                Redlock apart = b.nodes("apart").open("app")) {
+            Lease onShared = acquire(shared, "payments");
+            Lease onOwn = acquire(apart, "apart");
+
+            // When one is lost
+            lose(NODES.getFirst());
+
+            cluster.system.awaitNodeSet("cluster", "AllNodesVoting", "SomeDoNotVote");
+            awaitRenewal(onShared);
+            acquire(shared, "another").close();
+            assertThat(a.own.lockCondition("payments", "Ready").getStatus()).isEqualTo("True");
+
+            // When a majority is lost
+            lose(NODES.getLast());
+
+            await().atMost(SOON).until(() -> !onShared.isHeld());
+            assertThat(tryToAcquire(shared, "another")).isInstanceOf(NoQuorum.class);
+            a.own.awaitLock("payments", "Ready", "NoQuorum");
+            b.own.awaitLock("payments", "Ready", "NoQuorum");
+            assertThat(a.admit(a.pod("new", "payments")).getSpec().getInitContainers())
+                    .hasSize(1);
+            awaitRenewal(onOwn);
+            b.createReadyLock("also-apart", "{nodeSet: own, leaseDuration: 4s}");
+
+            // When they return, empty
+            for (String node : List.of(NODES.getFirst(), NODES.getLast())) {
+                cluster.redis.replace(node);
+            }
+
+            Lease again = acquire(shared, "payments");
+            assertThat(again.fencingToken()).isGreaterThan(onShared.fencingToken());
+            again.close();
+        }
+        cluster.system.bringUpNodes("cluster", NODES.size());
+        awaitAllVotesForAll();
+    }
+
+    private void lose(String node) {
+        cluster.redis.kill(node);
+        cluster.system.makeUnready(node);
+    }
+
+    @Test
+    void whileOneTeamFillsTheNodesAnotherKeepsAndReleasesItsLockButAcquiresNone() throws Exception {
+        try (Redlock sidecar = b.nodes("payments").open("app");
+                Filler filler = new Filler(a.nodes("payments"))) {
+            Lease lease = acquire(sidecar, "payments");
+            Lease released = acquire(sidecar, "report");
+
+            await().atMost(SOON).until(() -> {
+                filler.fill();
+                return tryToAcquire(sidecar, "key-" + System.nanoTime()) instanceof NoQuorum refusal
+                        && refusal.toString().contains("out of memory");
+            });
+
+            for (int round = 0; round < 3; round++) {
+                filler.fill();
+                awaitRenewal(lease);
+            }
+            assertThat(released.release().get()).isTrue();
+            await().atMost(SOON).until(() -> {
+                filler.fill();
+                cluster.inspectNodes();
+                return cluster.system.nodeSet("cluster").getStatus().nodes().stream()
+                        .allMatch(node -> String.valueOf(node.reason()).contains("it refuses to write: OOM"));
+            });
+            assertThat(cluster.system.nodeSetCondition("cluster", "Ready").getReason())
+                    .isEqualTo("NoQuorum");
+            assertThat(b.own.lockCondition("payments", "Ready").getStatus()).isEqualTo("True");
+
+            filler.empty();
+            acquire(sidecar, "report").close();
+            awaitRenewal(lease);
+            lease.close();
+        }
+        awaitAllVotesForAll();
+    }
+
+    /** Writes keys of one namespace to all nodes. */
+    private static final class Filler implements AutoCloseable {
+
+        private final String prefix;
+        private final List<NodeLogin> nodes;
+        private final List<String> keys = new ArrayList<>();
+
+        Filler(NodeSet set) {
+            this.prefix = "holdfast:{" + set.uid() + "}:";
+            this.nodes = IntStream.range(0, set.nodes().size())
+                    .mapToObj(node -> new NodeLogin(set, node))
+                    .toList();
+        }
+
+        /** Until not even one byte fits. Each connection that ends makes a little room again. */
+        void fill() {
+            for (NodeLogin node : nodes) {
+                for (int size = 100_000; size > 0; size /= 10) {
+                    Object answer;
+                    do {
+                        keys.add(prefix + keys.size());
+                        answer = node.call("SET", keys.getLast(), "x".repeat(size));
+                    } while (answer instanceof byte[]);
+                    assertThat(answer).asString().contains("OOM");
+                }
+            }
+        }
+
+        void empty() {
+            nodes.forEach(node -> keys.forEach(key -> node.call("DEL", key)));
+            keys.clear();
+        }
+
+        @Override
+        public void close() {
+            empty();
+            nodes.forEach(NodeLogin::close);
+        }
+    }
+
+    private static Lease acquire(Redlock sidecar, String lock) throws InterruptedException {
+        Acquisition acquisition = sidecar.acquire(Lock.named(lock, LEASE), SOON);
+        assertThat(acquisition).isInstanceOf(Acquired.class);
+        return ((Acquired) acquisition).lease();
+    }
+
+    private static Acquisition tryToAcquire(Redlock sidecar, String lock) throws InterruptedException {
+        return sidecar.acquire(Lock.named(lock, LEASE), Duration.ZERO);
+    }
+
+    /** A lease that has expired once is never renewed. */
+    private static void awaitRenewal(Lease lease) {
+        await().atMost(SOON).until(() -> lease.renew(LEASE).get(), Renewed.class::isInstance);
+    }
+
+    private static List<State> states(Redlock sidecar) {
+        return sidecar.nodeStatus().stream().map(NodeStatus::state).toList();
+    }
+
+    private static void awaitAllVotes(Redlock sidecar) {
+        await().atMost(SOON).until(() -> states(sidecar).stream().allMatch(State.VOTING::equals));
+    }
+
+    private void awaitAllVotesForAll() {
+        await().atMost(SOON).pollInterval(Duration.ofMillis(300)).untilAsserted(() -> {
+            cluster.inspectNodes();
+            assertThat(cluster.system
+                            .nodeSetCondition("cluster", "AllNodesVoting")
+                            .getReason())
+                    .isEqualTo("AllVote");
+            for (Tenant team : List.of(a, b)) {
+                try (Redlock sidecar = team.nodes("payments").open("probe")) {
+                    awaitAllVotes(sidecar);
+                }
+            }
+        });
+    }
+}

@@ -1,0 +1,177 @@
+package dev.holdfast.operator;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.holdfast.crds.DurationText;
+import dev.holdfast.operator.nodeset.ClusterRedis;
+import dev.holdfast.operator.nodeset.SecretStore;
+import dev.holdfast.redlock.redis.NodeSet;
+import dev.holdfast.redlock.redis.NodeSet.Credentials;
+import dev.holdfast.redlock.redis.NodeSet.Security;
+import io.fabric8.kubernetes.api.model.HasMetadata;
+import io.fabric8.kubernetes.api.model.Pod;
+import io.fabric8.kubernetes.api.model.PodBuilder;
+import io.fabric8.kubernetes.api.model.Secret;
+import io.fabric8.kubernetes.api.model.rbac.RoleBindingBuilder;
+import io.fabric8.kubernetes.client.KubernetesClient;
+import io.fabric8.kubernetes.client.KubernetesClientBuilder;
+import io.fabric8.kubernetes.client.dsl.base.PatchContext;
+import io.fabric8.kubernetes.client.dsl.base.PatchType;
+import io.fabric8.kubernetes.client.utils.Serialization;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.stream.Stream;
+
+/** A team with one namespace, and a user who has the role {@code edit} there. */
+final class Tenant implements AutoCloseable {
+
+    static final String CREDENTIALS = "holdfast-cluster";
+
+    private static final String RBAC = "rbac.authorization.k8s.io";
+
+    /** The namespace with the rights of the team. */
+    final TestNamespace own;
+    /** The namespace with the rights of administrators, kubelets and controllers. */
+    final TestNamespace administered;
+
+    private final KubernetesClient client;
+    private final ClusterRedis redis;
+
+    Tenant(ApiServer server, String team, ClusterRedis redis) {
+        // All tests share the API server.
+        String name = team + '-' + UUID.randomUUID().toString().substring(0, 8);
+        this.administered = TestNamespace.create(server.client(), name);
+        this.client = new KubernetesClientBuilder()
+                .withConfig(server.config().withImpersonateUsername(name).build())
+                .build();
+        this.own = new TestNamespace(client, name);
+        this.redis = redis;
+    }
+
+    String name() {
+        return own.name();
+    }
+
+    /** No controller aggregates roles here. So this binds each role that {@code edit} or its part {@code view} has. */
+    void grantEdit() {
+        Stream.of("edit", "view")
+                .flatMap(whole -> administered
+                        .client()
+                        .rbac()
+                        .clusterRoles()
+                        .withLabel(RBAC + "/aggregate-to-" + whole, "true")
+                        .list()
+                        .getItems()
+                        .stream())
+                .map(role -> role.getMetadata().getName())
+                .distinct()
+                .forEach(role -> grant("ClusterRole", role));
+    }
+
+    /** @param kind Role or ClusterRole */
+    void grant(String kind, String role) {
+        administered
+                .client()
+                .resource(new RoleBindingBuilder()
+                        .withNewMetadata()
+                        .withName(role)
+                        .withNamespace(name())
+                        .endMetadata()
+                        .withNewRoleRef(RBAC, kind, role)
+                        .addNewSubject(RBAC, "User", name(), null)
+                        .build())
+                .create();
+    }
+
+    /** Creates a lock on the cluster's Redis, and waits until pods can acquire it. */
+    void createReadyLock(String lock, String spec) {
+        own.createLockOnCluster(lock, spec);
+        own.awaitLock(lock, "Ready", "Ready");
+    }
+
+    /** A pod that asks for a sidecar, as the team writes it. */
+    Pod pod(String pod, String lock) {
+        return new PodBuilder()
+                .withNewMetadata()
+                .withName(pod)
+                .withNamespace(name())
+                .addToLabels("holdfast.dev/inject", "true")
+                .addToAnnotations("holdfast.dev/locks", lock)
+                .endMetadata()
+                .withNewSpec()
+                .withServiceAccountName("default") // This API server does not add it.
+                .addNewContainer()
+                .withName("app")
+                .withImage("app")
+                .endContainer()
+                .endSpec()
+                .build();
+    }
+
+    /** The pod that the API server would create. Throws if it refuses the pod. */
+    Pod admit(Pod pod) {
+        return client.resource(pod).dryRun().create();
+    }
+
+    /** Creates a pod, and gives it an address like a kubelet. */
+    Pod run(String pod, String lock, String address) {
+        Pod created = client.resource(pod(pod, lock)).create();
+        administered
+                .client()
+                .resource(created)
+                .subresource("status")
+                .patch(PatchContext.of(PatchType.JSON_MERGE), "{\"status\":{\"podIP\":\"" + address + "\"}}");
+        return created;
+    }
+
+    /** @param patch a JSON merge patch */
+    void change(Class<? extends HasMetadata> kind, String object, String patch) {
+        client.resources(kind).inNamespace(name()).withName(object).patch(PatchContext.of(PatchType.JSON_MERGE), patch);
+    }
+
+    void delete(Class<? extends HasMetadata> kind, String object) {
+        client.resources(kind).inNamespace(name()).withName(object).delete();
+    }
+
+    /** A value of the namespace's login on the cluster's Redis; empty if there is none. */
+    String login(String key) {
+        return value(CREDENTIALS, key);
+    }
+
+    private String value(String secret, String key) {
+        Secret found = own.secret(secret);
+        return found == null ? "" : SecretStore.value(found, key);
+    }
+
+    /** The nodes of a lock as its sidecars find them in their files. Like them, it reads a password when it connects. */
+    NodeSet nodes(String lock) {
+        JsonNode set = Serialization.unmarshal(Objects.requireNonNull(own.configuration(lock)), JsonNode.class)
+                .required("nodeSet");
+        String name = set.required("name").asText();
+        String secret = name.equals("cluster") ? CREDENTIALS : "holdfast-" + name + "-credentials";
+        return new NodeSet(
+                name,
+                set.required("uid").asText(),
+                set.required("nodes")
+                        .valueStream()
+                        .map(address -> redis.endpoint(address.asText()))
+                        .toList(),
+                DurationText.parse(set.required("maxLeaseDuration").asText()).orElseThrow(),
+                set.required("durable").asBoolean(),
+                set.required("functions").asBoolean(),
+                new Security(
+                        () -> Optional.of(new Credentials(value(secret, "username"), value(secret, "password"))),
+                        set.required("tls").asBoolean()
+                                ? Optional.of(() -> value(secret, "ca.crt").getBytes(UTF_8))
+                                : Optional.empty()));
+    }
+
+    @Override
+    public void close() {
+        client.close();
+        administered.client().pods().inNamespace(name()).delete();
+        administered.delete();
+    }
+}

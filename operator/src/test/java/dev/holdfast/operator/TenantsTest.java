@@ -1,0 +1,539 @@
+package dev.holdfast.operator;
+
+import static dev.holdfast.operator.SharedInstallation.NODES;
+import static dev.holdfast.operator.SharedInstallation.RECORD;
+import static dev.holdfast.operator.Tenant.CREDENTIALS;
+import static dev.holdfast.operator.TestNamespace.SOON;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import dev.holdfast.crds.DistributedLock;
+import dev.holdfast.crds.RedisNodeSet;
+import dev.holdfast.operator.certificates.StoredCertificates;
+import dev.holdfast.operator.certificates.StoredCertificates.Purpose;
+import dev.holdfast.operator.nodeset.SecretStore;
+import dev.holdfast.redlock.Acquisition.Acquired;
+import dev.holdfast.redlock.Lease;
+import dev.holdfast.redlock.Lease.Renewal.Renewed;
+import dev.holdfast.redlock.Lock;
+import dev.holdfast.redlock.Redlock;
+import dev.holdfast.redlock.redis.NodeLogin;
+import dev.holdfast.redlock.redis.NodeSet;
+import dev.holdfast.redlock.redis.NodeSet.Credentials;
+import dev.holdfast.redlock.redis.NodeSet.Endpoint;
+import dev.holdfast.redlock.redis.NodeSet.Security;
+import dev.holdfast.redlock.redis.NodeUser;
+import io.fabric8.kubernetes.api.model.ConfigMap;
+import io.fabric8.kubernetes.api.model.Container;
+import io.fabric8.kubernetes.api.model.HasMetadata;
+import io.fabric8.kubernetes.api.model.Pod;
+import io.fabric8.kubernetes.api.model.ResourceQuota;
+import io.fabric8.kubernetes.api.model.ResourceQuotaStatus;
+import io.fabric8.kubernetes.api.model.Secret;
+import io.fabric8.kubernetes.api.model.SecretBuilder;
+import io.fabric8.kubernetes.api.model.Service;
+import io.fabric8.kubernetes.api.model.apps.StatefulSet;
+import io.fabric8.kubernetes.api.model.authorization.v1.SelfSubjectAccessReviewBuilder;
+import io.fabric8.kubernetes.client.utils.Serialization;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Supplier;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.ExtendWith;
+import redis.clients.jedis.exceptions.JedisAccessControlException;
+import redis.clients.jedis.exceptions.JedisConnectionException;
+
+/**
+ * What team A can do with ordinary rights, while team B holds a lock and goes on with its work. Both have a lock
+ * {@code payments} on the cluster's Redis, which uses TLS.
+ */
+@Tag("thorough")
+@Timeout(120)
+@ExtendWith(RealApiServer.class)
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+class TenantsTest {
+
+    /** A shorter lease could expire on a busy machine. */
+    private static final Duration LEASE = Duration.ofSeconds(10);
+
+    private static final String EXPOSED = "{exposure: {service: {ports: [{port: 80}]}}}";
+    private static final String ADDRESS_OF_B = "10.1.2.1";
+    private static final int REDIS_PORT = 6379;
+
+    private SharedInstallation cluster;
+    private Tenant a;
+    private Tenant b;
+    private Redlock sidecarOfB;
+    private Lease leaseOfB;
+    private String passwordOfB;
+    private int locks;
+
+    @BeforeAll
+    void install(ApiServer server) throws Exception {
+        cluster = new SharedInstallation(server, "{\"maxLeaseDuration\":\"10s\",\"tls\":\"Enabled\"}");
+        cluster.install();
+        a = cluster.a;
+        b = cluster.b;
+        a.createReadyLock("payments", EXPOSED);
+        b.createReadyLock("payments", EXPOSED);
+        sidecarOfB = b.nodes("payments").open("app");
+        leaseOfB = ((Acquired) sidecarOfB.acquire(Lock.named("payments", LEASE), SOON)).lease();
+        passwordOfB = b.login("password");
+        b.run("app", "payments", ADDRESS_OF_B);
+        b.administered.pods().hold("app", "payments", leaseOfB.fencingToken());
+        await().atMost(SOON).until(() -> b.own.endpoints("payments"), List.of(ADDRESS_OF_B)::equals);
+    }
+
+    @AfterAll
+    void uninstall() {
+        if (sidecarOfB != null) {
+            sidecarOfB.close();
+        }
+        if (cluster != null) {
+            cluster.close();
+        }
+    }
+
+    /** Uses each part that the teams share: the nodes, both reconcile loops, and the webhook. */
+    private void assertThatTeamBGoesOn() {
+        awaitRenewalOfB();
+
+        awaitLoopOfClusterRedis();
+        assertThat(b.login("password")).isEqualTo(passwordOfB);
+
+        String lock = newLock();
+        b.createReadyLock(lock, "{}");
+        assertThat(b.admit(b.pod("next", lock)).getSpec().getInitContainers())
+                .extracting(Container::getName)
+                .containsExactly("holdfast");
+        cluster.system.awaitNodeSet("cluster", "AllNodesVoting", "AllVote");
+        assertThat(b.own.holderOf("payments")).isEqualTo("app:" + leaseOfB.fencingToken());
+        assertThat(b.own.endpoints("payments")).containsExactly(ADDRESS_OF_B);
+    }
+
+    /** Only that loop removes a foreign key from a login. It has worked on the users of all namespaces by then. */
+    private void awaitLoopOfClusterRedis() {
+        b.change(Secret.class, CREDENTIALS, data("extra", "x"));
+        await().atMost(SOON).until(() -> b.login("extra").isEmpty());
+    }
+
+    private void awaitRenewalOfB() {
+        await().pollDelay(Duration.ZERO)
+                .atMost(SOON)
+                .until(() -> leaseOfB.renew(LEASE).get(), Renewed.class::isInstance);
+    }
+
+    private String newLock() {
+        locks++;
+        return "lock-" + locks;
+    }
+
+    /** A patch of a Secret. */
+    private static String data(String key, String text) {
+        return "{\"data\":{\"" + key + "\":\"" + SecretStore.encode(text) + "\"}}";
+    }
+
+    @Test
+    void aTeamHasNoRightToWhatGivesAccessOrDirectsTraffic() {
+        assertThat(mayA("update", "", "secrets", a.name())).isTrue();
+        assertThat(mayA("create", "holdfast.dev", "distributedlocks", a.name())).isTrue();
+
+        for (String namespace : List.of(b.name(), Chart.NAMESPACE)) {
+            assertThat(mayA("get", "", "secrets", namespace)).isFalse();
+            assertThat(mayA("get", "holdfast.dev", "distributedlocks", namespace))
+                    .isFalse();
+        }
+        for (String verb : List.of("create", "update", "patch", "delete")) {
+            assertThat(mayA(verb, "rbac.authorization.k8s.io", "rolebindings", a.name()))
+                    .isFalse();
+            assertThat(mayA(verb, "discovery.k8s.io", "endpointslices", a.name()))
+                    .isFalse();
+            assertThat(mayA(verb, "holdfast.dev", "redisnodesets", a.name())).isFalse();
+            assertThat(mayA(verb, "holdfast.dev", "distributedlocks/status", a.name()))
+                    .isFalse();
+            assertThat(mayA(verb, "", "pods/status", a.name())).isFalse();
+            assertThat(mayA(verb, "", "namespaces", a.name())).isFalse();
+        }
+        // So a NetworkPolicy in its own namespace does not restrain it.
+        assertThat(mayA("delete", "networking.k8s.io", "networkpolicies", a.name()))
+                .isTrue();
+    }
+
+    private boolean mayA(String verb, String group, String resource, String namespace) {
+        String[] parts = (resource + '/').split("/", -1);
+        return a.own.client()
+                .authorization()
+                .v1()
+                .selfSubjectAccessReview()
+                .create(new SelfSubjectAccessReviewBuilder()
+                        .withNewSpec()
+                        .withNewResourceAttributes()
+                        .withVerb(verb)
+                        .withGroup(group)
+                        .withResource(parts[0])
+                        .withSubresource(parts[1])
+                        .withNamespace(namespace)
+                        .endResourceAttributes()
+                        .endSpec()
+                        .build())
+                .getStatus()
+                .getAllowed();
+    }
+
+    /** {@code NamespacesTest} tries every kind of command. This is the login that the operator really gives. */
+    @Test
+    void aLoginReachesOnlyTheKeysOfItsNamespace() throws Exception {
+        NodeSet nodes = a.nodes("payments");
+        String entryOfB = key(b.nodes("payments"), "lock:payments");
+
+        try (Redlock sidecar = nodes.open("app");
+                NodeLogin login = new NodeLogin(nodes, 0)) {
+            Acquired sameName = (Acquired) sidecar.acquire(Lock.named("payments", LEASE), SOON);
+            sameName.lease().close();
+            assertThat(login.call("GET", key(nodes, "node"))).isInstanceOf(byte[].class);
+            assertThat(List.of(
+                            login.call("GET", entryOfB),
+                            login.call("DEL", entryOfB),
+                            login.call("SUBSCRIBE", entryOfB),
+                            login.call("CONFIG", "SET", "maxclients", "1")))
+                    .hasOnlyElementsOfType(JedisAccessControlException.class);
+        }
+        awaitRenewalOfB();
+    }
+
+    private static String key(NodeSet nodes, String rest) {
+        return "holdfast:{" + nodes.uid() + "}:" + rest;
+    }
+
+    @Test
+    void nodesAreReachedOnlyWithTlsAndUnderTheirOwnNameAndCa() {
+        NodeSet nodes = a.nodes("payments");
+        Endpoint node = nodes.nodes().getFirst();
+        Optional<Supplier<byte[]>> authority = nodes.security().certificateAuthority();
+        String foreign = StoredCertificates.current(Purpose.NODES, Map.of(), "", List.of(node.host()), Instant.now())
+                .authorities();
+
+        logIn(node, a.login("password"), authority).close();
+
+        assertThatThrownBy(() -> logIn(node, a.login("password"), Optional.empty()))
+                .isInstanceOf(JedisConnectionException.class);
+        assertThatThrownBy(() -> logIn(node, a.login("password"), Optional.of(() -> foreign.getBytes(UTF_8))))
+                .hasStackTraceContaining("PKIX");
+        assertThatThrownBy(() -> logIn(new Endpoint("127.0.0.1", node.port()), a.login("password"), authority))
+                .hasStackTraceContaining("No subject alternative names matching");
+        assertThat(Objects.requireNonNull(a.own.secret(CREDENTIALS)).getData())
+                .as("with a key, a team could pose as a node")
+                .containsOnlyKeys("username", "password", "ca.crt");
+    }
+
+    /** As the user of team A. */
+    private NodeLogin logIn(Endpoint node, String password, Optional<Supplier<byte[]>> authority) {
+        Security security = new Security(() -> Optional.of(new Credentials("ns:" + a.name(), password)), authority);
+        return new NodeLogin(NodeSet.managed("cluster", "any", List.of(node), LEASE, false, security), 0);
+    }
+
+    @Test
+    void aTeamChangesItsPasswordAndTheOthersKeepTheirConnections() {
+        NodeSet nodes = a.nodes("payments");
+        Optional<Supplier<byte[]>> authority = nodes.security().certificateAuthority();
+        String old = a.login("password");
+        try (NodeLogin ofA = new NodeLogin(nodes, 0);
+                NodeLogin ofB = new NodeLogin(b.nodes("payments"), 0)) {
+
+            a.delete(Secret.class, CREDENTIALS);
+
+            await().atMost(SOON).until(() -> !List.of("", old).contains(a.login("password")));
+            for (Endpoint node : nodes.nodes()) {
+                await().atMost(SOON)
+                        .untilAsserted(() -> assertThatThrownBy(
+                                        () -> logIn(node, old, authority).close())
+                                .hasMessageContaining("WRONGPASS"));
+                logIn(node, a.login("password"), authority).close();
+            }
+            assertThatThrownBy(() -> ofA.call("TIME")).isInstanceOf(JedisConnectionException.class);
+            assertThat(ofB.call("TIME")).isInstanceOf(List.class);
+        }
+        assertThatTeamBGoesOn();
+    }
+
+    @Test
+    void noConfigMapHasAPasswordAnAddressOrASetting() {
+        Pod injected = a.admit(a.pod("app", "payments"));
+        List<StatefulSet> nodes = cluster.system.list(StatefulSet.class);
+
+        assertThat(Stream.of(a.own, b.own, cluster.system).flatMap(it -> it.list(ConfigMap.class).stream()))
+                .isEmpty();
+        assertThat(nodes).hasSameSizeAs(NODES);
+        assertThat(Serialization.asJson(nodes)).doesNotContainIgnoringCase("configMap");
+        // Kubernetes keeps this one, with the CA of the API server, in every namespace.
+        assertThat(Serialization.asJson(injected.getSpec()))
+                .containsOnlyOnce("\"configMap")
+                .containsOnlyOnce("\"name\":\"kube-root-ca.crt\"");
+    }
+
+    @Test
+    void networkPoliciesAdmitOnlyTheOperatorAndPodsThatUseTheNodes() {
+        b.administered.createNodeSet("own", "{nodes: 1}");
+        await().atMost(SOON).until(() -> b.own.exists(StatefulSet.class, "holdfast-own-0"));
+        Map<String, String> sharedNode = podOf(cluster.system.list(StatefulSet.class));
+        Map<String, String> nodeOfB = podOf(b.own.list(StatefulSet.class));
+        Map<String, String> injected =
+                a.admit(a.pod("app", "payments")).getMetadata().getLabels();
+        Map<String, String> operator =
+                Chart.deployment().getSpec().getTemplate().getMetadata().getLabels();
+        Ingress shared = new Ingress(cluster.system);
+        Ingress ofB = new Ingress(b.administered);
+
+        for (Tenant team : List.of(a, b)) {
+            assertThat(shared.admits(team.name(), injected, sharedNode, REDIS_PORT))
+                    .isTrue();
+            assertThat(ofB.admits(team.name(), injected, nodeOfB, REDIS_PORT)).isEqualTo(team.equals(b));
+            for (Map<String, String> other : List.of(Map.<String, String>of(), operator, sharedNode)) {
+                assertThat(shared.admits(team.name(), other, sharedNode, REDIS_PORT))
+                        .isFalse();
+                assertThat(ofB.admits(team.name(), other, nodeOfB, REDIS_PORT)).isFalse();
+            }
+        }
+        assertThat(shared.admits(Chart.NAMESPACE, operator, sharedNode, REDIS_PORT))
+                .isTrue();
+        assertThat(ofB.admits(Chart.NAMESPACE, operator, nodeOfB, REDIS_PORT)).isTrue();
+        b.own.list(RedisNodeSet.class)
+                .forEach(set -> b.administered.client().resource(set).delete());
+    }
+
+    private static Map<String, String> podOf(List<StatefulSet> nodes) {
+        return nodes.getFirst().getSpec().getTemplate().getMetadata().getLabels();
+    }
+
+    @Test
+    void aBusyTeamStopsNoRenewalOfAnother() {
+        AtomicInteger acquired = new AtomicInteger();
+        AtomicBoolean isOver = new AtomicBoolean();
+        try (Redlock sidecar = a.nodes("payments").open("busy");
+                ExecutorService callers = Executors.newVirtualThreadPerTaskExecutor()) {
+            try {
+                IntStream.range(0, 64)
+                        .forEach(caller -> callers.execute(() -> acquireKeys(sidecar, caller, acquired, isOver)));
+
+                for (int round = 1; round <= 10; round++) {
+                    int expected = round * 100;
+                    await().atMost(SOON).until(() -> acquired.get() >= expected);
+                    awaitRenewalOfB();
+                }
+            } finally {
+                isOver.set(true);
+            }
+        }
+    }
+
+    private static void acquireKeys(Redlock sidecar, int caller, AtomicInteger acquired, AtomicBoolean isOver) {
+        try {
+            for (int key = 0; !isOver.get(); key++) {
+                if (sidecar.acquire(Lock.key("orders/" + caller + '-' + key, LEASE), LEASE) instanceof Acquired it) {
+                    it.lease().close();
+                    acquired.incrementAndGet();
+                }
+            }
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    @Test
+    void objectsThatATeamEditsOrDeletesComeBack() {
+        String configuration = Objects.requireNonNull(a.own.configuration("payments"));
+
+        a.change(
+                Secret.class,
+                "holdfast-payments-lock",
+                data("payments.json", configuration.replace("Leader", "Mutex")));
+        a.change(Secret.class, CREDENTIALS, data("username", b.login("username")));
+        a.delete(Service.class, "payments");
+
+        await().atMost(SOON).until(() -> configuration.equals(a.own.configuration("payments")));
+        await().atMost(SOON).until(() -> a.login("username"), ("ns:" + a.name())::equals);
+        await().atMost(SOON).until(() -> a.own.exists(Service.class, "payments"));
+        assertThatTeamBGoesOn();
+    }
+
+    @Test
+    void objectsThatATeamCreatesFirstOrMakesImmutableStopOnlyItsOwnLocks() {
+        a.own.apply("""
+                apiVersion: v1
+                kind: Secret
+                metadata: {name: holdfast-taken-lock}
+                """);
+        a.createReadyLock("frozen", "{}");
+        a.change(Secret.class, "holdfast-frozen-lock", "{\"immutable\":true}");
+        a.change(Secret.class, CREDENTIALS, "{\"immutable\":true,\"data\":{\"username\":null}}");
+
+        a.own.createLockOnCluster("taken", "{}");
+        a.own.createLockOnCluster("frozen", "{leaseDuration: 5s}");
+
+        a.own.awaitLock("taken", "Ready", "ObjectRefused");
+        a.own.awaitLock("frozen", "Ready", "ObjectRefused");
+        assertThat(a.own.lockCondition("frozen", "Ready").getMessage()).contains("immutable");
+        assertThatTeamBGoesOn();
+        a.delete(DistributedLock.class, "taken");
+        a.delete(DistributedLock.class, "frozen");
+        a.delete(Secret.class, CREDENTIALS);
+        awaitLoginOfA();
+    }
+
+    /** A new lock makes the operator try at once. */
+    private void awaitLoginOfA() {
+        a.createReadyLock(newLock(), "{}");
+        await().atMost(SOON).until(() -> !a.login("username").isEmpty());
+    }
+
+    @Test
+    void forgedLabelsAndOwnersGiveNothing() {
+        String everything = "user thief on #" + NodeUser.hash("thief") + " ~* &* +@all";
+        a.own.apply("""
+                apiVersion: v1
+                kind: Secret
+                metadata:
+                  name: holdfast-cluster-nodes
+                  labels: {app.kubernetes.io/managed-by: holdfast, holdfast.dev/node-set: cluster}
+                  ownerReferences: [%1$s]
+                stringData: {operator-password: thief, users.acl: "%3$s"}
+                ---
+                apiVersion: v1
+                kind: Pod
+                metadata:
+                  name: holdfast-cluster-0-0
+                  labels: {app.kubernetes.io/managed-by: holdfast, holdfast.dev/node-set: cluster}
+                  ownerReferences: [%1$s]
+                spec: {containers: [{name: redis, image: redis}]}
+                ---
+                apiVersion: v1
+                kind: Service
+                metadata:
+                  name: forged
+                  labels: {app.kubernetes.io/managed-by: holdfast, app.kubernetes.io/component: holder}
+                  ownerReferences: [%2$s]
+                spec: {ports: [{port: 80}]}
+                """.formatted(owner(cluster.system.nodeSet("cluster")), owner(b.own.lock("payments")), everything));
+        a.run("rival", "payments", "10.1.1.1");
+        a.administered.pods().hold("rival", "payments", leaseOfB.fencingToken() + 1);
+
+        a.own.awaitHolder("payments", "rival:" + (leaseOfB.fencingToken() + 1));
+        assertThatTeamBGoesOn();
+        assertThat(cluster.users()).doesNotContain("thief");
+        assertThat(SecretStore.value(Objects.requireNonNull(a.own.secret(RECORD)), "operator-password"))
+                .isEqualTo("thief");
+    }
+
+    private static String owner(HasMetadata owner) {
+        return "{apiVersion: %s, kind: %s, name: %s, uid: %s, controller: true}"
+                .formatted(
+                        owner.getApiVersion(),
+                        owner.getKind(),
+                        owner.getMetadata().getName(),
+                        owner.getMetadata().getUid());
+    }
+
+    @Test
+    void objectsThatAFinalizerKeepsStopNoOtherTeam() {
+        a.createReadyLock("kept", EXPOSED);
+        List<Map.Entry<Class<? extends HasMetadata>, String>> objects = List.of(
+                Map.entry(Secret.class, CREDENTIALS),
+                Map.entry(Secret.class, "holdfast-kept-lock"),
+                Map.entry(Service.class, "kept"),
+                Map.entry(DistributedLock.class, "kept"));
+
+        for (var object : objects) {
+            a.change(object.getKey(), object.getValue(), "{\"metadata\":{\"finalizers\":[\"example.com/keep\"]}}");
+            a.delete(object.getKey(), object.getValue());
+        }
+
+        assertThatTeamBGoesOn();
+        objects.forEach(object -> a.change(object.getKey(), object.getValue(), "{\"metadata\":{\"finalizers\":null}}"));
+        awaitLoginOfA();
+    }
+
+    @Test
+    void aQuotaThatRefusesTheOperatorStopsOnlyItsOwnNamespace() {
+        a.administered.apply("""
+                apiVersion: v1
+                kind: ResourceQuota
+                metadata: {name: full}
+                spec: {hard: {count/secrets: "0"}}
+                """);
+        ResourceQuota quota = a.own.list(ResourceQuota.class).getFirst();
+        // No controller counts here.
+        quota.setStatus(new ResourceQuotaStatus(
+                quota.getSpec().getHard(), quota.getSpec().getHard()));
+        a.administered.client().resource(quota).updateStatus();
+        Secret probe = new SecretBuilder()
+                .withNewMetadata()
+                .withName("probe")
+                .withNamespace(a.name())
+                .endMetadata()
+                .build();
+        await().atMost(SOON)
+                .untilAsserted(() -> assertThatThrownBy(
+                                () -> a.own.client().resource(probe).dryRun().create())
+                        .hasMessageContaining("exceeded quota"));
+
+        a.own.createLockOnCluster("over", "{}");
+        a.own.awaitLock("over", "Ready", "ObjectRefused");
+        assertThat(a.own.lockCondition("over", "Ready").getMessage()).contains("exceeded quota");
+        a.delete(Secret.class, CREDENTIALS);
+
+        assertThatTeamBGoesOn();
+        assertThat(a.own.secret(CREDENTIALS)).isNull();
+        a.administered.client().resource(quota).delete();
+        awaitLoginOfA();
+    }
+
+    /** There are more sets than reconciliations at a time. An administrator has let the team have them. */
+    @Test
+    void nodesThatNeverAnswerStopNoOtherTeam() throws Exception {
+        try (ServerSocket silent = new ServerSocket(0, 1000, InetAddress.ofLiteral("127.0.0.1"))) {
+            String spec = "{external: {endpoints: ['127.0.0.1:" + silent.getLocalPort() + "']}}";
+            try {
+                IntStream.range(0, 40).forEach(set -> a.administered.createNodeSet("silent-" + set, spec));
+
+                assertThatTeamBGoesOn();
+                a.own.awaitNodeSet("silent-39", "Ready", "NoQuorum");
+            } finally {
+                a.administered
+                        .client()
+                        .resources(RedisNodeSet.class)
+                        .inNamespace(a.name())
+                        .delete();
+            }
+        }
+    }
+
+    @Test
+    void hundredsOfLocksStopNoOtherTeam() {
+        try (ExecutorService threads = Executors.newFixedThreadPool(8)) {
+            IntStream.range(0, 200)
+                    .forEach(lock -> threads.execute(() -> a.own.createLockOnCluster("many-" + lock, "{}")));
+        }
+
+        assertThatTeamBGoesOn();
+        a.own.awaitLock("many-199", "Ready", "Ready");
+    }
+}
