@@ -25,6 +25,7 @@ import dev.holdfast.redlock.redis.NodeSet.Credentials;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
 import dev.holdfast.redlock.redis.NodeSet.Security;
 import dev.holdfast.redlock.redis.NodeUser;
+import dev.holdfast.redlock.redis.NodeUser.Rights;
 import io.fabric8.kubernetes.api.model.ConfigMap;
 import io.fabric8.kubernetes.api.model.Container;
 import io.fabric8.kubernetes.api.model.HasMetadata;
@@ -36,6 +37,7 @@ import io.fabric8.kubernetes.api.model.SecretBuilder;
 import io.fabric8.kubernetes.api.model.Service;
 import io.fabric8.kubernetes.api.model.apps.StatefulSet;
 import io.fabric8.kubernetes.api.model.authorization.v1.SelfSubjectAccessReviewBuilder;
+import io.fabric8.kubernetes.client.KubernetesClientException;
 import io.fabric8.kubernetes.client.utils.Serialization;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -50,6 +52,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
@@ -535,5 +538,73 @@ class TenantsTest {
 
         assertThatTeamBGoesOn();
         a.own.awaitLock("many-199", "Ready", "Ready");
+    }
+
+    /** A node tells the operator in one reply on which namespaces' locks it votes. */
+    @Test
+    void aHugeMarkerOfOneTeamHidesNoVotesOfAnother() {
+        NodeSet nodes = a.nodes("payments");
+        String marker = key(nodes, "node");
+        List<NodeLogin> logins = IntStream.range(0, NODES.size())
+                .mapToObj(node -> new NodeLogin(nodes, node))
+                .toList();
+        List<String> before = logins.stream()
+                .map(login -> new String((byte[]) login.call("GET", marker), UTF_8))
+                .toList();
+        try {
+            logins.forEach(login ->
+                    assertThat(login.call("SET", marker, "x".repeat(1_048_000))).isInstanceOf(byte[].class));
+            awaitLoopOfClusterRedis(); // It reads the markers before its next round.
+
+            assertThatTeamBGoesOn();
+        } finally {
+            IntStream.range(0, NODES.size()).forEach(node -> logins.get(node).call("SET", marker, before.get(node)));
+            logins.forEach(NodeLogin::close);
+            cluster.inspectNodes();
+        }
+    }
+
+    /** {@code RoomForUsersTest} shows how many real namespaces fit. Here a few large users take their room. */
+    @Test
+    void aNamespaceBeyondTheLimitIsToldSoAndTheOthersGoOn() {
+        Tenant newcomer = cluster.newcomer;
+        List<String> hashes =
+                IntStream.range(0, 380).mapToObj(i -> NodeUser.hash("" + i)).toList();
+        changeUsers(users -> Stream.concat(
+                users,
+                IntStream.range(0, 40)
+                        .mapToObj(i -> new NodeUser("ns:large-" + i, Rights.FUNCTIONS, "large-" + i, hashes))));
+        try {
+            assertThatTeamBGoesOn();
+
+            newcomer.own.createLockOnCluster("payments", "{}");
+
+            newcomer.own.awaitLock("payments", "Ready", "ObjectRefused");
+            assertThat(newcomer.own.lockCondition("payments", "Ready").getMessage())
+                    .startsWith("the cluster's Redis has no room for another namespace");
+            assertThat(cluster.users()).doesNotContain(newcomer.name());
+            a.delete(Secret.class, CREDENTIALS);
+            awaitLoginOfA();
+        } finally {
+            changeUsers(users -> users.filter(user -> !user.name().startsWith("ns:large-")));
+        }
+        assertThatTeamBGoesOn();
+        newcomer.createReadyLock("orders", "{}");
+    }
+
+    private void changeUsers(UnaryOperator<Stream<NodeUser>> change) {
+        // The operator may write the Secret in between.
+        await().atMost(SOON)
+                .ignoreExceptionsInstanceOf(KubernetesClientException.class)
+                .untilAsserted(() -> {
+                    Secret record = Objects.requireNonNull(cluster.system.secret(RECORD));
+                    List<NodeUser> users = NodeUser.parse(SecretStore.value(record, "users.acl"));
+                    record.getData()
+                            .put(
+                                    "users.acl",
+                                    SecretStore.encode(NodeUser.file(
+                                            change.apply(users.stream()).toList())));
+                    cluster.system.client().resource(record).update();
+                });
     }
 }

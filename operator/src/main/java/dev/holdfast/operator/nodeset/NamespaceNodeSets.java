@@ -51,6 +51,10 @@ public final class NamespaceNodeSets {
 
     private static final Duration FIRST_LOOK = Duration.ofSeconds(10);
 
+    private static final String NO_ROOM =
+            "the cluster's Redis has no room for another namespace, because one Secret has"
+                    + " the users of all; give this namespace nodes of its own, then delete the lock and apply it again";
+
     private final Nodes nodes;
     private final Patience patience;
     private final LongSupplier nanoClock;
@@ -101,6 +105,11 @@ public final class NamespaceNodeSets {
                     .findAny();
         }
 
+        boolean hasRoomFor(String namespace) {
+            return user(namespace).isPresent()
+                    || !RoomForUsers.fitting(files, List.of(namespace)).isEmpty();
+        }
+
         boolean isComplete(String namespace) {
             return user(namespace)
                     .filter(user -> !user.passwordHashes().isEmpty() && secrets.hasCredentials(set, user))
@@ -122,8 +131,11 @@ public final class NamespaceNodeSets {
         if (cluster == null || !cluster.isAdmitted) {
             return new Waiting("NodeSetStarting", "the cluster's Redis is starting");
         }
-        if (!cluster.isComplete(namespace)) {
+        if (!cluster.isComplete(namespace) && cluster.hasRoomFor(namespace)) {
             cluster = create(namespace);
+        }
+        if (!cluster.hasRoomFor(namespace)) {
+            return new Waiting("ObjectRefused", NO_ROOM);
         }
         Optional<NodeUser> user = cluster.user(namespace);
         if (user.isEmpty()) {
@@ -199,8 +211,10 @@ public final class NamespaceNodeSets {
      * never used.
      */
     private List<NodeUser> admit(Cluster cluster, List<String> namespaces) {
-        Map<String, String> fresh = namespaces.stream()
+        List<String> without = namespaces.stream()
                 .filter(namespace -> cluster.user(namespace).isEmpty())
+                .toList();
+        Map<String, String> fresh = RoomForUsers.fitting(cluster.files, without).stream()
                 .collect(Collectors.toMap(_ -> UUID.randomUUID().toString(), Function.identity()));
         if (fresh.isEmpty()) {
             return List.of();

@@ -41,6 +41,9 @@ public final class SharedNodes {
     /** A node sends this many markers, or scans this many keys, in less than a millisecond. */
     private static final int BATCH = 500;
 
+    /** No marker is longer. A set's own user can write a larger one than a reply may have, so only so much is read. */
+    private static final String END_OF_MARKER = "1023";
+
     private final NodeSet nodes;
 
     /** @param nodes with the operator's credentials. All sets on them use their {@code maxLease} and {@code durable} */
@@ -162,9 +165,8 @@ public final class SharedNodes {
             Set<String> voting = new HashSet<>();
             for (int from = 0; from < all.size(); from += BATCH) {
                 List<String> some = all.subList(from, Math.min(from + BATCH, all.size()));
-                CommandArguments command = new CommandArguments(Command.MGET);
-                some.forEach(uid -> command.add(key(uid, "node")));
-                List<?> markers = (List<?>) connection.call(command);
+                some.forEach(uid -> connection.write(command(Command.GETRANGE, key(uid, "node"), "0", END_OF_MARKER)));
+                List<?> markers = connection.getMany(some.size());
                 for (int i = 0; i < some.size(); i++) {
                     if (markers.get(i) instanceof byte[] marker
                             && votes(new String(marker, UTF_8), some.get(i) + "/" + node, runId)) {

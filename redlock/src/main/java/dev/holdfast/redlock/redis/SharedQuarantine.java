@@ -145,8 +145,11 @@ public final class SharedQuarantine implements AutoCloseable {
                 return new Reply.Unreachable(failure);
             }
             Object answer;
+            boolean isConnected = false;
             try {
-                answer = connect().call(scripts.onNode(request, false));
+                NodeConnection open = connect();
+                isConnected = true;
+                answer = open.call(scripts.onNode(request, false));
             } catch (JedisDataException e) {
                 if (Failures.isNoScript(e)) {
                     disconnect(); // The next connection loads them.
@@ -154,9 +157,13 @@ public final class SharedQuarantine implements AutoCloseable {
                 return new Reply.Unreachable(Failures.describe(e));
             } catch (RuntimeException e) {
                 disconnect();
-                failure = Failures.describe(e);
-                failedAt = environment.now();
-                return new Reply.Unreachable(failure);
+                // A set's own values can make a reply too large. Only the next connection shows whether the node
+                // failed.
+                if (!isConnected) {
+                    failure = Failures.describe(e);
+                    failedAt = environment.now();
+                }
+                return new Reply.Unreachable(Failures.describe(e));
             }
             try {
                 return answer instanceof List<?> list ? Replies.parse(request, list) : Replies.done(request);

@@ -230,6 +230,32 @@ class SharedNodesTest {
         }
     }
 
+    /** A reply above a mebibyte ends the connection, which all sets share. */
+    @ParameterizedTest
+    @MethodSource("servers")
+    void hugeValuesOfSomeSetsDoNotAffectOthers(Path executable) throws Exception {
+        List<String> spoiled =
+                IntStream.range(0, 20).mapToObj(i -> "spoiled-" + i).toList();
+        Set<String> all =
+                Set.copyOf(Stream.concat(spoiled.stream(), Stream.of("idle")).toList());
+        try (SharedRedis redis = new SharedRedis(executable, 1, List.of(OPERATOR));
+                NodeConnection operator = redis.connect("operator", "operator-secret");
+                SharedQuarantine quarantine =
+                        new SharedQuarantine(redis.set("cluster", "operator", "operator-secret"))) {
+            for (String key : List.of("node", "max", "watch")) {
+                spoiled.forEach(uid -> call(operator, "SET", "holdfast:{" + uid + "}:" + key, "9".repeat(600_000)));
+            }
+            call(operator, "ZADD", "holdfast:{other-type}:node", "0", "member");
+            assertThat(redis.admin().voting(all)).containsExactly(new Outcome.Done<>(Set.of()));
+            assertThat(redis.admin().voting(Set.of("other-type"))).containsExactly(new Outcome.Done<>(Set.of()));
+
+            quarantine.watch(all);
+
+            await().atMost(SharedRedis.LEASE.multipliedBy(5))
+                    .until(() -> redis.admin().voting(all).equals(List.of(new Outcome.Done<>(Set.of("idle")))));
+        }
+    }
+
     @ParameterizedTest
     @MethodSource("servers")
     void deletingASetKeepsOtherSets(Path executable) throws Exception {
