@@ -18,6 +18,8 @@ import io.fabric8.kubernetes.client.KubernetesClient;
 import io.fabric8.kubernetes.client.KubernetesClientBuilder;
 import io.fabric8.kubernetes.client.dsl.base.PatchContext;
 import io.fabric8.kubernetes.client.dsl.base.PatchType;
+import io.fabric8.kubernetes.client.http.HttpClient;
+import io.fabric8.kubernetes.client.http.HttpRequest;
 import io.fabric8.kubernetes.client.utils.Serialization;
 import java.util.Objects;
 import java.util.Optional;
@@ -133,6 +135,20 @@ final class Tenant implements AutoCloseable {
 
     void delete(Class<? extends HasMetadata> kind, String object) {
         client.resources(kind).inNamespace(name()).withName(object).delete();
+    }
+
+    /**
+     * Sends JSON that the client's model cannot hold, and returns the answer.
+     *
+     * @param path with {@code %s} for the namespace
+     */
+    String send(String method, String path, String json) {
+        HttpClient http = client.getHttpClient();
+        HttpRequest request = http.newHttpRequestBuilder()
+                .uri(client.getMasterUrl() + path.replace("%s", name()))
+                .method(method, method.equals("PATCH") ? "application/merge-patch+json" : "application/json", json)
+                .build();
+        return http.sendAsync(request, String.class).join().body();
     }
 
     /** A value of the namespace's login on the cluster's Redis; empty if there is none. */

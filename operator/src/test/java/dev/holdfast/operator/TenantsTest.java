@@ -62,6 +62,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import redis.clients.jedis.exceptions.JedisAccessControlException;
 import redis.clients.jedis.exceptions.JedisConnectionException;
 
@@ -606,5 +608,32 @@ class TenantsTest {
                                             change.apply(users.stream()).toList())));
                     cluster.system.client().resource(record).update();
                 });
+    }
+
+    /** The API server keeps the record of field managers as a user writes it. One watch serves all namespaces. */
+    @ParameterizedTest
+    @CsvSource({"1500, 1", "1, 60000"})
+    void fieldsThatAreNestedDeeplyOrHaveLongNamesStopNoOtherTeam(int depth, int length) throws Exception {
+        String fields = ("{\"f:" + "x".repeat(length) + "\":").repeat(depth) + "{}" + "}".repeat(depth);
+        Map<String, String> objects = Map.of(
+                "api/v1/namespaces/%s/secrets/holdfast-odd-lock", "v1",
+                "api/v1/namespaces/%s/services/odd", "v1",
+                "api/v1/namespaces/%s/pods/odd", "v1",
+                "apis/holdfast.dev/v1alpha1/namespaces/%s/distributedlocks/odd", "holdfast.dev/v1alpha1");
+        a.createReadyLock("odd", EXPOSED);
+        a.run("odd", "odd", "10.1.1.2");
+        try {
+            objects.forEach((path, version) -> assertThat(a.send("PATCH", path, """
+                    {"metadata":{"managedFields":[{"manager":"odd","operation":"Update","apiVersion":"%s",
+                      "fieldsType":"FieldsV1","fieldsV1":%s}]}}""".formatted(version, fields)))
+                    .matches(answer -> answer.replaceAll("\\s", "").contains(fields), "has these fields"));
+
+            assertThatTeamBGoesOn();
+            cluster.stopOperator();
+            cluster.startOperator();
+            assertThatTeamBGoesOn();
+        } finally {
+            objects.keySet().stream().sorted().toList().reversed().forEach(path -> a.send("DELETE", path, "{}"));
+        }
     }
 }
