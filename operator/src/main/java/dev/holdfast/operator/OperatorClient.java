@@ -42,7 +42,9 @@ final class OperatorClient {
         @Override
         public KubernetesClientBuilder withConfig(Config config) {
             isConfigured = true;
-            return super.withConfig(TrimmingFactory.trimming(config));
+            // With HTTP/2, the JDK's client fails each request beyond the hundred that one connection may carry.
+            return super.withConfig(TrimmingFactory.trimming(
+                    new ConfigBuilder(config).withHttp2Disable(true).build()));
         }
 
         @Override

@@ -88,12 +88,8 @@ class OwnNodesTest {
         chart.ofKind(ValidatingAdmissionPolicy.class)
                 .forEach(policy -> policy.getSpec().setFailurePolicy("Fail"));
         chart.install(server.client());
-        // The first requests for so many namespaces exceed the streams of one HTTP/2 connection, and the loops start
-        // again.
         this.account = OperatorClient.builder()
-                .withConfig(server.configOf(Account.token(server.client()))
-                        .withHttp2Disable(true)
-                        .build())
+                .withConfig(server.configOf(Account.token(server.client())).build())
                 .build();
         this.replica = new OperatorApp(
                 OperatorConfig.read(Map.of(

@@ -103,6 +103,10 @@ rules:
   - apiGroups: [holdfast.dev]
     resources: [distributedlocks, redisnodesets]
     verbs: [get, list, watch]
+  # The set own of a namespace with the label holdfast.dev/nodes. RBAC cannot limit the creation to a name.
+  - apiGroups: [holdfast.dev]
+    resources: [redisnodesets]
+    verbs: [create]
   - apiGroups: [holdfast.dev]
     resources: [distributedlocks/status, redisnodesets/status]
     verbs: [patch]
@@ -441,6 +445,8 @@ spec:
               value: "{\"limits\":{\"memory\":\"160Mi\"},\"requests\":{\"cpu\":\"10m\",\"memory\":\"96Mi\"}}"
             - name: HOLDFAST_CLUSTER_NODE_SET
               value: "{\"nodes\":3,\"pods\":1000}"
+            - name: HOLDFAST_OWN_NODE_SET
+              value: "{\"nodes\":3}"
             - name: HOLDFAST_LOG_LEVEL
               value: "INFO"
             - name: HOLDFAST_SECRET_PROPAGATION_TIMEOUT
@@ -532,6 +538,73 @@ webhooks:
     failurePolicy: Ignore
     matchPolicy: Equivalent
     reinvocationPolicy: IfNeeded
+    sideEffects: None
+    timeoutSeconds: 5
+  # Gives a new lock the own nodes of its namespace. Only namespaces with the label depend on it.
+  - name: own-nodes.holdfast.dev
+    admissionReviewVersions: [v1]
+    clientConfig:
+      # The operator adds the caBundle.
+      service:
+        name: holdfast-webhook
+        namespace: holdfast-system
+        path: /mutate
+        port: 443
+    rules:
+      - apiGroups: [holdfast.dev]
+        apiVersions: [v1alpha1]
+        operations: [CREATE]
+        resources: [distributedlocks]
+        scope: Namespaced
+    namespaceSelector:
+      matchLabels:
+        holdfast.dev/nodes: own
+      matchExpressions:
+        - key: kubernetes.io/metadata.name
+          operator: NotIn
+          values:
+            - kube-system
+            - holdfast-system
+    matchConditions:
+      - name: names-no-node-set
+        expression: "!object.?spec.?nodeSet.hasValue()"
+    # Otherwise the lock would stay on the cluster's Redis for good.
+    failurePolicy: Fail
+    matchPolicy: Equivalent
+    sideEffects: None
+    timeoutSeconds: 5
+  # The file of such a lock has no nodeSet, so kubectl replace would remove it. The namespace may have lost its label since.
+  - name: keep-nodes.holdfast.dev
+    admissionReviewVersions: [v1]
+    clientConfig:
+      # The operator adds the caBundle.
+      service:
+        name: holdfast-webhook
+        namespace: holdfast-system
+        path: /mutate
+        port: 443
+    rules:
+      - apiGroups: [holdfast.dev]
+        apiVersions: [v1alpha1]
+        operations: [UPDATE]
+        resources: [distributedlocks]
+        scope: Namespaced
+    # It is enough that the old lock has the label.
+    objectSelector:
+      matchLabels:
+        holdfast.dev/nodes: own
+    namespaceSelector:
+      matchExpressions:
+        - key: kubernetes.io/metadata.name
+          operator: NotIn
+          values:
+            - kube-system
+            - holdfast-system
+    matchConditions:
+      - name: leaves-out-the-node-set
+        expression: oldObject.?spec.?nodeSet.hasValue() && !object.?spec.?nodeSet.hasValue()
+    failurePolicy: Fail
+    matchPolicy: Equivalent
     sideEffects: None
     timeoutSeconds: 5
 ---
@@ -1015,6 +1088,134 @@ spec:
         variables.subject + ' has a copied sidecar without the label holdfast.dev/inject: "true", so it takes no lock' +
         (variables.sidecarWaits ? ', and with WhenHeld its containers never start; run kubectl debug without --copy-to' : '')
 ---
+# Source: holdfast/templates/policies/namespace-label.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: holdfast-namespace-mistakes
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "VERSION"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-VERSION
+spec:
+  # The policy reads the keys of every namespace. If one has too many for CEL's cost limit, Holdfast must not stop it.
+  failurePolicy: Ignore
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [""]
+        apiVersions: [v1]
+        operations: [CREATE, UPDATE]
+        resources: [namespaces]
+  matchConditions:
+    # A key with a prefix that is nearly right may belong to another product, so it counts only with the value own.
+    - name: is-meant-for-holdfast
+      expression: >-
+        dyn(object).metadata.?labels.orValue({}).exists(key, key.startsWith('holdfast.dev/')) ||
+        (oldObject != null && 'holdfast.dev/nodes' in dyn(oldObject).metadata.?labels.orValue({})) ||
+        [dyn(object).metadata.?labels.orValue({}), dyn(object).metadata.?annotations.orValue({})]
+          .exists(texts, texts.exists(key, texts[key] == 'own' && key.matches('(?i)^((sidecar[.])?holdfast([.][a-z]+)?/|holdfast.dev/.|.?oldfast.dev/|.holdfast.dev/|ohldfast.dev/|h.?ldfast.dev/|h.oldfast.dev/|hlodfast.dev/|ho.?dfast.dev/|ho.ldfast.dev/|hodlfast.dev/|hol.?fast.dev/|hol.dfast.dev/|holfdast.dev/|hold.?ast.dev/|hold.fast.dev/|holdafst.dev/|holdf.?st.dev/|holdf.ast.dev/|holdfsat.dev/|holdfa.?t.dev/|holdfa.st.dev/|holdfats.dev/|holdfas.?.dev/|holdfas.t.dev/|holdfas.tdev/|holdfast.?dev/|holdfast..dev/|holdfastd.ev/|holdfast..?ev/|holdfast.edv/|holdfast.d.?v/|holdfast.d.ev/|holdfast.dve/|holdfast.de.?/|holdfast.de.v/|holdfast.de/v|holdfast.dev.?|holdfast.dev./)(nodes.|.?odes|.nodes|ondes|n.?des|n.odes|ndoes|no.?es|no.des|noeds|nod.?s|nod.es|nodse|node.?|node.s)$')))
+  variables:
+    - name: labels
+      expression: dyn(object).metadata.?labels.orValue({})
+    - name: oldLabels
+      expression: "oldObject == null ? dyn({}) : dyn(oldObject).metadata.?labels.orValue({})"
+    - name: unknown
+      expression: >-
+        variables.labels.filter(key, key != 'holdfast.dev/nodes' || !(variables.labels[key] in ['own', 'cluster']))
+    # Only what this request writes. An older mistake must not stop other changes of the namespace.
+    - name: misspelled
+      expression: >-
+        variables.unknown.filter(key,
+          (key.startsWith('holdfast.dev/') || variables.labels[key] == 'own') && key.matches('(?i)^((sidecar[.])?holdfast([.][a-z]+)?/|holdfast.dev/.|.?oldfast.dev/|.holdfast.dev/|ohldfast.dev/|h.?ldfast.dev/|h.oldfast.dev/|hlodfast.dev/|ho.?dfast.dev/|ho.ldfast.dev/|hodlfast.dev/|hol.?fast.dev/|hol.dfast.dev/|holfdast.dev/|hold.?ast.dev/|hold.fast.dev/|holdafst.dev/|holdf.?st.dev/|holdf.ast.dev/|holdfsat.dev/|holdfa.?t.dev/|holdfa.st.dev/|holdfats.dev/|holdfas.?.dev/|holdfas.t.dev/|holdfas.tdev/|holdfast.?dev/|holdfast..dev/|holdfastd.ev/|holdfast..?ev/|holdfast.edv/|holdfast.d.?v/|holdfast.d.ev/|holdfast.dve/|holdfast.de.?/|holdfast.de.v/|holdfast.de/v|holdfast.dev.?|holdfast.dev./)(nodes.|.?odes|.nodes|ondes|n.?des|n.odes|ndoes|no.?es|no.des|noeds|nod.?s|nod.es|nodse|node.?|node.s)$') &&
+          !(key in variables.oldLabels && variables.oldLabels[key] == variables.labels[key]))
+    - name: annotations
+      expression: dyn(object).metadata.?annotations.orValue({})
+    - name: misplaced
+      expression: >-
+        variables.annotations.filter(key, variables.annotations[key] == 'own' && key.matches('(?i)^((sidecar[.])?holdfast([.][a-z]+)?/|holdfast.dev/.|.?oldfast.dev/|.holdfast.dev/|ohldfast.dev/|h.?ldfast.dev/|h.oldfast.dev/|hlodfast.dev/|ho.?dfast.dev/|ho.ldfast.dev/|hodlfast.dev/|hol.?fast.dev/|hol.dfast.dev/|holfdast.dev/|hold.?ast.dev/|hold.fast.dev/|holdafst.dev/|holdf.?st.dev/|holdf.ast.dev/|holdfsat.dev/|holdfa.?t.dev/|holdfa.st.dev/|holdfats.dev/|holdfas.?.dev/|holdfas.t.dev/|holdfas.tdev/|holdfast.?dev/|holdfast..dev/|holdfastd.ev/|holdfast..?ev/|holdfast.edv/|holdfast.d.?v/|holdfast.d.ev/|holdfast.dve/|holdfast.de.?/|holdfast.de.v/|holdfast.de/v|holdfast.dev.?|holdfast.dev./)(nodes.|.?odes|.nodes|ondes|n.?des|n.odes|ndoes|no.?es|no.des|noeds|nod.?s|nod.es|nodse|node.?|node.s)$') &&
+          !(oldObject != null && key in dyn(oldObject).metadata.?annotations.orValue({})))
+  validations:
+    - expression: size(variables.misspelled) == 0
+      messageExpression: >-
+        'Holdfast does not know the label ' + string(variables.misspelled[0]) + '=' +
+        string(variables.labels[variables.misspelled[0]]) + '; write holdfast.dev/nodes=own for Redis nodes in this' +
+        ' namespace, or holdfast.dev/nodes=cluster for the default'
+      reason: Forbidden
+    - expression: size(variables.misplaced) == 0 || variables.labels[?'holdfast.dev/nodes'].orValue('') == 'own'
+      messageExpression: >-
+        'Holdfast does not read the annotation ' + string(variables.misplaced[0]) + '; set the label holdfast.dev/nodes=own'
+      reason: Forbidden
+---
+# Source: holdfast/templates/policies/namespace-label.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: holdfast-namespace-warnings
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "VERSION"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-VERSION
+spec:
+  # The policy reads the keys of every namespace. If one has too many for CEL's cost limit, Holdfast must not stop it.
+  failurePolicy: Ignore
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [""]
+        apiVersions: [v1]
+        operations: [CREATE, UPDATE]
+        resources: [namespaces]
+  matchConditions:
+    # A key with a prefix that is nearly right may belong to another product, so it counts only with the value own.
+    - name: is-meant-for-holdfast
+      expression: >-
+        dyn(object).metadata.?labels.orValue({}).exists(key, key.startsWith('holdfast.dev/')) ||
+        (oldObject != null && 'holdfast.dev/nodes' in dyn(oldObject).metadata.?labels.orValue({})) ||
+        [dyn(object).metadata.?labels.orValue({}), dyn(object).metadata.?annotations.orValue({})]
+          .exists(texts, texts.exists(key, texts[key] == 'own' && key.matches('(?i)^((sidecar[.])?holdfast([.][a-z]+)?/|holdfast.dev/.|.?oldfast.dev/|.holdfast.dev/|ohldfast.dev/|h.?ldfast.dev/|h.oldfast.dev/|hlodfast.dev/|ho.?dfast.dev/|ho.ldfast.dev/|hodlfast.dev/|hol.?fast.dev/|hol.dfast.dev/|holfdast.dev/|hold.?ast.dev/|hold.fast.dev/|holdafst.dev/|holdf.?st.dev/|holdf.ast.dev/|holdfsat.dev/|holdfa.?t.dev/|holdfa.st.dev/|holdfats.dev/|holdfas.?.dev/|holdfas.t.dev/|holdfas.tdev/|holdfast.?dev/|holdfast..dev/|holdfastd.ev/|holdfast..?ev/|holdfast.edv/|holdfast.d.?v/|holdfast.d.ev/|holdfast.dve/|holdfast.de.?/|holdfast.de.v/|holdfast.de/v|holdfast.dev.?|holdfast.dev./)(nodes.|.?odes|.nodes|ondes|n.?des|n.odes|ndoes|no.?es|no.des|noeds|nod.?s|nod.es|nodse|node.?|node.s)$')))
+  variables:
+    - name: labels
+      expression: dyn(object).metadata.?labels.orValue({})
+    - name: oldLabels
+      expression: "oldObject == null ? dyn({}) : dyn(oldObject).metadata.?labels.orValue({})"
+    - name: unknown
+      expression: >-
+        variables.labels.filter(key, key != 'holdfast.dev/nodes' || !(variables.labels[key] in ['own', 'cluster']))
+    # Only what this request writes. An older mistake must not stop other changes of the namespace.
+    - name: misspelled
+      expression: >-
+        variables.unknown.filter(key,
+          (key.startsWith('holdfast.dev/') || variables.labels[key] == 'own') && key.matches('(?i)^((sidecar[.])?holdfast([.][a-z]+)?/|holdfast.dev/.|.?oldfast.dev/|.holdfast.dev/|ohldfast.dev/|h.?ldfast.dev/|h.oldfast.dev/|hlodfast.dev/|ho.?dfast.dev/|ho.ldfast.dev/|hodlfast.dev/|hol.?fast.dev/|hol.dfast.dev/|holfdast.dev/|hold.?ast.dev/|hold.fast.dev/|holdafst.dev/|holdf.?st.dev/|holdf.ast.dev/|holdfsat.dev/|holdfa.?t.dev/|holdfa.st.dev/|holdfats.dev/|holdfas.?.dev/|holdfas.t.dev/|holdfas.tdev/|holdfast.?dev/|holdfast..dev/|holdfastd.ev/|holdfast..?ev/|holdfast.edv/|holdfast.d.?v/|holdfast.d.ev/|holdfast.dve/|holdfast.de.?/|holdfast.de.v/|holdfast.de/v|holdfast.dev.?|holdfast.dev./)(nodes.|.?odes|.nodes|ondes|n.?des|n.odes|ndoes|no.?es|no.des|noeds|nod.?s|nod.es|nodse|node.?|node.s)$') &&
+          !(key in variables.oldLabels && variables.oldLabels[key] == variables.labels[key]))
+    - name: ignored
+      expression: variables.unknown.filter(key, key.startsWith('holdfast.dev/') && !(key in variables.misspelled))
+    - name: isOwn
+      expression: variables.labels[?'holdfast.dev/nodes'].orValue('') == 'own'
+    - name: wasOwn
+      expression: variables.oldLabels[?'holdfast.dev/nodes'].orValue('') == 'own'
+    - name: isServed
+      expression: >-
+        !(object.metadata.name in ['kube-system', 'holdfast-system'])
+  validations:
+    - expression: size(variables.ignored) == 0
+      messageExpression: >-
+        'this version of Holdfast ignores the label ' + string(variables.ignored[0]) + '=' +
+        string(variables.labels[variables.ignored[0]]) + '; on a namespace, it reads only holdfast.dev/nodes=own'
+    - expression: "!variables.isOwn || variables.isServed"
+      message: >-
+        Holdfast does not serve this namespace, so the label holdfast.dev/nodes has no effect
+    - expression: oldObject == null || !variables.isServed || !variables.isOwn || variables.wasOwn
+      message: >-
+        only new locks get this namespace's own Redis nodes; to move a lock that exists, scale its pods to zero, delete it
+        and apply it again
+    - expression: "!variables.isServed || !variables.wasOwn || variables.isOwn || size(variables.misspelled) > 0"
+      message: >-
+        locks that exist stay on this namespace's own Redis nodes, and new locks use the cluster's Redis; scale the pods
+        of a lock to zero before you delete it and apply it again
+---
 # Source: holdfast/templates/policies/own-condition.yaml
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
@@ -1087,6 +1288,23 @@ spec:
         variables.newConditions.all(c, !c.type.startsWith('holdfast.dev/') || c.type in variables.locks)
       message: a workload may set only the conditions of the locks in its pod's annotation holdfast.dev/locks
       reason: Forbidden
+    # Only what changes counts. Otherwise an older condition could keep a sidecar from giving up its lock.
+    - expression: >-
+        size(variables.newConditions) <= size(variables.oldConditions) ||
+        size(variables.newConditions.filter(c, c.type.startsWith('holdfast.dev/'))) <= 64
+      message: a pod has at most 64 conditions holdfast.dev/<lock>
+      reason: Forbidden
+    - expression: >-
+        variables.newConditions.all(c,
+          (size(c.?message.orValue('')) <= 1024 && size(c.?reason.orValue('')) <= 128 && size(c.?status.orValue('')) <= 16) ||
+          c in variables.oldConditions)
+      message: a condition has at most 1024 characters in its message, 128 in its reason and 16 in its status
+      reason: Forbidden
+    - expression: >-
+        variables.newAnnotations.all(k, !k.startsWith('fencing-token.holdfast.dev/') || size(variables.newAnnotations[k]) <= 64 ||
+          (k in variables.oldAnnotations && variables.newAnnotations[k] == variables.oldAnnotations[k]))
+      message: the annotation of a fencing token has at most 64 characters
+      reason: Forbidden
     - expression: >-
         variables.newStatus.all(k, k == 'conditions' ||
           (k in variables.oldStatus && variables.newStatus[k] == variables.oldStatus[k])) &&
@@ -1101,6 +1319,149 @@ spec:
           (k in variables.oldAnnotations && variables.newAnnotations[k] == variables.oldAnnotations[k])) &&
         variables.oldAnnotations.all(k, k in variables.tokens || k in variables.newAnnotations)
       message: a workload may not change its pod's metadata through the status
+      reason: Forbidden
+---
+# Source: holdfast/templates/policies/own-nodes.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: holdfast-lock-bound
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "VERSION"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-VERSION
+spec:
+  # During an upgrade, a replica of an older version may answer the webhook. It admits the lock without a change.
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [holdfast.dev]
+        apiVersions: [v1alpha1]
+        operations: [CREATE]
+        resources: [distributedlocks]
+    namespaceSelector:
+      matchLabels:
+        holdfast.dev/nodes: own
+      matchExpressions:
+        - key: kubernetes.io/metadata.name
+          operator: NotIn
+          values:
+            - kube-system
+            - holdfast-system
+  validations:
+    - expression: object.?spec.?nodeSet.hasValue() || object.metadata.?labels[?'holdfast.dev/nodes'].orValue('') == 'cluster'
+      message: >-
+        this namespace has the label holdfast.dev/nodes=own, but the operator gave the lock no nodes; apply it again when
+        the upgrade of Holdfast is complete (kubectl -n holdfast-system rollout status deployment/holdfast-operator)
+      reason: Forbidden
+---
+# Source: holdfast/templates/policies/own-nodes.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: holdfast-lock-label
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "VERSION"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-VERSION
+spec:
+  # The operator creates a node set for a lock with this label. The right to write locks must not be enough for that.
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [holdfast.dev]
+        apiVersions: [v1alpha1]
+        operations: [CREATE, UPDATE]
+        resources: [distributedlocks]
+    objectSelector:
+      matchLabels:
+        holdfast.dev/nodes: own
+  matchConditions:
+    - name: adds-the-label
+      expression: oldObject == null || oldObject.metadata.?labels[?'holdfast.dev/nodes'].orValue('') != 'own'
+  validations:
+    - expression: namespaceObject.metadata.?labels[?'holdfast.dev/nodes'].orValue('') == 'own'
+      messageExpression: >-
+        'the label holdfast.dev/nodes belongs on the namespace; remove it from the lock, or run kubectl label namespace ' +
+        request.namespace + ' holdfast.dev/nodes=own'
+      reason: Forbidden
+---
+# Source: holdfast/templates/policies/own-nodes.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: holdfast-lock-warnings
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "VERSION"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-VERSION
+spec:
+  # The policy only warns.
+  failurePolicy: Ignore
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [holdfast.dev]
+        apiVersions: [v1alpha1]
+        operations: [CREATE, UPDATE]
+        resources: [distributedlocks]
+    namespaceSelector:
+      matchLabels:
+        holdfast.dev/nodes: own
+      matchExpressions:
+        - key: kubernetes.io/metadata.name
+          operator: NotIn
+          values:
+            - kube-system
+            - holdfast-system
+  validations:
+    - expression: >-
+        object.?spec.?nodeSet.hasValue() ||
+        (oldObject == null && object.metadata.?labels[?'holdfast.dev/nodes'].orValue('') != 'cluster')
+      messageExpression: >-
+        'lock ' + object.metadata.name + " stays on the cluster's Redis, because " +
+        (oldObject == null ? 'its pods run there' : 'a lock never changes its nodes') +
+        "; to move it to this namespace's own nodes, scale its pods to zero, delete it and apply it again"
+---
+# Source: holdfast/templates/policies/own-nodes.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: holdfast-own-nodes-in-use
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "VERSION"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-VERSION
+spec:
+  # Without its nodes, a lock stops until all its pods are gone. That gives no second holder, so the policy may fail open.
+  failurePolicy: Ignore
+  # The policy runs once for each lock that the webhook has bound to the set.
+  paramKind:
+    apiVersion: holdfast.dev/v1alpha1
+    kind: DistributedLock
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [holdfast.dev]
+        apiVersions: [v1alpha1]
+        operations: [DELETE]
+        resources: [redisnodesets]
+  matchConditions:
+    - name: is-the-set-own
+      expression: oldObject.metadata.name == 'own'
+  validations:
+    # A namespace that is being deleted takes its locks along.
+    - expression: >-
+        params.spec.?nodeSet.orValue('') != 'own' || params.?status.?candidates.orValue(0) == 0 ||
+        has(namespaceObject.metadata.deletionTimestamp)
+      messageExpression: >-
+        'pods of lock ' + params.metadata.name + ' run on RedisNodeSet own, and would lose the lock; scale them to zero first'
       reason: Forbidden
 ---
 # Source: holdfast/templates/policies/readable-credentials.yaml
@@ -1338,6 +1699,36 @@ spec:
   policyName: holdfast-workload-warnings
   validationActions: [Warn]
 ---
+# Source: holdfast/templates/policies/namespace-label.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: holdfast-namespace-mistakes
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "VERSION"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-VERSION
+spec:
+  policyName: holdfast-namespace-mistakes
+  validationActions: [Deny]
+---
+# Source: holdfast/templates/policies/namespace-label.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: holdfast-namespace-warnings
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "VERSION"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-VERSION
+spec:
+  policyName: holdfast-namespace-warnings
+  validationActions: [Warn]
+---
 # Source: holdfast/templates/policies/own-condition.yaml
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
@@ -1351,6 +1742,71 @@ metadata:
     helm.sh/chart: holdfast-VERSION
 spec:
   policyName: holdfast-own-condition
+  validationActions: [Deny]
+---
+# Source: holdfast/templates/policies/own-nodes.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: holdfast-lock-bound
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "VERSION"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-VERSION
+spec:
+  policyName: holdfast-lock-bound
+  validationActions: [Deny]
+---
+# Source: holdfast/templates/policies/own-nodes.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: holdfast-lock-label
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "VERSION"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-VERSION
+spec:
+  policyName: holdfast-lock-label
+  validationActions: [Deny]
+---
+# Source: holdfast/templates/policies/own-nodes.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: holdfast-lock-warnings
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "VERSION"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-VERSION
+spec:
+  policyName: holdfast-lock-warnings
+  validationActions: [Warn]
+---
+# Source: holdfast/templates/policies/own-nodes.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: holdfast-own-nodes-in-use
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "VERSION"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-VERSION
+spec:
+  policyName: holdfast-own-nodes-in-use
+  paramRef:
+    selector:
+      matchLabels:
+        holdfast.dev/nodes: own
+    parameterNotFoundAction: Allow
   validationActions: [Deny]
 ---
 # Source: holdfast/templates/policies/readable-credentials.yaml

@@ -67,6 +67,10 @@ rules:
   - apiGroups: [holdfast.dev]
     resources: [distributedlocks, redisnodesets]
     verbs: [get, list, watch]
+  # The set own of a namespace with the label holdfast.dev/nodes. RBAC cannot limit the creation to a name.
+  - apiGroups: [holdfast.dev]
+    resources: [redisnodesets]
+    verbs: [create]
   - apiGroups: [holdfast.dev]
     resources: [distributedlocks/status, redisnodesets/status]
     verbs: [patch]
@@ -398,6 +402,8 @@ spec:
               value: "{\"limits\":{\"memory\":\"160Mi\"},\"requests\":{\"cpu\":\"10m\",\"memory\":\"96Mi\"}}"
             - name: HOLDFAST_CLUSTER_NODE_SET
               value: "{\"nodes\":3,\"pods\":1000}"
+            - name: HOLDFAST_OWN_NODE_SET
+              value: "{\"nodes\":3}"
             - name: HOLDFAST_LOG_LEVEL
               value: "INFO"
             - name: HOLDFAST_SECRET_PROPAGATION_TIMEOUT
@@ -508,5 +514,80 @@ webhooks:
     failurePolicy: Fail
     matchPolicy: Equivalent
     reinvocationPolicy: IfNeeded
+    sideEffects: None
+    timeoutSeconds: 5
+  # Gives a new lock the own nodes of its namespace. Only namespaces with the label depend on it.
+  - name: own-nodes.holdfast.dev
+    admissionReviewVersions: [v1]
+    clientConfig:
+      caBundle: LS0tLS1CRUdJTiBDRVJUSUZJQ0FURS0tLS0tCk1JSUJzekNDQVZtZ0F3SUJBZ0lVUTBaTFNFRk9WQ0JCSUZKRlFVd2dUMDVGSUFBQUFBQUFBREFLQmdncWhrak8KLS0tLS1FTkQgQ0VSVElGSUNBVEUtLS0tLQo=
+      service:
+        name: holdfast-webhook
+        namespace: holdfast-system
+        path: /mutate
+        port: 443
+    rules:
+      - apiGroups: [holdfast.dev]
+        apiVersions: [v1alpha1]
+        operations: [CREATE]
+        resources: [distributedlocks]
+        scope: Namespaced
+    namespaceSelector:
+      matchLabels:
+        holdfast.dev/nodes: own
+      matchExpressions:
+        - key: kubernetes.io/metadata.name
+          operator: NotIn
+          values:
+            - kube-system
+            - holdfast-system
+        - key: kubernetes.io/metadata.name
+          operator: In
+          values:
+            - shop
+    matchConditions:
+      - name: names-no-node-set
+        expression: "!object.?spec.?nodeSet.hasValue()"
+    # Otherwise the lock would stay on the cluster's Redis for good.
+    failurePolicy: Fail
+    matchPolicy: Equivalent
+    sideEffects: None
+    timeoutSeconds: 5
+  # The file of such a lock has no nodeSet, so kubectl replace would remove it. The namespace may have lost its label since.
+  - name: keep-nodes.holdfast.dev
+    admissionReviewVersions: [v1]
+    clientConfig:
+      caBundle: LS0tLS1CRUdJTiBDRVJUSUZJQ0FURS0tLS0tCk1JSUJzekNDQVZtZ0F3SUJBZ0lVUTBaTFNFRk9WQ0JCSUZKRlFVd2dUMDVGSUFBQUFBQUFBREFLQmdncWhrak8KLS0tLS1FTkQgQ0VSVElGSUNBVEUtLS0tLQo=
+      service:
+        name: holdfast-webhook
+        namespace: holdfast-system
+        path: /mutate
+        port: 443
+    rules:
+      - apiGroups: [holdfast.dev]
+        apiVersions: [v1alpha1]
+        operations: [UPDATE]
+        resources: [distributedlocks]
+        scope: Namespaced
+    # It is enough that the old lock has the label.
+    objectSelector:
+      matchLabels:
+        holdfast.dev/nodes: own
+    namespaceSelector:
+      matchExpressions:
+        - key: kubernetes.io/metadata.name
+          operator: NotIn
+          values:
+            - kube-system
+            - holdfast-system
+        - key: kubernetes.io/metadata.name
+          operator: In
+          values:
+            - shop
+    matchConditions:
+      - name: leaves-out-the-node-set
+        expression: oldObject.?spec.?nodeSet.hasValue() && !object.?spec.?nodeSet.hasValue()
+    failurePolicy: Fail
+    matchPolicy: Equivalent
     sideEffects: None
     timeoutSeconds: 5

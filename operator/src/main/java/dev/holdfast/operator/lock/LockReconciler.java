@@ -7,6 +7,7 @@ import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.ApplyErrors;
 import dev.holdfast.operator.EventRecorder;
 import dev.holdfast.operator.ManagedResources;
+import dev.holdfast.operator.TidyEventSource;
 import dev.holdfast.operator.UnknownValues;
 import dev.holdfast.operator.nodeset.LockNodes;
 import dev.holdfast.operator.nodeset.NodeSetReconciler;
@@ -235,7 +236,7 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
     public List<EventSource<?, DistributedLock>> prepareEventSources(EventSourceContext<DistributedLock> context) {
         List<EventSource<?, DistributedLock>> sources = new ArrayList<>(
                 EventSourceUtils.dependentEventSources(context, secrets, services, endpoints, roleBindings));
-        InformerEventSource<Pod, DistributedLock> pods = new InformerEventSource<>(
+        InformerEventSource<Pod, DistributedLock> pods = new TidyEventSource<>(
                 InformerEventSourceConfiguration.from(Pod.class, DistributedLock.class)
                         .withLabelSelector(PodContract.INJECT_LABEL + "=true")
                         .withInformerListLimit(NodeSetReconciler.PAGE_SIZE)
@@ -247,7 +248,7 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
         var informer = context.getControllerConfiguration().getInformerConfig();
         Set<String> namespaces =
                 informer.watchAllNamespaces() ? informer.getNamespaces() : nodeSets.watched(informer.getNamespaces());
-        sources.add(new InformerEventSource<>(
+        sources.add(new TidyEventSource<>(
                 InformerEventSourceConfiguration.from(RedisNodeSet.class, DistributedLock.class)
                         .withNamespaces(namespaces)
                         .withInformerListLimit(NodeSetReconciler.PAGE_SIZE)

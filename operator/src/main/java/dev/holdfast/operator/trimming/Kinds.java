@@ -163,8 +163,9 @@ final class Kinds {
                 .andRest();
         Shape annotations =
                 fields().with(text(16 * KIB), "holdfast.dev/rotate-credentials").with(NAME, "holdfast.dev/applied");
+        Shape labels = fields().with(WORD, PodContract.NODES_LABEL);
         return new Resource(
-                STATUS.with(IDENTITY.with(annotations, "annotations"), "metadata")
+                STATUS.with(IDENTITY.with(annotations, "annotations").with(labels, "labels"), "metadata")
                         .with(spec, "spec")
                         .with(status, "status"),
                 room,
