@@ -11,8 +11,6 @@ import dev.holdfast.redlock.redis.FreePorts;
 import io.fabric8.kubernetes.api.model.Secret;
 import io.fabric8.kubernetes.api.model.admissionregistration.v1.MutatingWebhookConfiguration;
 import io.fabric8.kubernetes.api.model.rbac.ClusterRole;
-import io.fabric8.kubernetes.client.dsl.base.PatchContext;
-import io.fabric8.kubernetes.client.dsl.base.PatchType;
 import io.fabric8.kubernetes.client.utils.Serialization;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -137,11 +135,8 @@ final class SharedInstallation implements AutoCloseable {
 
     /** Makes the operator inspect the nodes now. Otherwise it does every 30 seconds while they are well. */
     void inspectNodes() {
-        server.client()
-                .resource(system.nodeSet("cluster"))
-                .patch(
-                        PatchContext.of(PatchType.JSON_MERGE),
-                        "{\"metadata\":{\"annotations\":{\"holdfast.dev/look\":\"" + System.nanoTime() + "\"}}}");
+        // Each change of a namespace's login starts the loop of the cluster's Redis, which removes this key again.
+        b.change(Secret.class, Tenant.CREDENTIALS, "{\"data\":{\"inspect\":\"eA==\"}}");
     }
 
     /** The file with the users of the nodes. */

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.operator.nodeset.SecretStore;
 import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.Acquisition.Acquired;
 import dev.holdfast.redlock.Acquisition.NoQuorum;
@@ -17,11 +18,15 @@ import dev.holdfast.redlock.NodeStatus.State;
 import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.redis.NodeLogin;
 import dev.holdfast.redlock.redis.NodeSet;
+import dev.holdfast.redlock.redis.NodeSet.Credentials;
+import dev.holdfast.redlock.redis.NodeSet.Security;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.Secret;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -183,23 +188,18 @@ class SharedOutagesTest {
             Lease lease = acquire(sidecar, "payments");
             Lease released = acquire(sidecar, "report");
 
-            await().atMost(SOON).until(() -> {
-                filler.fill();
-                return tryToAcquire(sidecar, "key-" + System.nanoTime()) instanceof NoQuorum refusal
-                        && refusal.toString().contains("out of memory");
-            });
+            filler.fill();
+            lowerMemoryLimit(b.nodes("payments"));
 
-            for (int round = 0; round < 3; round++) {
-                filler.fill();
-                awaitRenewal(lease);
-            }
+            assertThat(tryToAcquire(sidecar, "another")).isInstanceOf(NoQuorum.class);
+            await().atMost(SOON)
+                    .until(() -> tryToAcquire(sidecar, "another").toString().contains("out of memory"));
+            awaitRenewal(lease);
             assertThat(released.release().get()).isTrue();
-            await().atMost(SOON).until(() -> {
-                filler.fill();
-                cluster.inspectNodes();
-                return cluster.system.nodeSet("cluster").getStatus().nodes().stream()
-                        .allMatch(node -> String.valueOf(node.reason()).contains("it refuses to write: OOM"));
-            });
+            cluster.inspectNodes();
+            await().atMost(SOON)
+                    .until(() -> cluster.system.nodeSet("cluster").getStatus().nodes().stream()
+                            .allMatch(node -> String.valueOf(node.reason()).contains("it refuses to write: OOM")));
             assertThat(cluster.system.nodeSetCondition("cluster", "Ready").getReason())
                     .isEqualTo("NoQuorum");
             assertThat(b.own.lockCondition("payments", "Ready").getStatus()).isEqualTo("True");
@@ -210,6 +210,19 @@ class SharedOutagesTest {
             lease.close();
         }
         awaitAllVotesForAll();
+    }
+
+    /** From 6 MiB to 5. Otherwise each connection that ends would make room for some keys again. */
+    private void lowerMemoryLimit(NodeSet set) {
+        Secret record = Objects.requireNonNull(cluster.system.secret(SharedInstallation.RECORD));
+        Credentials operator = new Credentials("operator", SecretStore.value(record, "operator-password"));
+        Security security = new Security(() -> Optional.of(operator), Optional.empty());
+        NodeSet all = NodeSet.managed("cluster", "any", set.nodes(), LEASE, false, security);
+        for (int node = 0; node < NODES.size(); node++) {
+            try (NodeLogin login = new NodeLogin(all, node)) {
+                assertThat(login.call("CONFIG", "SET", "maxmemory", "5mb")).isInstanceOf(byte[].class);
+            }
+        }
     }
 
     /** Writes keys of one namespace to all nodes. */
@@ -226,7 +239,7 @@ class SharedOutagesTest {
                     .toList();
         }
 
-        /** Until not even one byte fits. Each connection that ends makes a little room again. */
+        /** Until not even one byte fits. */
         void fill() {
             for (NodeLogin node : nodes) {
                 for (int size = 100_000; size > 0; size /= 10) {
