@@ -37,7 +37,7 @@ public final class ManagedResources<R extends HasMetadata, P extends HasMetadata
      * How many objects a list request returns. They are trimmed while they arrive, but the API server must prepare a
      * page of the largest objects before the request times out.
      */
-    public static final long PAGE_SIZE = 50;
+    public static final long PAGE_SIZE = 20;
 
     /** If an object is forgotten, it is applied once more, which changes nothing. */
     private static final int MOST_REMEMBERED = 2048;
