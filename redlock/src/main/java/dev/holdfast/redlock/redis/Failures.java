@@ -18,7 +18,7 @@ final class Failures {
     /** How the errors of Redis begin, and what they mean. The first that fits counts. */
     private static final List<Map.Entry<String, String>> ERRORS = List.of(
             Map.entry("NOAUTH", "it needs a password"),
-            Map.entry("WRONGPASS", "the user or the password is wrong"),
+            Map.entry("WRONGPASS", "check the user and the password"),
             Map.entry("NOPERM", "the user lacks a right; see ACL LOG on the node"),
             Map.entry("DENIED", "it runs in protected mode"),
             Map.entry("LOADING", "it is loading its data"),
