@@ -161,8 +161,9 @@ final class Kinds {
         Fields status = fields().with(items(32, condition), "conditions")
                 .with(items(1000, holder), "holders")
                 .andRest();
+        // Any annotation of Holdfast makes the operator look at a node set again.
         Shape annotations =
-                fields().with(text(16 * KIB), "holdfast.dev/rotate-credentials").with(NAME, "holdfast.dev/applied");
+                OWN_KEYS.with(text(16 * KIB), "holdfast.dev/rotate-credentials").with(NAME, "holdfast.dev/applied");
         Shape labels = fields().with(WORD, PodContract.NODES_LABEL);
         return new Resource(
                 STATUS.with(IDENTITY.with(annotations, "annotations").with(labels, "labels"), "metadata")
