@@ -6,10 +6,12 @@ import static org.awaitility.Awaitility.await;
 import dev.holdfast.e2e.Leaders.Leader;
 import java.time.Duration;
 import java.time.Instant;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Makes mistakes with the endpoints of external nodes, while pods work under a lock on them. */
 @OnCluster
+@Tag("nightly")
 class ExternalNodesE2eTest extends EachInItsNamespace {
 
     ExternalNodesE2eTest(Installation installation) {

@@ -15,12 +15,14 @@ import java.util.Optional;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestInstance.Lifecycle;
 
 /** Checks that Jobs never overlap, although their containers do not know about the lock. */
 @OnCluster
+@Tag("nightly")
 @TestInstance(Lifecycle.PER_CLASS)
 class JobMutexE2eTest {
 

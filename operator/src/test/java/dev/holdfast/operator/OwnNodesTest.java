@@ -66,6 +66,7 @@ class OwnNodesTest {
 
     private final ApiServer server;
     private final Path directory;
+    private final List<TestNamespace> served;
     /** Served namespaces that no test has used yet. */
     private final Deque<TestNamespace> unused = new ArrayDeque<>();
     /** A served namespace without the label, which tests change only in dry runs. */
@@ -78,9 +79,10 @@ class OwnNodesTest {
     OwnNodesTest(ApiServer server, @TempDir Path directory) {
         this.server = server;
         this.directory = directory;
-        Stream.generate(() -> TestNamespace.create(server.client()))
+        this.served = Stream.generate(() -> TestNamespace.create(server.client()))
                 .limit(TEAMS)
-                .forEach(unused::add);
+                .toList();
+        unused.addAll(served);
         String[] watched = unused.stream().map(TestNamespace::name).toArray(String[]::new);
         this.plain = unused.pop();
         this.chart = Chart.render(watched);
@@ -126,6 +128,8 @@ class OwnNodesTest {
         account.close();
         server.client().resource(localService()).delete();
         chart.uninstall(server.client());
+        // The operators of other tests would meet a quota here, and Secrets that no garbage collector has deleted.
+        served.forEach(TestNamespace::delete);
     }
 
     @Test
