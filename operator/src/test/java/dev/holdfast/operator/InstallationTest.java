@@ -4,8 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.awaitility.Awaitility.await;
 
-import io.fabric8.kubernetes.api.model.Service;
-import io.fabric8.kubernetes.api.model.ServiceBuilder;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -45,7 +43,7 @@ class InstallationTest {
     @Test
     void theWebhookRefusesAPodThatNamesNoLock() throws Exception {
         KubernetesClient client = server.client();
-        client.resource(localService()).serverSideApply();
+        client.resource(Webhooks.localService()).serverSideApply();
         try (OperatorProcess operator = OperatorProcess.start(
                 server, directory, "holdfast-operator-1", Map.of("HOLDFAST_WATCH_NAMESPACES", namespace.name()))) {
             client.admissionRegistration()
@@ -64,7 +62,7 @@ class InstallationTest {
 
             await().atMost(SOON).untilAsserted(() -> assertThat(refusal()).contains("names no lock"));
         } finally {
-            client.resource(localService()).delete();
+            client.resource(Webhooks.localService()).delete();
         }
     }
 
@@ -85,19 +83,5 @@ class InstallationTest {
                 "-l",
                 "holdfast.dev/inject=true",
                 "--dry-run=server")));
-    }
-
-    /** The API server reaches this machine under the name in the certificate. */
-    private static Service localService() {
-        return new ServiceBuilder()
-                .withNewMetadata()
-                .withNamespace(Chart.NAMESPACE)
-                .withName("holdfast-webhook")
-                .endMetadata()
-                .withNewSpec()
-                .withType("ExternalName")
-                .withExternalName("localhost")
-                .endSpec()
-                .build();
     }
 }

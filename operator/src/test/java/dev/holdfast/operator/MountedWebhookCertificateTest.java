@@ -12,8 +12,6 @@ import dev.holdfast.operator.webhook.HttpsClient;
 import io.fabric8.kubernetes.api.model.Container;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.PodBuilder;
-import io.fabric8.kubernetes.api.model.Service;
-import io.fabric8.kubernetes.api.model.ServiceBuilder;
 import io.fabric8.kubernetes.api.model.admissionregistration.v1.WebhookClientConfig;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import io.fabric8.kubernetes.client.KubernetesClientBuilder;
@@ -72,7 +70,7 @@ class MountedWebhookCertificateTest {
                 "webhook.failurePolicy", "Fail",
                 "watchNamespaces[0]", namespace.name()));
         chart.install(server.client());
-        server.client().resource(localService()).serverSideApply();
+        server.client().resource(Webhooks.localService()).serverSideApply();
         authority = OtherAuthority.create();
         secret = new MountedSecret(directory.resolve("certificate"));
         began = Instant.now();
@@ -98,20 +96,6 @@ class MountedWebhookCertificateTest {
                 .withName(SERVICE)
                 .delete();
         chart.uninstall(server.client());
-    }
-
-    /** The API server reaches this machine under the name in the certificate. */
-    private static Service localService() {
-        return new ServiceBuilder()
-                .withNewMetadata()
-                .withNamespace(Chart.NAMESPACE)
-                .withName(SERVICE)
-                .endMetadata()
-                .withNewSpec()
-                .withType("ExternalName")
-                .withExternalName("localhost")
-                .endSpec()
-                .build();
     }
 
     private void editWebhook(Consumer<WebhookClientConfig> edit) {

@@ -9,8 +9,6 @@ import dev.holdfast.crds.PodContract;
 import dev.holdfast.crds.RedisNodeSet;
 import io.fabric8.kubernetes.api.model.ContainerStatusBuilder;
 import io.fabric8.kubernetes.api.model.Pod;
-import io.fabric8.kubernetes.api.model.Service;
-import io.fabric8.kubernetes.api.model.ServiceBuilder;
 import io.fabric8.kubernetes.api.model.admissionregistration.v1.MutatingWebhook;
 import io.fabric8.kubernetes.api.model.admissionregistration.v1.ValidatingAdmissionPolicy;
 import io.fabric8.kubernetes.client.KubernetesClient;
@@ -110,7 +108,7 @@ class OwnNodesTest {
 
     @BeforeAll
     void start() throws Exception {
-        server.client().resource(localService()).serverSideApply();
+        server.client().resource(Webhooks.localService()).serverSideApply();
         replica.start();
         await().atMost(SOON.multipliedBy(2)).until(() -> replica.obstacles().isEmpty() && replica.isLeading());
         editWebhooks(this::pointAtTheReplica);
@@ -126,7 +124,7 @@ class OwnNodesTest {
     void stop() {
         replica.close();
         account.close();
-        server.client().resource(localService()).delete();
+        server.client().resource(Webhooks.localService()).delete();
         chart.uninstall(server.client());
         // The operators of other tests would meet a quota here, and Secrets that no garbage collector has deleted.
         served.forEach(TestNamespace::delete);
@@ -463,19 +461,5 @@ class OwnNodesTest {
                     configuration.getWebhooks().forEach(edit);
                     return configuration;
                 });
-    }
-
-    /** The API server reaches this machine under the name in the certificate. */
-    private static Service localService() {
-        return new ServiceBuilder()
-                .withNewMetadata()
-                .withNamespace(Chart.NAMESPACE)
-                .withName("holdfast-webhook")
-                .endMetadata()
-                .withNewSpec()
-                .withType("ExternalName")
-                .withExternalName("localhost")
-                .endSpec()
-                .build();
     }
 }

@@ -1,9 +1,11 @@
 package dev.holdfast.operator;
 
+import io.fabric8.kubernetes.api.model.Service;
+import io.fabric8.kubernetes.api.model.ServiceBuilder;
 import java.nio.charset.StandardCharsets;
 import java.util.Base64;
 
-/** The webhook's CA and reviews, as an API server has them. */
+/** The webhook's CA, Service and reviews, as an API server has them. */
 final class Webhooks {
 
     private Webhooks() {}
@@ -23,6 +25,20 @@ final class Webhooks {
                                 .getClientConfig()
                                 .getCaBundle()),
                 StandardCharsets.UTF_8);
+    }
+
+    /** The API server reaches this machine under the name in the certificate. */
+    static Service localService() {
+        return new ServiceBuilder()
+                .withNewMetadata()
+                .withNamespace(Chart.NAMESPACE)
+                .withName("holdfast-webhook")
+                .endMetadata()
+                .withNewSpec()
+                .withType("ExternalName")
+                .withExternalName("localhost")
+                .endSpec()
+                .build();
     }
 
     /** For a new pod that names a lock. */
