@@ -140,7 +140,7 @@ final class Attempt {
     /** Once the lock is acquired, the lease decides whether an acknowledgement still counts. */
     private void acknowledge(int node, Tick sent, Tick now) {
         if (lease == null) {
-            claim.acknowledge(node, sent, now, timing);
+            claim.acknowledge(node, sent, now, timing, _ -> {});
         } else {
             lease.acknowledge(node, sent, now, timing);
         }

@@ -1,5 +1,7 @@
 package dev.holdfast.redlock;
 
+import java.time.Duration;
+import java.util.concurrent.atomic.AtomicLong;
 import dev.holdfast.redlock.ExternalNode.Voter;
 import dev.holdfast.redlock.Lease.Departure;
 import dev.holdfast.redlock.Members.Member;
@@ -10,8 +12,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The identity of one acquisition on the nodes. It contains an id that is never used again, the number of its last
- * operation, and the last acknowledgement of each node. The attempt passes it on to the lease. Only {@link #remaining}
- * and {@link #remainingOn} may be called outside of tasks.
+ * operation, and the last acknowledgement of each node. The attempt passes it on to the lease. Only methods that change
+ * nothing may be called outside of tasks.
  */
 final class Claim {
 
@@ -25,12 +27,12 @@ final class Claim {
     private final String name;
 
     /** The timing of the next request. The lease never gets shorter, as an application may rely on the longer one. */
-    LeaseTiming timing;
+    volatile LeaseTiming timing;
 
     final String id;
+    final Claims claims;
     private final Engine engine;
-    private final Claims claims;
-    private long operation;
+    private final AtomicLong operation = new AtomicLong();
     private boolean sawReplaced;
 
     /** How long the nodes refuse the lock after the release, and the wall time when that ends, both in milliseconds. */
@@ -42,40 +44,64 @@ final class Claim {
     private volatile @Nullable Acknowledgement[] acknowledged;
 
     Claim(Engine engine, Claims claims, Lock lock, int slot, LeaseTiming timing) {
+        this(engine, claims, lock, slot, timing, claims.begin());
+    }
+
+    /** The claim of an earlier process. See {@link Claims#adopt}. */
+    Claim(Engine engine, Claims claims, Lock lock, SavedLease saved) {
+        this(
+                engine,
+                claims,
+                lock,
+                saved.slot(),
+                LeaseTiming.of(Duration.ofNanos(saved.lease()), engine.environment.drift()),
+                saved.attempt());
+        operation.set(engine.rules.operationAfter(saved.operation()));
+        Tick now = engine.now();
+        @Nullable Acknowledgement[] all = new @Nullable Acknowledgement[engine.nodes()];
+        for (int node = 0; node < all.length; node++) {
+            Acknowledgement before = saved.acknowledged().get(node);
+            all[node] = before == null ? null : engine.rules.acknowledgedBefore(before, now);
+        }
+        acknowledged = all;
+    }
+
+    private Claim(Engine engine, Claims claims, Lock lock, int slot, LeaseTiming timing, String id) {
         this.engine = engine;
         this.claims = claims;
         this.lock = lock;
         this.slot = slot;
         this.name = lock.nameOf(slot);
         this.timing = timing;
-        this.id = claims.begin();
+        this.id = id;
         this.acknowledged = new @Nullable Acknowledgement[engine.nodes()];
     }
 
     Request acquire(Request.Witness witness, String waiter, long hint) {
         return new Request.Acquire(
-                name, id, ++operation, timing.leaseMillis(), lock.keepMillis(), witness, waiter, hint);
+                name, id, operation.incrementAndGet(), timing.leaseMillis(), lock.keepMillis(), witness, waiter, hint);
     }
 
     Request renew(Request.Witness witness, long token) {
-        return new Request.Renew(name, id, ++operation, timing.leaseMillis(), lock.keepMillis(), witness, token);
+        return new Request.Renew(name, id, operation.incrementAndGet(), timing.leaseMillis(), lock.keepMillis(), witness, token);
     }
 
     Request commit(long token) {
-        return new Request.Commit(name, id, ++operation, timing.leaseMillis(), lock.keepMillis(), token);
+        return new Request.Commit(name, id, operation.incrementAndGet(), timing.leaseMillis(), lock.keepMillis(), token);
     }
 
     /**
      * A node acknowledged a request. An older acknowledgement never replaces a newer one.
      *
      * @param asked the timing that the request was sent with
+     * @param first receives all acknowledgements after a change, before they count
      * @return whether that cancelled the acknowledgement of another node
      */
-    boolean acknowledge(int node, Tick sent, Tick received, LeaseTiming asked) {
+    boolean acknowledge(int node, Tick sent, Tick received, LeaseTiming asked, Consumer<@Nullable Acknowledgement[]> first) {
         assert engine.inTask();
         Tick counts = engine.rules.countsFrom(sent, received);
         Acknowledgement before = acknowledged[node];
-        if (before != null && counts.mostSince(before.since) <= 0) {
+        if (before != null && counts.mostSince(before.since()) <= 0) {
             return false;
         }
         @Nullable Acknowledgement[] next = acknowledged.clone();
@@ -87,6 +113,7 @@ final class Claim {
             next[node] = new Acknowledgement(counts, engine.rules.validity(asked), voter);
         }
         sawReplaced |= cancels;
+        first.accept(next);
         acknowledged = next;
         return cancels;
     }
@@ -120,7 +147,17 @@ final class Claim {
     }
 
     private @Nullable Voter voterOf(@Nullable Acknowledgement acknowledgement, Tick now) {
-        return acknowledgement == null || remaining(acknowledgement, now) <= 0 ? null : acknowledgement.voter;
+        return acknowledgement == null || remaining(acknowledgement, now) <= 0 ? null : acknowledgement.voter();
+    }
+
+    /** The last acknowledgement of each node. Do not change the array. */
+    @Nullable Acknowledgement[] acknowledged() {
+        return acknowledged;
+    }
+
+    /** The number of the last operation. */
+    long operation() {
+        return operation.get();
     }
 
     /** Whether a replaced server has acknowledged this claim. */
@@ -145,7 +182,7 @@ final class Claim {
     }
 
     private long remaining(@Nullable Acknowledgement of, Tick now) {
-        return of == null ? Long.MIN_VALUE : of.validity - engine.rules.heldFor(of.since, now);
+        return of == null ? Long.MIN_VALUE : of.validity() - engine.rules.heldFor(of.since(), now);
     }
 
     /** A node showed another record of this lock. It may be that of an earlier attempt of this process. */
@@ -171,9 +208,14 @@ final class Claim {
         new Release(concerned, departure, successor, decided).start();
     }
 
-    /** From when it counts, and for how long, in nanoseconds. Only external nodes have a voter. */
-    private record Acknowledgement(
-            Tick since, long validity, @Nullable Voter voter) {}
+    /** Runs a task when a release needs no more requests. That is at once if a quorum has confirmed it. */
+    void afterRelease(boolean isConfirmed, Runnable task) {
+        if (isConfirmed) {
+            task.run();
+        } else {
+            engine.after(timing.lease(), task);
+        }
+    }
 
     private final class Release {
         /** Nodes that have neither answered their first release nor timed out. */
@@ -207,7 +249,7 @@ final class Claim {
             Request release = keptMillis > 0
                     ? new Request.Keep(name, id, keptUntil, keptMillis)
                     : new Request.Release(
-                            name, id, ++operation, lock.keepMillis(departure), departure, successor, reserve);
+                            name, id, operation.incrementAndGet(), lock.keepMillis(departure), departure, successor, reserve);
             engine.ask(node, release, reply -> onReply(node, reply));
         }
 

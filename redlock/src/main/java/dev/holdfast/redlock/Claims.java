@@ -1,5 +1,6 @@
 package dev.holdfast.redlock;
 
+import java.util.Optional;
 import dev.holdfast.redlock.Lease.Departure;
 import java.util.Base64;
 import java.util.HashSet;
@@ -25,10 +26,16 @@ final class Claims {
     private final AtomicLong ids = new AtomicLong();
     private final CompletableFuture<Void> drained = new CompletableFuture<>();
 
+    private volatile Optional<Shelf> shelf = Optional.empty();
+
     // Only tasks use these fields.
     private final Set<String> unreleased = new HashSet<>();
     /** Attempts whose holder vanished. A node that still shows one missed its release, and gets another release. */
     private final Map<String, Boolean> vanished = new Latest<>(1024);
+    /** Attempts of earlier processes that are this one's now. An application may still rely on their other attempts. */
+    private final Set<String> adopted = new HashSet<>(0);
+    /** Attempts that the next process may have resumed. */
+    private final Set<String> leftBehind = new HashSet<>(0);
     /** For each node, how many releases wait to be sent again because it did not answer. */
     private final int[] releasesToRepeat;
 
@@ -44,6 +51,15 @@ final class Claims {
     }
 
     // Any thread may call these methods.
+
+    /** Where leases are saved; empty if they are not. */
+    Optional<Shelf> shelf() {
+        return shelf;
+    }
+
+    void keepIn(Shelf saved) {
+        shelf = Optional.of(saved);
+    }
 
     private String newId() {
         return process + '.' + Long.toString(ids.incrementAndGet(), 36);
@@ -88,6 +104,21 @@ final class Claims {
         return id;
     }
 
+    /** An attempt of an earlier process counts as an unreleased one of this process from now on. */
+    void adopt(String id) {
+        assert engine.inTask();
+        adopted.add(id);
+        unreleased.add(id);
+    }
+
+    /** This process never releases the attempt, because the next one may resume it. */
+    void leaveBehind(String id) {
+        assert engine.inTask();
+        leftBehind.add(id);
+        unreleased.remove(id);
+        completeDrain();
+    }
+
     /** Each node that may have had the attempt has answered its release or timed out. */
     void released(String id, Departure departure) {
         assert engine.inTask();
@@ -122,7 +153,8 @@ final class Claims {
 
     /** Releases what an ended attempt of this process left on a node that missed its release, or got it too early. */
     void releaseLeftover(int node, Lock lock, int slot, LockRecord record) {
-        if (record.attempt().startsWith(process) && !unreleased.contains(record.attempt())) {
+        boolean isOwn = record.attempt().startsWith(process) || adopted.contains(record.attempt());
+        if (isOwn && !unreleased.contains(record.attempt()) && !leftBehind.contains(record.attempt())) {
             Departure departure = vanished.containsKey(record.attempt()) ? Departure.VANISHED : Departure.UNREPORTED;
             var release = new Request.Release(
                     lock.nameOf(slot),

@@ -31,6 +31,9 @@ public final class Contender {
     /** In the order in which they start. */
     private final List<SlotContender> slots;
 
+    /** Takes the place of the slots in a contender from {@link Redlock#resume}. */
+    private final @Nullable Resumption resumption;
+
     // Only callbacks use these fields. They run one at a time.
     private final List<Acquisition> refusals = new ArrayList<>(1);
     private int started = 1;
@@ -44,6 +47,7 @@ public final class Contender {
         this.lock = lock;
         this.listener = listener;
         this.startedAt = engine.now();
+        this.resumption = null;
         int holders = lock.holders();
         int first = holders == 1 ? 0 : (int) (engine.environment.random().nextDouble() * holders);
         Serial notices = new Serial(engine.environment, Long.MAX_VALUE);
@@ -55,9 +59,23 @@ public final class Contender {
         }
     }
 
+    /** A contender that only resumes the saved lease of this slot. */
+    Contender(Contenders contenders, Lock lock, int slot, Listener listener) {
+        this.contenders = contenders;
+        this.lock = lock;
+        this.listener = listener;
+        this.startedAt = contenders.engine.now();
+        this.slots = List.of();
+        this.resumption = new Resumption(contenders, lock, slot, listener, contenders.engine.environment.callbacks());
+    }
+
     /** Begins to contend. Call once. */
     public void start() {
-        slots.getFirst().start(Duration.ZERO);
+        if (resumption != null) {
+            resumption.start();
+        } else {
+            slots.getFirst().start(Duration.ZERO);
+        }
     }
 
     /**
@@ -67,7 +85,7 @@ public final class Contender {
      * @param standDown how long it does not contend
      */
     public void start(Duration standDown) {
-        if (standDown.isPositive()) {
+        if (standDown.isPositive() && resumption == null) {
             slots.forEach(slot -> slot.start(standDown));
         } else {
             start();
@@ -77,6 +95,9 @@ public final class Contender {
     /** Stops contending. A lease that was acquired is released. */
     public void withdraw() {
         slots.forEach(SlotContender::withdraw);
+        if (resumption != null) {
+            resumption.withdraw();
+        }
     }
 
     /**

@@ -1,5 +1,7 @@
 package dev.holdfast.redlock;
 
+import dev.holdfast.redlock.SavedLeases.Leftover;
+import java.util.Arrays;
 import dev.holdfast.redlock.Acquisition.NodeFault;
 import dev.holdfast.redlock.LeaseEvent.Ending;
 import java.time.Duration;
@@ -8,7 +10,6 @@ import java.util.BitSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -23,21 +24,31 @@ public final class Lease implements AutoCloseable {
     /** In nanoseconds. Report the loss this long before validity ends, so that it is never late. */
     private static final long LAST_MOMENT = 5_000_000;
 
+    /** In nanoseconds, about 36 years. A longer time would overflow a clock. */
+    private static final long LONGEST_KEEP = 1L << 60;
+
     private final Engine engine;
     private final RedlockObserver observer;
     private final Claim claim;
     private final Witness witness;
     private final long token;
     private final int needed;
-    private final AtomicReference<Promises> promises;
-    private final AtomicReference<@Nullable Ending> ending = new AtomicReference<>();
     private final CompletableFuture<Ending> ended = new CompletableFuture<>();
     private final CompletableFuture<Void> promisesKept = new CompletableFuture<>();
     private volatile Tick heldSince;
     private volatile long maxHold = Long.MAX_VALUE;
+    private volatile LeaseTiming timing;
+
+    /** Held for each change of the next fields and of the acknowledgements, which is saved first. Never held for long. */
+    private final Object guard = new Object();
+
+    private volatile Promises promises;
+    private volatile @Nullable Ending ending;
+    private volatile LeaseFile.@Nullable Place place;
+    private String note = "";
+    private boolean resumable = true;
 
     // Only tasks of the engine use these fields.
-    private LeaseTiming timing;
     private Consumer<LeaseEvent> listener = _ -> {};
     private Environment.@Nullable Timer timer;
     private Tick roundAt;
@@ -45,12 +56,8 @@ public final class Lease implements AutoCloseable {
     private boolean atRisk;
     private boolean overdue;
 
-    /** Until when an application may rely on the lock, and whether a later moment may still be promised. */
-    private record Promises(Tick until, boolean open) {
-        Promises closed() {
-            return new Promises(until, false);
-        }
-    }
+    /** Whether the lease was resumed, and no quorum has renewed it since. */
+    private boolean catchingUp;
 
     Lease(Engine engine, RedlockObserver observer, Claim claim, Witness witness, long token) {
         this.engine = engine;
@@ -62,7 +69,30 @@ public final class Lease implements AutoCloseable {
         this.needed = engine.rules.acknowledgementsToHold(engine.nodes());
         this.heldSince = engine.now();
         this.roundAt = heldSince;
-        this.promises = new AtomicReference<>(new Promises(heldSince, true));
+        this.promises = new Promises(heldSince, true);
+    }
+
+    /** The lease of an earlier process; empty if it has lapsed. Runs in a task. {@link #keepAgain} must follow. */
+    static Optional<Lease> resume(Engine engine, RedlockObserver observer, Claim claim, Leftover leftover) {
+        SavedLease saved = leftover.lease();
+        Lease lease = new Lease(engine, observer, claim, new Witness(engine.rules, engine.nodes()), saved.token());
+        Tick now = engine.now();
+        if (!saved.isBefore(now) || !engine.rules.mayStillRenew(lease.remaining(now) - LAST_MOMENT)) {
+            leftover.place().erase();
+            return Optional.empty();
+        }
+        lease.reported = true;
+        lease.heldSince = saved.heldSince();
+        lease.maxHold = claim.lock.maxHold().map(Patience::nanosOf).orElse(Long.MAX_VALUE);
+        lease.timing = LeaseTiming.of(Duration.ofNanos(saved.renewedLease()), engine.environment.drift());
+        lease.promises = engine.rules.promisedBefore(saved.promises(), now);
+        lease.place = leftover.place();
+        lease.save(saved.note()); // With the new number of operations, in case this process dies too.
+        if (lease.isLeftBehind()) {
+            return Optional.empty();
+        }
+        claim.claims.adopt(claim.id);
+        return Optional.of(lease);
     }
 
     /** The lock's name. */
@@ -87,7 +117,7 @@ public final class Lease implements AutoCloseable {
 
     /** How long the lock is certainly held, from this instant; zero if it is not held. See also {@link #promise}. */
     public Duration validFor() {
-        return ending.get() == null ? Duration.ofNanos(Math.max(0, remaining(engine.now()))) : Duration.ZERO;
+        return ending == null ? Duration.ofNanos(Math.max(0, remaining(engine.now()))) : Duration.ZERO;
     }
 
     /** {@link #promise(Duration)} without an upper bound. */
@@ -102,19 +132,23 @@ public final class Lease implements AutoCloseable {
      * @param atMost the longest time to promise
      */
     public Duration promise(Duration atMost) {
-        while (true) {
-            Promises given = promises.get();
+        synchronized (guard) {
             Tick now = engine.now();
-            long left = ending.get() == null ? Math.min(remaining(now), maxHold - now.mostSince(heldSince)) : 0;
+            long left = ending == null ? Math.min(remaining(now), maxHold - now.mostSince(heldSince)) : 0;
             left = Math.min(left, Patience.nanosOf(atMost));
-            if (!engine.rules.mayPromiseMore(given.open)) {
-                return Duration.ofNanos(Math.max(Math.min(left, -now.mostSince(given.until)), 0));
+            if (!engine.rules.mayPromiseMore(promises.open())) {
+                return Duration.ofNanos(Math.max(Math.min(left, -now.mostSince(promises.until())), 0));
             }
-            Promises more = new Promises(given.until.orLater(now.plus(Math.max(left, 0))), given.open);
-            if (promises.compareAndSet(given, more)) {
-                return Duration.ofNanos(Math.max(left, 0));
-            }
+            return left > 0 && promiseUntil(now.plus(left)) ? Duration.ofNanos(left) : Duration.ZERO;
         }
+    }
+
+    /** False if the next process would not know of the promise. */
+    private boolean promiseUntil(Tick moment) {
+        Promises more = promises.including(moment);
+        boolean isSafe = write(more, claim.acknowledged(), Optional.empty());
+        promises = isSafe ? more : promises;
+        return isSafe;
     }
 
     /**
@@ -124,7 +158,9 @@ public final class Lease implements AutoCloseable {
      */
     public boolean promiseAll(Duration time) {
         Tick until = engine.now().plus(Patience.nanosOf(time));
-        return promises.updateAndGet(given -> given.open ? new Promises(given.until.orLater(until), true) : given).open;
+        synchronized (guard) {
+            return promises.open() && promiseUntil(until);
+        }
     }
 
     /**
@@ -134,7 +170,10 @@ public final class Lease implements AutoCloseable {
      * @return completes when the last promise has run out, or the lease is over. Then release the lease
      */
     public CompletableFuture<Void> stopPromising() {
-        promises.updateAndGet(Promises::closed);
+        synchronized (guard) {
+            write(promises.closed(), claim.acknowledged(), Optional.empty());
+            promises = promises.closed();
+        }
         engine.run(() -> {
             checkPromises(engine.now());
             reschedule();
@@ -147,7 +186,86 @@ public final class Lease implements AutoCloseable {
 
     /** Whether {@link #promise} may still promise later moments. False after {@link #stopPromising} or the end. */
     public boolean isPromising() {
-        return promises.get().open;
+        return promises.open();
+    }
+
+    /**
+     * Saves the lease from now on, so that the next process can {@linkplain Redlock#resume resume} it. The state is in
+     * the file when this returns, unless the file is full. Does nothing without {@link Redlock#keepIn}, after {@link
+     * #stopSaving}, or if the lease is over.
+     *
+     * @param note for the next process. It replaces the last one
+     * @throws IllegalArgumentException if the note is longer than {@link SavedLeases#LONGEST_NOTE}
+     */
+    public void save(String note) {
+        if (note.length() > SavedLeases.LONGEST_NOTE) {
+            throw new IllegalArgumentException(
+                    "the note has " + note.length() + " characters; use " + SavedLeases.LONGEST_NOTE + " at most");
+        }
+        claim.claims.shelf().ifPresent(shelf -> {
+            synchronized (guard) {
+                if (resumable) {
+                    LeaseFile.Place own = place == null ? shelf.newPlace() : place;
+                    place = own;
+                    this.note = note;
+                    shelf.add(own, () -> renew(Duration.ofNanos(claim.timing.lease())));
+                    write(promises, claim.acknowledged(), Optional.empty());
+                }
+            }
+        });
+    }
+
+    /**
+     * No later process resumes this lease. Call it before you tell an application that the lease is over, if the release
+     * follows only then. {@link #releaseAndKeep} is still saved.
+     */
+    public void stopSaving() {
+        synchronized (guard) {
+            LeaseFile.Place own = retire();
+            if (own != null) {
+                own.erase();
+            }
+        }
+    }
+
+    /** Ends the writes of a lease that can be resumed. Returns its place if they have not ended before. */
+    private LeaseFile.@Nullable Place retire() {
+        LeaseFile.Place own = resumable ? place : null;
+        resumable = false;
+        if (own != null) {
+            claim.claims.shelf().orElseThrow().remove(own);
+        }
+        return own;
+    }
+
+    /** Saves this state if the lease is saved. False if the next process may read an older one. Needs the guard. */
+    private boolean write(Promises given, @Nullable Acknowledgement[] acknowledged, Optional<Tick> keptUntil) {
+        LeaseFile.Place own = place;
+        if (own == null || (!resumable && keptUntil.isEmpty())) {
+            return !isLeftBehind();
+        }
+        SavedLease state = new SavedLease(
+                claim.claims.shelf().orElseThrow().nodes,
+                lock(),
+                claim.slot,
+                claim.lock.permanent(),
+                claim.id,
+                token,
+                claim.operation(),
+                claim.timing.lease(),
+                timing.lease(),
+                heldSince,
+                given,
+                Arrays.asList(acknowledged),
+                keptUntil,
+                note);
+        return own.write(state.toBytes());
+    }
+
+    /** See {@link SavedLeases#close}. */
+    private boolean isLeftBehind() {
+        LeaseFile.Place own = place;
+        return own != null && own.isLeftBehind();
     }
 
     /** Completes when the lease is over, with the reason. */
@@ -216,7 +334,8 @@ public final class Lease implements AutoCloseable {
 
     /**
      * Releases the lock, and makes the nodes refuse it for this long. Use it for work that must not be repeated soon.
-     * This is not a lease. It ends by each node's own clock, and nodes without storage may forget it.
+     * This is not a lease. It ends by each node's own clock, and nodes without storage may forget it. If the lease
+     * is {@linkplain #save saved} and this process dies now, the next one finishes the release.
      *
      * @return whether the lock was held and a quorum of nodes refuses it now
      */
@@ -229,19 +348,41 @@ public final class Lease implements AutoCloseable {
         Tick now = engine.now();
         // After the deadline another process may hold the lock already, so that is a loss.
         Ending how = remaining(now) > 0 ? Ending.RELEASED : Ending.LOST;
-        if (ending.compareAndSet(null, how)) {
+        long kept = how == Ending.RELEASED ? keptMillis : 0;
+        if (end(how, kept)) {
             boolean late = how == Ending.LOST && departure == Departure.IN_ORDER;
             engine.run(() -> {
                 onEnded(how, now);
-                claim.keepAfterwards(how == Ending.RELEASED ? keptMillis : 0);
-                claim.release(
-                        all(),
-                        late ? Departure.VANISHED : departure,
-                        successor,
-                        isConfirmed -> decided.accept(isConfirmed && how == Ending.RELEASED));
+                claim.keepAfterwards(kept);
+                releaseOnNodes(late ? Departure.VANISHED : departure, successor, isConfirmed -> {
+                    LeaseFile.Place own = place;
+                    if (own != null && kept > 0) {
+                        claim.afterRelease(isConfirmed, own::erase);
+                    }
+                    decided.accept(isConfirmed && how == Ending.RELEASED);
+                });
             });
         } else {
             engine.run(() -> decided.accept(false));
+        }
+    }
+
+    /** Ends the lease, first for the next process and then for this one. False if it was over already. */
+    private boolean end(Ending how, long keptMillis) {
+        synchronized (guard) {
+            if (ending != null) {
+                return false;
+            }
+            LeaseFile.Place own = retire();
+            if (keptMillis > 0) {
+                long nanos = Math.min(keptMillis, LONGEST_KEEP / 1_000_000) * 1_000_000;
+                write(promises, claim.acknowledged(), Optional.of(engine.now().plus(nanos)));
+            } else if (own != null && engine.rules.erasesAtTheEnd()) {
+                own.erase();
+            }
+            promises = promises.closed();
+            ending = how;
+            return true;
         }
     }
 
@@ -252,7 +393,7 @@ public final class Lease implements AutoCloseable {
     }
 
     private long remaining(Tick now) {
-        return claim.remaining(now, needed);
+        return isLeftBehind() ? 0 : claim.remaining(now, needed);
     }
 
     private BitSet all() {
@@ -267,6 +408,14 @@ public final class Lease implements AutoCloseable {
     void keep(Consumer<LeaseEvent> events) {
         listener = events;
         schedule(engine.now());
+    }
+
+    /** Starts the automatic renewals of a resumed lease, with a round now. */
+    void keepAgain(Consumer<LeaseEvent> events) {
+        listener = events;
+        catchingUp = true;
+        roundAt = engine.now().plus(-timing.renewEvery());
+        onTimer();
     }
 
     /** The caller receives the lease. */
@@ -284,7 +433,7 @@ public final class Lease implements AutoCloseable {
     /** Sets the timer again after a change. In the last moment the timer is already due, and must not move. */
     private void reschedule() {
         Tick now = engine.now();
-        if (ending.get() == null && (!overdue || !isPromising()) && remaining(now) > LAST_MOMENT) {
+        if (ending == null && (!overdue || !isPromising()) && remaining(now) > LAST_MOMENT) {
             schedule(now);
         }
     }
@@ -293,7 +442,7 @@ public final class Lease implements AutoCloseable {
      * One timer for everything: renewals, the warning, and the ends of the lease, of promises and of {@code maxHold}.
      */
     private void onTimer() {
-        if (ending.get() != null) {
+        if (ending != null) {
             return;
         }
         Tick now = engine.now();
@@ -314,6 +463,9 @@ public final class Lease implements AutoCloseable {
     private void schedule(Tick now) {
         long left = remaining(now);
         long next = timing.rejoinEvery() - now.mostSince(roundAt) % timing.rejoinEvery();
+        if (catchingUp) { // The restart has used up part of the lease, and new connections may be slow.
+            next = Math.min(next, timing.operationTimeout());
+        }
         if (!atRisk) {
             next = Math.min(next, left - timing.riskBudget());
         }
@@ -335,7 +487,7 @@ public final class Lease implements AutoCloseable {
 
     /** Nanoseconds until the last promise has run out. */
     private long promiseLeft(Tick now) {
-        return engine.rules.promiseLeft(promises.get().until, now);
+        return engine.rules.promiseLeft(promises.until(), now);
     }
 
     private void checkPromises(Tick now) {
@@ -377,7 +529,7 @@ public final class Lease implements AutoCloseable {
     }
 
     private void renew(BitSet nodes, Consumer<Renewal> onDecided) {
-        if (ending.get() != null || !engine.rules.mayStillRenew(remaining(engine.now()))) {
+        if (ending != null || !engine.rules.mayStillRenew(remaining(engine.now()))) {
             onDecided.accept(new Renewal.Lost());
             return;
         }
@@ -391,10 +543,14 @@ public final class Lease implements AutoCloseable {
 
     /** Counts an acknowledgement; false if the lease is over. */
     boolean acknowledge(int node, Tick sent, Tick now, LeaseTiming asked) {
-        if (ending.get() != null || !engine.rules.mayStillRenew(remaining(now))) {
+        if (ending != null || !engine.rules.mayStillRenew(remaining(now))) {
             return false;
         }
-        if (claim.acknowledge(node, sent, now, asked) && timer != null) { // The lease may end earlier now.
+        boolean cancels;
+        synchronized (guard) {
+            cancels = claim.acknowledge(node, sent, now, asked, all -> write(promises, all, Optional.empty()));
+        }
+        if (cancels && timer != null) { // The lease may end earlier now.
             timer.cancel();
             timer = engine.after(0, this::onTimer);
         }
@@ -408,7 +564,7 @@ public final class Lease implements AutoCloseable {
     /** Ends the lease as lost. Releases it on the nodes when the last promise has run out. */
     void lose() {
         Ending how = overdue && isPromising() ? Ending.OVERDUE : Ending.LOST;
-        if (ending.compareAndSet(null, how)) {
+        if (end(how, 0)) {
             onEnded(how, engine.now());
             releaseWhenPromisesAreKept();
         }
@@ -419,12 +575,20 @@ public final class Lease implements AutoCloseable {
         if (promiseLeft > 0) {
             engine.after(promiseLeft, this::releaseWhenPromisesAreKept);
         } else {
-            claim.release(all(), reported ? Departure.VANISHED : Departure.UNREPORTED, "", _ -> {});
+            releaseOnNodes(reported ? Departure.VANISHED : Departure.UNREPORTED, "", _ -> {});
+        }
+    }
+
+    private void releaseOnNodes(Departure departure, String successor, Consumer<Boolean> decided) {
+        if (isLeftBehind()) {
+            claim.claims.leaveBehind(claim.id);
+            decided.accept(false);
+        } else {
+            claim.release(all(), departure, successor, decided);
         }
     }
 
     private void onEnded(Ending how, Tick at) {
-        promises.updateAndGet(Promises::closed);
         if (timer != null) {
             timer.cancel();
         }
@@ -475,6 +639,7 @@ public final class Lease implements AutoCloseable {
                 decide(new Renewal.Lost());
             } else if (renewed >= engine.quorum) {
                 timing = sentWith; // Not earlier, or the rest of a shorter lease would look like a risk.
+                catchingUp = false;
                 decide(new Renewal.Renewed(validFor()));
             } else if (renewed + awaited < engine.quorum) {
                 decide(new Renewal.Missed(validFor(), List.copyOf(faults)));
@@ -492,7 +657,7 @@ public final class Lease implements AutoCloseable {
             decided = true;
             onDecided.accept(outcome);
             // Report only rounds that could have renewed the lease, and that no release has interrupted.
-            if (asked >= engine.quorum && ending.get() != Ending.RELEASED) {
+            if (asked >= engine.quorum && ending != Ending.RELEASED) {
                 long took = engine.now().mostSince(sent);
                 engine.outside(() -> observer.renewed(lock(), outcome, took));
             }

@@ -80,7 +80,57 @@ public final class Redlock implements AutoCloseable {
     /** Begins to poll the nodes' status, and to admit nodes again after a loss of memory. Call once. */
     public Redlock start() {
         quarantine.start();
+        claims.shelf()
+                .ifPresent(shelf -> engine.run(
+                        () -> shelf.takeReleases().forEach(left -> Resumption.finishRelease(engine, claims, left))));
         return this;
+    }
+
+    /**
+     * Keeps the leases that callers {@linkplain Lease#save save}, and takes over what an earlier process left. Call it
+     * once, before {@link #start}. Leases of another node set, another list of nodes or another holder are not resumed.
+     *
+     * @param saved may serve the engines of several node sets
+     * @param nodeSet the set's uid
+     */
+    public Redlock keepIn(SavedLeases saved, String nodeSet) {
+        claims.keepIn(new Shelf(saved, engine, nodeSet, claims.holder));
+        return this;
+    }
+
+    /** The leases that an earlier process left for this node set, until they are resumed or dropped. */
+    public List<SavedLeases.Entry> saved() {
+        return claims.shelf().map(Shelf::entries).orElse(List.of());
+    }
+
+    /**
+     * A contender that resumes a {@linkplain #saved saved} lease when it is started. It waits for no node, and works
+     * before {@link #start}. Its result is {@link Acquisition.Cancelled} if there is no such lease, or if it has lapsed.
+     *
+     * <p>Otherwise the lease goes on with its token, its length and its promises, and stays saved with its note. The
+     * {@code maxHold} of {@code lock} counts from the first acquisition. If {@link Lease#isPromising} is false, a
+     * hand-over had begun. Then call {@link Lease#stopPromising} again, and release the lease as usual.
+     *
+     * @param slot it may be one that {@code lock} does not have any more
+     * @throws IllegalArgumentException if the lock's lease duration does not fit the node set
+     */
+    public Contender resume(Lock lock, int slot, Contender.Listener listener) {
+        check(lock);
+        return new Contender(contenders, lock, slot, listener);
+    }
+
+    /** Forgets the saved leases that no contender has begun to resume. They expire on the nodes. */
+    public void dropSaved() {
+        claims.shelf().ifPresent(shelf -> engine.run(shelf::drop));
+    }
+
+    /**
+     * Renews each saved lease once, so that the next process has as much time as possible to resume it.
+     *
+     * @return completes when each renewal has succeeded or failed, within about half a second
+     */
+    public CompletableFuture<Void> renewAll() {
+        return claims.shelf().map(Shelf::renewAll).orElseGet(() -> CompletableFuture.completedFuture(null));
     }
 
     /**
@@ -229,7 +279,10 @@ public final class Redlock implements AutoCloseable {
         return claims.drain();
     }
 
-    /** Closes the connections. Leases that were not released are lost, and block the lock until they expire. */
+    /**
+     * Closes the connections. Leases that were not released are lost, and block the lock until they expire. No later
+     * process resumes them, unless {@link SavedLeases#close} came first.
+     */
     @Override
     public void close() {
         engine.close();

@@ -129,6 +129,41 @@ class SafetyRules {
         return true;
     }
 
+    // The rules for a process that goes on with a saved lease. Resumption says why they are enough.
+
+    /** Acknowledgements of other nodes protect nothing on these. */
+    boolean isForTheseNodes(String saved, String nodes) {
+        return saved.equals(nodes);
+    }
+
+    /** An acknowledgement keeps its age, and its server, which a later vote may show as replaced. */
+    Acknowledgement acknowledgedBefore(Acknowledgement saved, Tick now) {
+        return saved;
+    }
+
+    /** The application has not noticed the restart. It relies on each promise, and a hand-over goes on. */
+    Promises promisedBefore(Promises saved, Tick now) {
+        return saved;
+    }
+
+    /**
+     * The dead process may have sent later operations than it saved, but not a billion. They must be outdated, or they
+     * would refuse or overwrite those of this process.
+     */
+    long operationAfter(long saved) {
+        return saved + (1L << 30);
+    }
+
+    /** The acknowledgements of a released lease still seem to count, although another process may hold the lock. */
+    boolean erasesAtTheEnd() {
+        return true;
+    }
+
+    /** Nanoseconds for which the nodes must still refuse a lock that the dead process wanted to release and keep. */
+    long keptAfterRestart(Tick keptUntil, Tick now) {
+        return -now.leastSince(keptUntil);
+    }
+
     // The rules for external nodes. Membership says how they work together.
 
     /** So many voters must record a new server that every quorum with the old one contains one of them. */

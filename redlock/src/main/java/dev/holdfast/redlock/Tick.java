@@ -1,5 +1,7 @@
 package dev.holdfast.redlock;
 
+import java.util.Optional;
+
 /**
  * One reading of a process's elapsed-time clocks, in nanoseconds from arbitrary origins. Only differences mean
  * anything.
@@ -14,6 +16,27 @@ public record Tick(long boottime, long monotonic, long raw) {
     /** A reading on a system with only one clock. */
     public static Tick of(long nanos) {
         return new Tick(nanos, nanos, nanos);
+    }
+
+    /**
+     * Three numbers with commas and without spaces, for {@link #parse}. They mean something in another process only if
+     * it has the same clocks. That is so for the notes of {@link SavedLeases}.
+     */
+    public String toText() {
+        return boottime + "," + monotonic + "," + raw;
+    }
+
+    /** Reads {@link #toText}. Empty for any other text. */
+    public static Optional<Tick> parse(String text) {
+        String[] clocks = text.split(",", -1);
+        try {
+            return clocks.length == 3
+                    ? Optional.of(
+                            new Tick(Long.parseLong(clocks[0]), Long.parseLong(clocks[1]), Long.parseLong(clocks[2])))
+                    : Optional.empty();
+        } catch (NumberFormatException _) {
+            return Optional.empty();
+        }
     }
 
     /**

@@ -1,5 +1,7 @@
 package dev.holdfast.redlock.election;
 
+import java.util.concurrent.atomic.AtomicBoolean;
+import dev.holdfast.redlock.SavedLeases;
 import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.Acquisition.Holder;
 import dev.holdfast.redlock.Acquisition.NodeFault;
@@ -13,7 +15,6 @@ import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.Tick;
 import dev.holdfast.redlock.election.ElectionEvent.Reason;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Optional;
@@ -65,7 +66,12 @@ public final class Election implements AutoCloseable {
     /** Tasks from callers and from the engine. The election's thread runs one after the other. */
     private final BlockingQueue<Runnable> tasks = new LinkedBlockingQueue<>();
 
-    // Written by the election's thread only, apart from stopping.
+    private final AtomicBoolean runs = new AtomicBoolean();
+
+    /** Absent unless the caller tries to resume a term. The election's thread waits for it before anything else. */
+    private volatile @Nullable Comeback comeback;
+
+    // Written by the election's thread only, apart from stopping and a resumed term.
     private volatile Set<Condition> unmet = Set.of();
     private volatile @Nullable Term term;
     private volatile @Nullable Contender contender;
@@ -114,11 +120,44 @@ public final class Election implements AutoCloseable {
         listeners.add(listener);
     }
 
-    /** Begins to campaign. Call once. */
+    /**
+     * Leads again if an earlier process led, and its lease has not lapsed. See {@link Redlock#keepIn}. Call it once,
+     * before {@link #start} and {@link Redlock#dropSaved}. It waits for no node, and works before {@link Redlock#start}.
+     *
+     * <p>The term keeps its token, its {@code since} and its promises, and {@code maxHold} counts on. A hand-over that
+     * had begun goes on. After {@link #start}, observers receive {@link ElectionEvent.Acquired}. A {@link Condition} that
+     * is not met begins a hand-over as usual, even if it was set before.
+     *
+     * @return whether this process leads. {@link #leadership} and {@link #promise} show it by then
+     */
+    public CompletableFuture<Boolean> resume() {
+        for (SavedLeases.Entry entry : redlock.saved()) {
+            Optional<Term.Note> note = entry.lock().equals(name) ? Term.Note.parse(entry.note()) : Optional.empty();
+            if (note.isPresent()) {
+                Comeback next = new Comeback(note.get());
+                comeback = next;
+                redlock.resume(lock, entry.slot(), next).start();
+                return next.leads.copy();
+            }
+        }
+        return CompletableFuture.completedFuture(false);
+    }
+
+    /** Begins to campaign, or goes on with a resumed term. Call once. */
     public void start() {
         redlock.observeNodes(status -> tasks.add(() -> checkQuorum(status)));
-        tasks.add(this::campaign);
-        thread.start();
+        tasks.add(() -> {
+            if (term == null) {
+                campaign();
+            }
+        });
+        startThread();
+    }
+
+    private void startThread() {
+        if (!runs.getAndSet(true)) {
+            thread.start();
+        }
     }
 
     /** The lock's name. */
@@ -336,6 +375,9 @@ public final class Election implements AutoCloseable {
 
     /** Blocks after {@link #stop} until this process neither leads nor campaigns, for {@code patience} at most. */
     public void await(Duration patience) {
+        if (stopping && comeback != null) {
+            startThread(); // Otherwise the engine would renew a resumed lease forever.
+        }
         if (thread.getState() == Thread.State.NEW) {
             return;
         }
@@ -350,6 +392,7 @@ public final class Election implements AutoCloseable {
 
     private void run() {
         try {
+            goOnAfterRestart();
             while (!stopping || term != null) {
                 tasks.take().run();
             }
@@ -367,6 +410,18 @@ public final class Election implements AutoCloseable {
             }
             withdraw();
             tasks.forEach(Runnable::run); // Their callers wait for answers.
+        }
+    }
+
+    private void goOnAfterRestart() {
+        Comeback tried = comeback;
+        Term led = tried != null && tried.leads.join() ? term : null;
+        if (led != null) {
+            notifyListeners(new ElectionEvent.Acquired(led.lease.fencingToken()));
+            led.reason().ifPresent(reason -> releaseAfterPromises(led, reason));
+            if (led.lease.slot() >= lock.holders()) {
+                handOver(led, Reason.FEWER_HOLDERS, "", Duration.ZERO);
+            }
         }
     }
 
@@ -396,7 +451,7 @@ public final class Election implements AutoCloseable {
         if (by != campaign) {
             return; // It has withdrawn, and the engine releases the lease.
         }
-        term = new Term(lease, redlock.wallTime());
+        term = Term.begin(lease, redlock.wallTime());
         campaign = null;
         contender = null;
         notifyListeners(new ElectionEvent.Acquired(lease.fencingToken()));
@@ -414,7 +469,7 @@ public final class Election implements AutoCloseable {
             case LeaseEvent.Overdue _ -> handOver(led, Reason.MAX_HOLD, "", STAND_DOWN);
             case LeaseEvent.Ended _ -> {
                 stopLeading(led, Reason.LOST);
-                standDown(led.standDown);
+                standDown(led.standDown());
             }
         }
     }
@@ -422,26 +477,31 @@ public final class Election implements AutoCloseable {
     /** Begins a hand-over, or adds a reason. The release follows when the last promise has run out. */
     private void handOver(@Nullable Term led, Reason reason, String successor, Duration standDownFor) {
         if (led != null && led.leave(reason, successor, standDownFor)) {
-            led.lease.stopPromising().thenRun(() -> tasks.add(() -> release(led)));
-            notifyListeners(new ElectionEvent.HandingOver(led.lease.fencingToken(), reason, led.lease.promise()));
+            releaseAfterPromises(led, reason);
         }
     }
 
+    private void releaseAfterPromises(Term led, Reason reason) {
+        led.lease.stopPromising().thenRun(() -> tasks.add(() -> release(led)));
+        notifyListeners(new ElectionEvent.HandingOver(led.lease.fencingToken(), reason, led.lease.promise()));
+    }
+
     private void release(Term led) {
-        if (led != term || led.reason == null) {
+        if (led != term || led.reason().isEmpty()) {
             return; // It was lost or released meanwhile.
         }
-        stopLeading(led, led.reason);
+        stopLeading(led, led.reason().get());
         led.lease
-                .release(led.successor, led.departure)
+                .release(led.successor(), led.departure())
                 .orTimeout(RELEASE_PATIENCE.toMillis(), TimeUnit.MILLISECONDS)
                 .handle((_, _) -> true)
                 .join();
-        standDown(led.standDown);
+        standDown(led.standDown());
     }
 
     /** Comes before the release. When it returns, listeners have ended their work as leader, or their time is over. */
     private void stopLeading(Term led, Reason reason) {
+        led.lease.stopSaving(); // A term that has ended for the application never comes back.
         term = null;
         notifyListeners(new ElectionEvent.Lost(led.lease.fencingToken(), reason));
     }
@@ -494,32 +554,35 @@ public final class Election implements AutoCloseable {
         }
     }
 
-    /** One term of leadership, and why it ends. While promises run out, more reasons may follow the first. */
-    private static final class Term {
-        private final Lease lease;
-        private final Instant since;
-        private @Nullable Reason reason;
-        private Departure departure = Departure.IN_ORDER;
-        private String successor = "";
-        private Duration standDown = Duration.ZERO;
+    /** Resumes the term of an earlier process. */
+    private final class Comeback implements Contender.Listener {
+        private final Term.Note note;
+        private final CompletableFuture<Boolean> leads = new CompletableFuture<>();
+        private @Nullable Lease won;
 
-        Term(Lease lease, Instant since) {
-            this.lease = lease;
-            this.since = since;
+        Comeback(Term.Note note) {
+            this.note = note;
         }
 
-        /** Adds a reason to end. Returns whether it is the first. */
-        boolean leave(Reason why, String to, Duration standDownFor) {
-            boolean isFirst = reason == null;
-            if (isFirst) {
-                reason = why;
+        @Override
+        public void onResult(Acquisition acquisition) {
+            if (acquisition instanceof Acquisition.Acquired(var lease)) {
+                won = lease;
+                Term led = Term.resume(lease, note);
+                if (note.reason().isPresent()) {
+                    lease.stopPromising(); // The process may have died before it got that far.
+                }
+                term = led;
             }
-            if (why == Reason.UNHEALTHY) {
-                departure = Departure.VANISHED; // The application may still be working.
+            leads.complete(won != null);
+        }
+
+        @Override
+        public void onLease(LeaseEvent event) {
+            Lease lease = won;
+            if (lease != null) {
+                tasks.add(() -> Election.this.onLease(lease, event));
             }
-            successor = to.isEmpty() ? successor : to;
-            standDown = standDown.compareTo(standDownFor) < 0 ? standDownFor : standDown;
-            return isFirst;
         }
     }
 

@@ -1,0 +1,119 @@
+package dev.holdfast.redlock;
+
+import dev.holdfast.redlock.Contender.Listener;
+import dev.holdfast.redlock.Lease.Departure;
+import dev.holdfast.redlock.SavedLeases.Leftover;
+import java.time.Duration;
+import java.util.BitSet;
+import java.util.Optional;
+import java.util.concurrent.Executor;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Goes on with a lease that an earlier process saved. It asks no node. For the nodes, that process has only paused: the
+ * attempt is the same, and its acknowledgements count from the same moments, by clocks that belong to the kernel.
+ *
+ * <p>That needs a file that is never behind what others know. So a {@link Lease} saves each promise, each
+ * acknowledgement, the begin of a hand-over and its end before any other thread can see them. Thread-safe.
+ */
+final class Resumption {
+
+    private final Contenders contenders;
+    private final Engine engine;
+    private final Lock lock;
+    private final int slot;
+    private final Listener listener;
+    private final Serial notices;
+    private final Executor callbacks;
+    private final Runnable end = this::end;
+
+    // Only tasks of the engine use these fields.
+    private boolean hasResult;
+    private @Nullable Lease lease;
+
+    Resumption(Contenders contenders, Lock lock, int slot, Listener listener, Executor callbacks) {
+        this.contenders = contenders;
+        this.engine = contenders.engine;
+        this.lock = lock;
+        this.slot = slot;
+        this.listener = listener;
+        this.notices = new Serial(engine.environment, Long.MAX_VALUE);
+        this.callbacks = callbacks;
+    }
+
+    void start() {
+        engine.run(() -> {
+            if (!hasResult) {
+                lease = contenders
+                        .claims
+                        .shelf()
+                        .filter(_ -> contenders.claims.mayAcquire())
+                        .flatMap(shelf -> shelf.take(lock.name(), slot))
+                        .flatMap(this::resume)
+                        .orElse(null);
+                finish();
+            }
+        });
+    }
+
+    /** A lease that was resumed is released. */
+    void withdraw() {
+        engine.run(() -> {
+            if (lease != null) {
+                lease.release();
+            } else if (!hasResult) {
+                finish();
+            }
+        });
+    }
+
+    // Everything below runs in tasks of the engine.
+
+    private Optional<Lease> resume(Leftover leftover) {
+        Claim claim = new Claim(engine, contenders.claims, lock, leftover.lease());
+        return Lease.resume(engine, contenders.observer, claim, leftover);
+    }
+
+    private void finish() {
+        hasResult = true;
+        Lease resumed = lease;
+        Acquisition result = resumed == null ? new Acquisition.Cancelled() : new Acquisition.Acquired(resumed);
+        callListener(() -> listener.onResult(result));
+        if (resumed != null) {
+            contenders.register(end);
+            resumed.keepAgain(this::onLease);
+        }
+    }
+
+    private void onLease(LeaseEvent event) {
+        callListener(() -> listener.onLease(event));
+        if (event instanceof LeaseEvent.Ended) {
+            contenders.unregister(end);
+        }
+    }
+
+    private void end() {
+        if (lease != null) {
+            lease.lose();
+        }
+    }
+
+    private void callListener(Runnable notice) {
+        notices.add(notice);
+        engine.outside(() -> callbacks.execute(notices::drain));
+    }
+
+    /** Sends a {@link Lease#releaseAndKeep} again. That changes no node that has had it, or has another holder. */
+    static void finishRelease(Engine engine, Claims claims, Leftover leftover) {
+        SavedLease saved = leftover.lease();
+        Lock lock = new Lock(
+                saved.lock(), Duration.ofNanos(saved.lease()), Duration.ZERO, Optional.empty(), saved.permanent());
+        Claim claim = new Claim(engine, claims, lock, saved);
+        claims.adopt(claim.id);
+        long left = engine.rules.keptAfterRestart(saved.keptUntil().orElseThrow(), engine.now());
+        claim.keepAfterwards(Math.max(0, Math.ceilDiv(left, 1_000_000)));
+        BitSet all = new BitSet();
+        all.set(0, engine.nodes());
+        claim.release(all, Departure.IN_ORDER, "", isConfirmed -> claim.afterRelease(isConfirmed, leftover.place()::erase));
+    }
+}

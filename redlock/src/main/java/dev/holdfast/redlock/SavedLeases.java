@@ -1,0 +1,208 @@
+package dev.holdfast.redlock;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.nio.file.StandardCopyOption.ATOMIC_MOVE;
+import static java.nio.file.StandardOpenOption.CREATE;
+import static java.nio.file.StandardOpenOption.READ;
+import static java.nio.file.StandardOpenOption.WRITE;
+
+import java.io.Closeable;
+import java.io.IOException;
+import java.io.RandomAccessFile;
+import java.lang.foreign.Arena;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.channels.FileChannel.MapMode;
+import java.nio.channels.OverlappingFileLockException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import java.security.SecureRandom;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+
+/**
+ * The leases that a process saves in a directory, so that the next process on this machine can resume them. See {@link
+ * Redlock#keepIn}. Only for Linux, and for engines with a {@link SystemEnvironment}. Thread-safe.
+ *
+ * <p>The directory should be in memory, because the engine writes to a mapped file in it and must not wait for a disk.
+ * No other program may change it. The file needs 4 KiB at first, about 0.5 KiB and the note for each lease, and 6 MiB at
+ * most. A lease that finds no room is held as usual, but is not resumed.
+ */
+public final class SavedLeases implements AutoCloseable {
+
+    /** In characters. */
+    public static final int LONGEST_NOTE = 2048;
+
+    private final LeaseFile file;
+    private final Closeable directoryLock;
+
+    /** What earlier processes left, and no engine has taken yet. */
+    private final List<Leftover> leftovers = new ArrayList<>();
+
+    /**
+     * A lease that an earlier process left. It may have lapsed since then.
+     *
+     * @param leaseDuration its length, which a renewal may have raised
+     * @param note the text of the last {@link Lease#save}
+     */
+    public record Entry(String lock, int slot, Duration leaseDuration, String note) {}
+
+    /** A record of an earlier process, and its place in this process's file. */
+    record Leftover(SavedLease lease, LeaseFile.Place place) {}
+
+    /** Copies the records of an earlier file into a new one, so that they also outlive this process. */
+    SavedLeases(List<byte[]> earlier, LeaseFile file, Closeable directoryLock) {
+        this.file = file;
+        this.directoryLock = directoryLock;
+        for (byte[] bytes : earlier) {
+            SavedLease.of(bytes).ifPresent(lease -> {
+                LeaseFile.Place place = file.newPlace();
+                place.write(bytes);
+                leftovers.add(new Leftover(lease, place));
+            });
+        }
+    }
+
+    /** {@link #open(Path, Consumer)} without the reasons. */
+    public static Optional<SavedLeases> open(Path directory) {
+        return open(directory, _ -> {});
+    }
+
+    /**
+     * Locks an existing directory, and reads what the last process saved there. Ignores state that is damaged, has an
+     * unknown format, or was measured by other clocks. A process must not open a directory that it has open already.
+     *
+     * @param problems receives sentences for the log: why the result is empty, why saved state is ignored, and later,
+     *     once and on any thread, that the directory is full
+     * @return empty if another process has the directory, if it cannot be used, or if the clocks may not outlive a
+     *     process
+     */
+    public static Optional<SavedLeases> open(Path directory, Consumer<String> problems) {
+        return open(directory, Path.of("/proc"), problems);
+    }
+
+    static Optional<SavedLeases> open(Path directory, Path proc, Consumer<String> problems) {
+        byte[] clocks;
+        try {
+            clocks = clocks(proc);
+        } catch (IOException e) {
+            problems.accept("leases are not saved, because the clocks may not outlive this process: " + e);
+            return Optional.empty();
+        }
+        try {
+            FileChannel lock = FileChannel.open(directory.resolve("lock"), CREATE, WRITE);
+            try {
+                if (lock.tryLock() == null) { // The kernel frees it when the process dies.
+                    throw new IOException("another process uses it");
+                }
+                return Optional.of(takeOver(directory, clocks, lock, problems));
+            } catch (IOException | OverlappingFileLockException e) {
+                lock.close();
+                throw e;
+            }
+        } catch (IOException | OverlappingFileLockException e) {
+            problems.accept("leases are not saved in " + directory + ": " + e);
+            return Optional.empty();
+        }
+    }
+
+    /** The clocks begin anew with each boot, and a time namespace shifts them. */
+    private static byte[] clocks(Path proc) throws IOException {
+        Path offsets = proc.resolve("self/timens_offsets");
+        return digest(Files.readString(proc.resolve("sys/kernel/random/boot_id"))
+                + (Files.exists(offsets) ? Files.readString(offsets) : ""));
+    }
+
+    static byte[] digest(String text) {
+        try {
+            return MessageDigest.getInstance("SHA-256").digest(text.getBytes(UTF_8));
+        } catch (NoSuchAlgorithmException e) {
+            throw new IllegalStateException("every JDK has SHA-256", e);
+        }
+    }
+
+    /** The new file replaces the old one in one step, before any lease is resumed. */
+    private static SavedLeases takeOver(Path directory, byte[] clocks, Closeable lock, Consumer<String> problems)
+            throws IOException {
+        Path path = directory.resolve("leases");
+        List<byte[]> earlier = read(path, clocks, problems);
+        MappedFile next = new MappedFile(directory.resolve("leases.new"));
+        var saved = new SavedLeases(earlier, new LeaseFile(next, clocks, new SecureRandom().nextLong(), problems), lock);
+        next.moveTo(path);
+        return saved;
+    }
+
+    private static List<byte[]> read(Path path, byte[] clocks, Consumer<String> problems) throws IOException {
+        try (FileChannel channel = FileChannel.open(path, READ);
+                Arena arena = Arena.ofConfined()) {
+            long size = Math.min(channel.size(), LeaseFile.LARGEST);
+            return LeaseFile.read(channel.map(MapMode.READ_ONLY, 0, size, arena).asByteBuffer(), clocks, problems);
+        } catch (NoSuchFileException _) {
+            return List.of();
+        }
+    }
+
+    /** Removes and returns some of what earlier processes left. It stays in the file. */
+    synchronized List<Leftover> take(Predicate<SavedLease> which) {
+        List<Leftover> taken = new ArrayList<>();
+        leftovers.removeIf(leftover -> which.test(leftover.lease) && taken.add(leftover));
+        return taken;
+    }
+
+    LeaseFile.Place newPlace() {
+        return file.newPlace();
+    }
+
+    /**
+     * Frees the directory, and deletes nothing. The saved leases now belong to the next process. In this one they are
+     * lost, and are neither renewed nor released. To leave them to the next process, call this before {@link
+     * Redlock#close}, or close neither.
+     */
+    @Override
+    public void close() {
+        file.close();
+        try {
+            directoryLock.close();
+        } catch (IOException _) {
+            // Linux frees the descriptor and its lock anyway.
+        }
+    }
+
+    /** A new file, mapped into memory. The kernel keeps each store into it when the process dies. */
+    private static final class MappedFile implements LeaseFile.Memory {
+        private volatile Path path;
+        private int size;
+
+        MappedFile(Path path) throws IOException {
+            this.path = path;
+            Files.deleteIfExists(path);
+            // Notes may contain secrets.
+            Files.createFile(path, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
+        }
+
+        /** Opens the file each time, because an interrupt of the calling thread closes a channel. */
+        @Override
+        public ByteBuffer growTo(int larger) throws IOException {
+            try (RandomAccessFile open = new RandomAccessFile(path.toFile(), "rw")) {
+                // A full volume fails this write. A store into a hole would raise SIGBUS instead.
+                open.seek(size);
+                open.write(new byte[larger - size]);
+                ByteBuffer mapped = open.getChannel().map(MapMode.READ_WRITE, 0, larger);
+                size = larger;
+                return mapped;
+            }
+        }
+
+        void moveTo(Path target) throws IOException {
+            path = Files.move(path, target, ATOMIC_MOVE);
+        }
+    }
+}
