@@ -16,13 +16,15 @@
  *       {@code LockNode}.
  *   <li>{@code Engine} runs tasks and timers, and asks the nodes. {@code Quarantine} decides which nodes may vote,
  *       and {@code Membership} which servers make up a set of external nodes.
+ *   <li>{@code SavedLeases} keeps each {@code SavedLease} in a {@code LeaseFile}, for the next process. A {@code Shelf}
+ *       is the part of one engine.
  *   <li>A {@code Witness} watches another holder's record. A {@code Claim} is one attempt's identity on the nodes, and
  *       {@code Claims} knows which of them are not released yet.
  *   <li>{@code Lease}, {@code Acquisition} and {@code RedlockObserver} are what callers receive. Only these three know
  *       each other.
  *   <li>A {@code SlotContender} makes one {@code Attempt} after the other, when its {@code WaitQueue} gives it a turn.
  *       The waiters of a process stand in a {@code Line} for that. A {@code Contender} has one {@code SlotContender}
- *       for each slot.
+ *       for each slot, or else a {@code Resumption}, which goes on with a saved lease.
  *   <li>{@code Redlock} has the public calls.
  * </ol>
  */

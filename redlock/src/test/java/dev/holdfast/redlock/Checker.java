@@ -81,10 +81,14 @@ final class Checker {
 
     private static final class Belief {
         private final SimHost host;
-        private final int boot;
         private final String attempt;
-        private final Lease lease;
         private final Duration longestPromise;
+        /** The process and its lease. They change when the next process resumes the lease. */
+        private int boot;
+
+        private Lease lease;
+        /** Whether an earlier process has begun a hand-over. */
+        private boolean wasHandingOver;
         /**
          * By the boot-time clock, which always stays within the allowed drift. The application may have no other clock.
          */
@@ -113,7 +117,7 @@ final class Checker {
             long left = left();
             long promised = lease.promise(longestPromise).toNanos();
             until += Math.max(0, promised - left);
-            return lease.isPromising() || promised == 0 || promised <= left;
+            return (lease.isPromising() && !wasHandingOver) || promised == 0 || promised <= left;
         }
 
         long left() {
@@ -185,6 +189,42 @@ final class Checker {
         checkBacked(seen, belief);
         seen.beliefs.add(belief);
         seen.latest = belief;
+    }
+
+    /**
+     * The next process has resumed a lease. The application's belief goes on, and so do all its checks. The object of
+     * the crashed process still reads the clocks, so it knows what would be left if that process had only paused.
+     */
+    void resumed(SimApp app, Lease last, Lease lease) {
+        simulation.statistics.add(Count.RESUMED);
+        simulation.log("host", app.host().index, "resumes " + lease.fencingToken(), lease.validFor());
+        LockState seen = observed[app.entry(lease)];
+        require(lease.fencingToken() == last.fencingToken(), "a resumed lease has another token");
+        requireInternal(last.isHeld(), I8, "a lease that had ended is resumed");
+        requireInternal(lease.validFor().equals(last.validFor()), I9, "a restart changed the validity");
+        Belief belief = seen.latest;
+        if (belief == null || belief.lease != last) {
+            throw new Violation(I4, "token " + lease.fencingToken() + " is resumed after token " + seen.largestToken);
+        }
+        belief.wasHandingOver |= !last.isPromising();
+        belief.boot = app.host().boot;
+        belief.lease = lease;
+        if (!seen.beliefs.contains(belief)) {
+            seen.beliefs.add(belief);
+        }
+        ask(seen, app.host());
+    }
+
+    /** The engine had the lease, and has not resumed it. In its last 5 ms a lease counts as lost. */
+    void notResumed(Lease last) {
+        simulation.statistics.add(Count.TOO_LATE);
+        require(last.validFor().toNanos() <= 5_000_000, "a lease that was still valid is not resumed");
+    }
+
+    boolean isResumedBy(SimHost host, String attempt) {
+        return Arrays.stream(observed)
+                .map(seen -> seen.latest)
+                .anyMatch(it -> it != null && it.host == host && it.isOfRunningProcess() && it.attempt.equals(attempt));
     }
 
     /** {@code lockDelay} follows a holder that vanished, and no other holder. */

@@ -24,7 +24,7 @@ final class FakeExternalNodes {
     private static final Duration STEP = Duration.ofMillis(250);
     private static final long ROUND_TRIP = 1_000_000;
 
-    private final FakeTime time = new FakeTime();
+    final FakeTime time = new FakeTime();
     private final SafetyRules rules;
     private final NodeRules nodeRules;
     private final List<Client> clients = new ArrayList<>();
@@ -91,16 +91,19 @@ final class FakeExternalNodes {
             this.name = name;
             this.looksAt = list.clone();
             this.votesAt = list.clone();
-            List<LockNode> nodes = IntStream.range(0, list.length)
-                    .<LockNode>mapToObj(place -> new Node(this, place))
-                    .toList();
-            Environment environment = time.environment(clients.size());
-            this.redlock =
-                    new Redlock(nodes, name, LEASE, environment, RedlockObserver.NONE, rules, Membership.ONE_CLUSTER);
+            this.redlock = engine(name, time.environment(clients.size()));
             time.after(0, () -> {
                 redlock.start();
                 campaign();
             });
+        }
+
+        /** An engine that has not started, with the connections of this client. */
+        Redlock engine(String holder, Environment environment) {
+            List<LockNode> nodes = IntStream.range(0, looksAt.length)
+                    .<LockNode>mapToObj(place -> new Node(this, place))
+                    .toList();
+            return new Redlock(nodes, holder, LEASE, environment, RedlockObserver.NONE, rules, Membership.ONE_CLUSTER);
         }
 
         private void campaign() {

@@ -14,6 +14,8 @@ final class FakeNodes {
     final FakeTime time = new FakeTime();
     private final Duration longestLease;
     private final List<Server> servers;
+    private final List<Runnable> delayed = new ArrayList<>();
+    private boolean delays;
     private int clients;
 
     FakeNodes(Duration longestLease) {
@@ -22,8 +24,23 @@ final class FakeNodes {
     }
 
     Redlock client(String name) {
+        return engine(name, time.environment(++clients), SafetyRules.ALL).start();
+    }
+
+    /** A client that has not started. */
+    Redlock engine(String name, Environment environment, SafetyRules rules) {
         List<LockNode> nodes = servers.stream().<LockNode>map(Node::new).toList();
-        return new Redlock(nodes, name, longestLease, time.environment(++clients), RedlockObserver.NONE).start();
+        return new Redlock(nodes, name, longestLease, environment, RedlockObserver.NONE, rules, Membership.ONE_CLUSTER);
+    }
+
+    /** Whether new requests stay in the network until {@link #deliverDelayed}. They get no answer. */
+    void delayRequests(boolean now) {
+        delays = now;
+    }
+
+    void deliverDelayed() {
+        delayed.forEach(Runnable::run);
+        delayed.clear();
     }
 
     Server server(int slot) {
@@ -102,7 +119,9 @@ final class FakeNodes {
         public void send(Request request, Consumer<Reply> reply) {
             server.requests++;
             queued.add(() -> {
-                if (server.reachable) {
+                if (delays) {
+                    delayed.add(() -> server.write(request));
+                } else if (server.reachable) {
                     Reply answer = server.state.apply(request, time.now / 1_000_000);
                     server.waitersCounted += answer instanceof Reply.Observed observed ? observed.rank() : 0;
                     time.after(ROUND_TRIP.toNanos(), () -> reply.accept(answer));

@@ -126,6 +126,18 @@ final class Faults {
         }
     }
 
+    /** A process that saves its leases often dies while it holds one, or right after it has resumed or released one. */
+    void mayCrashWithin(SimHost host, long nanos, double percent) {
+        if (settings.resumes && settings.faultEvery > 0 && random.percent(percent)) {
+            int boot = host.boot;
+            simulation.at(simulation.now + random.below(nanos + 1), () -> {
+                if (!simulation.calm && host.boot == boot) {
+                    host.crash();
+                }
+            });
+        }
+    }
+
     private void cutNode(SimNode node) {
         boolean to = random.percent(70);
         boolean from = !to || random.percent(50);

@@ -42,6 +42,10 @@ record Mutant(
                 settings.rememberVanished() && settings.lockDelay().isPositive();
             case "an orderly release cleans the node" ->
                 settings.focus == Focus.CALM && settings.lockDelay().isPositive();
+            case "a saved acknowledgement keeps its age",
+                    "a resumed lease keeps its promises",
+                    "a hand-over goes on after a restart",
+                    "a lease that has ended is erased" -> settings.resumes && settings.focus != Focus.CALM;
             default -> true;
         };
     }
@@ -62,6 +66,7 @@ record Mutant(
         quarantine(all);
         numbers(all);
         records(all);
+        restarts(all);
         all.addAll(ExternalMutants.all());
         return all;
     }
@@ -116,6 +121,51 @@ record Mutant(
             @Override
             boolean mayPromiseMore(boolean promising) {
                 return true;
+            }
+        }));
+    }
+
+    private static void restarts(List<Mutant> all) {
+        all.add(ofClient("a lease is resumed only on its own nodes", s -> new SimRules(s) {
+            @Override
+            boolean isForTheseNodes(String saved, String nodes) {
+                return true;
+            }
+        }));
+        all.add(ofClient("a saved acknowledgement keeps its age", s -> new SimRules(s) {
+            @Override
+            Acknowledgement acknowledgedBefore(Acknowledgement saved, Tick now) {
+                return new Acknowledgement(now, saved.validity(), saved.voter());
+            }
+        }));
+        all.add(ofClient("a resumed lease keeps its promises", s -> new SimRules(s) {
+            @Override
+            Promises promisedBefore(Promises saved, Tick now) {
+                return new Promises(now, saved.open());
+            }
+        }));
+        all.add(ofClient("a hand-over goes on after a restart", s -> new SimRules(s) {
+            @Override
+            Promises promisedBefore(Promises saved, Tick now) {
+                return new Promises(saved.until(), true);
+            }
+        }));
+        all.add(ofClient("operations of a dead process are outdated", s -> new SimRules(s) {
+            @Override
+            long operationAfter(long saved) {
+                return saved;
+            }
+        }));
+        all.add(ofClient("a lease that has ended is erased", s -> new SimRules(s) {
+            @Override
+            boolean erasesAtTheEnd() {
+                return false;
+            }
+        }));
+        all.add(ofClient("the next process finishes a release that keeps the lock", s -> new SimRules(s) {
+            @Override
+            long keptAfterRestart(Tick keptUntil, Tick now) {
+                return 0;
             }
         }));
     }

@@ -81,6 +81,10 @@ final class Settings {
     final boolean impatient;
     /** The longest promise that an application requests. */
     final Duration longestPromise;
+    /** Whether processes save their leases, and the next ones resume them. */
+    final boolean resumes;
+    /** Whether waiters have random standings. */
+    final boolean standings;
 
     private Settings(long seed, Optional<Mistake> mistake, SimRandom random) {
         this.mistake = mistake;
@@ -130,6 +134,8 @@ final class Settings {
         this.stepFaults = calm ? 0 : focus == Focus.PAUSES ? 0.5 : random.oneOf(0.0, 0.02);
         this.impatient = random.percent(30);
         this.longestPromise = Duration.ofNanos(random.oneOf(lease, lease, lease / 4));
+        this.resumes = seed / 16 % 3 != 2;
+        this.standings = seed / 16 % 5 == 3;
     }
 
     /** A lock with the settings of one client. */
@@ -208,6 +214,7 @@ final class Settings {
                         .maxHold()
                         .map(bound -> ", maxHold " + bound.toMillis() + " ms")
                         .orElse("")
+                + (resumes ? ", resumes" : "") + (standings ? ", standings" : "")
                 + (mixedLeases ? ", mixed leases" : "")
                 + (wrongWalls ? ", wrong wall clocks" : "")
                 + (slewedClocks ? ", slewed clocks" : "") + (suspends ? ", suspends" : "")

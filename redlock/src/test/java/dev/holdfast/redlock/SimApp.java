@@ -22,6 +22,8 @@ final class SimApp {
     private final Lock lock;
     private final SimRandom random;
     private @Nullable Try current;
+    /** The try of the last lease that was saved, also if its process has crashed. */
+    private @Nullable Try saved;
     /** The last acquisition for each lock on the nodes. */
     private final Map<Integer, Sent> sent = new HashMap<>();
 
@@ -36,8 +38,35 @@ final class SimApp {
         this.random = simulation.random;
     }
 
+    /** Resumes the last lease if the engine has it. Sometimes it does not, as if the lock's settings were gone. */
     void start() {
-        pauseThenContend();
+        Try before = saved;
+        Lease last = before == null ? null : before.lease;
+        if (before == null || last == null) {
+            pauseThenContend();
+            return;
+        }
+        boolean isLeft = host.engine().saved().stream()
+                .anyMatch(entry -> entry.lock().equals(lock.name()) && entry.note().equals(note(last)));
+        if (!isLeft && last.isHeld()) {
+            throw new Violation("a saved lease is missing");
+        }
+        if (!isLeft || random.percent(5)) {
+            saved = null;
+            pauseThenContend();
+            return;
+        }
+        Try next = new Try(false);
+        next.resumes = before;
+        current = next;
+        Contender contender = host.engine().resume(lock, last.slot(), next);
+        next.contender = contender;
+        host.deliver(SimHost.Kind.TIMER, host.boot, contender::start);
+        simulation.faults.mayCrashWithin(host, 4 * simulation.settings.baseDelay, 10);
+    }
+
+    private static String note(Lease lease) {
+        return Long.toString(lease.fencingToken());
     }
 
     /** Ends the pause between two tries. */
@@ -146,6 +175,10 @@ final class SimApp {
         current = next;
         Contender contender = host.engine().contend(lock, patience, next);
         next.contender = contender;
+        if (simulation.settings.standings && !simulation.calm) {
+            contender.stand(random.oneOf(Standing.values()));
+            host.after(random.below(4 * simulation.settings.lease), () -> contender.stand(random.oneOf(Standing.values())));
+        }
         contender.start();
         if (!simulation.calm && random.percent(10)) {
             host.after(random.below(2 * simulation.settings.lease), next::withdraw);
@@ -173,6 +206,10 @@ final class SimApp {
         private boolean over;
         private boolean ended;
         private Departure departure = Departure.VANISHED;
+        /** The try of a crashed process whose lease this one resumes. */
+        private @Nullable Try resumes;
+        /** How the lease is released, once a hand-over has begun. */
+        private @Nullable Departure handsOver;
 
         Try(boolean watches) {
             this.watches = watches;
@@ -188,16 +225,43 @@ final class SimApp {
                 simulation.statistics.add(Count.WATCHES);
                 simulation.checker.watched(SimApp.this, simulation.now - startedAt);
             }
-            if (acquisition instanceof Acquired(Lease acquired)) {
+            Try before = resumes;
+            if (before != null) {
+                resumes = null;
+                onResumed(before, acquisition);
+            } else if (acquisition instanceof Acquired(Lease acquired)) {
                 lease = acquired;
                 if (withdrawn) {
                     return; // The engine releases it.
                 }
                 simulation.checker.acquired(SimApp.this, acquired);
+                if (simulation.settings.resumes && random.percent(95)) {
+                    acquired.save(note(acquired));
+                    saved = this;
+                }
                 hold(acquired);
             } else {
                 simulation.statistics.add(Count.REFUSALS);
                 pauseThenContend();
+            }
+        }
+
+        private void onResumed(Try before, Acquisition acquisition) {
+            Lease last = Objects.requireNonNull(before.lease);
+            if (!(acquisition instanceof Acquired(Lease again))) {
+                simulation.checker.notResumed(last);
+                saved = null;
+                pauseThenContend();
+                return;
+            }
+            lease = again;
+            saved = this;
+            simulation.checker.resumed(SimApp.this, last, again);
+            if (before.handsOver == null) {
+                hold(again);
+            } else {
+                simulation.statistics.add(Count.RESUMED_HANDOVERS);
+                handOver(again, before.handsOver);
             }
         }
 
@@ -248,6 +312,7 @@ final class SimApp {
                 Duration bound = Duration.ofNanos(1 + random.below(leaseTime));
                 host.after(random.below(time + 1), () -> held.limit(Optional.of(bound)));
             }
+            simulation.faults.mayCrashWithin(host, time + leaseTime / 4, 12);
             host.after(time, () -> {
                 switch ((int) random.below(6)) {
                     case 0 -> handOver(held, Departure.IN_ORDER);
@@ -265,6 +330,7 @@ final class SimApp {
         private void handOver(Lease held, Departure how) {
             String successor = random.percent(50) ? "" : SimHost.name((int) random.below(simulation.hosts.length));
             long begunAt = simulation.now;
+            handsOver = handsOver == Departure.VANISHED ? handsOver : how;
             held.stopPromising().thenRun(() -> {
                 if (simulation.now > begunAt && held.isHeld()) {
                     simulation.statistics.add(Count.PROMISES_KEPT);
@@ -281,6 +347,10 @@ final class SimApp {
                 held.release();
             } else if (random.percent(5)) {
                 simulation.statistics.add(Count.KEPT);
+                if (saved == this && held.isHeld()) { // The next process finishes it if this one cannot.
+                    simulation.checker.released(held, Departure.IN_ORDER);
+                    simulation.faults.mayCrashWithin(host, 0, 30);
+                }
                 held.releaseAndKeep(Duration.ofNanos(1_000_000 + random.below(simulation.settings.lease)));
             } else {
                 held.release(SimHost.name((int) random.below(simulation.hosts.length)), Departure.IN_ORDER);

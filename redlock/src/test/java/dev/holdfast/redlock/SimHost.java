@@ -32,6 +32,7 @@ final class SimHost {
     boolean timeoutsFirst;
 
     private final List<Delivery> backlog = new ArrayList<>();
+    private final FakeDirectory directory = new FakeDirectory();
     private long pausedUntil;
     private boolean suspended;
     private @Nullable Redlock engine;
@@ -86,9 +87,15 @@ final class SimHost {
                 RedlockObserver.NONE,
                 simulation.clientRules,
                 simulation.addresses.clusters(this));
+        if (simulation.settings.resumes) {
+            engine.keepIn(directory.open(), "set");
+        }
         engine.start();
         for (SimApp app : apps) {
             app.start();
+        }
+        if (simulation.settings.resumes) {
+            deliver(Kind.TIMER, boot, engine::dropSaved);
         }
     }
 
@@ -107,7 +114,9 @@ final class SimHost {
         for (SimApp app : apps) {
             app.crashed();
         }
-        simulation.at(simulation.now + simulation.random.below(simulation.settings.lease), this::start);
+        boolean isQuick = simulation.settings.resumes && simulation.random.nextBoolean();
+        long longest = simulation.settings.lease / (isQuick ? 10 : 1);
+        simulation.at(simulation.now + simulation.random.below(longest), this::start);
     }
 
     /** Pauses the process. If the machine is suspended as well, only its boot-time clock advances. */
@@ -271,7 +280,8 @@ final class SimHost {
     /** Whether the attempt belongs to the current process. */
     boolean isRunning(String attempt) {
         String own = engine().contenders().claims.newAttemptId();
-        return alive && attempt.startsWith(own.substring(0, own.indexOf('.') + 1));
+        return alive
+ && (attempt.startsWith(own.substring(0, own.indexOf('.') + 1)) || simulation.checker.isResumedBy(this, attempt));
     }
 
     SimApp app(String lock) {

@@ -55,13 +55,16 @@ final class TargetedSchedules {
     }
 
     static boolean has(String rule) {
-        return BY_RULE.containsKey(rule) || ExternalSchedules.has(rule);
+        return BY_RULE.containsKey(rule) || ExternalSchedules.has(rule) || RestartSchedules.has(rule);
     }
 
     /** Runs the schedule of a rule. Returns the violation, or null if there was none. */
     static @Nullable String run(String rule, SafetyRules clientRules, NodeRules nodeRules) {
         if (ExternalSchedules.has(rule)) {
             return ExternalSchedules.run(rule, clientRules, nodeRules);
+        }
+        if (RestartSchedules.has(rule)) {
+            return RestartSchedules.run(rule, clientRules);
         }
         Function<TargetedSchedules, @Nullable String> schedule = BY_RULE.get(rule);
         if (schedule == null) {

@@ -1,0 +1,59 @@
+package dev.holdfast.redlock;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+
+/** The directory of {@link SavedLeases} on the heap, with the real format. */
+final class FakeDirectory {
+
+    static final byte[] CLOCKS = new byte[LeaseFile.CLOCKS_BYTES];
+
+    final List<String> problems = new ArrayList<>();
+
+    /** No file grows beyond this many bytes. */
+    int room = Integer.MAX_VALUE;
+
+    private Memory last = new Memory();
+    private long files;
+
+    /** What the next process gets. Earlier processes keep writing to their own files, which no process reads. */
+    SavedLeases open() {
+        List<byte[]> earlier = files == 0 ? List.of() : read(bytes());
+        return new SavedLeases(earlier, newFile(), () -> {});
+    }
+
+    LeaseFile newFile() {
+        last = new Memory();
+        try {
+            return new LeaseFile(last, CLOCKS, ++files * 0x9E3779B97F4A7C15L, problems::add);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    /** A copy of the last file. */
+    byte[] bytes() {
+        return last.bytes.clone();
+    }
+
+    List<byte[]> read(byte[] file) {
+        return LeaseFile.read(ByteBuffer.wrap(file), CLOCKS, problems::add);
+    }
+
+    private final class Memory implements LeaseFile.Memory {
+        private byte[] bytes = {};
+
+        @Override
+        public ByteBuffer growTo(int size) throws IOException {
+            if (size > room) {
+                throw new IOException("No space left on device");
+            }
+            bytes = Arrays.copyOf(bytes, size);
+            return ByteBuffer.wrap(bytes);
+        }
+    }
+}

@@ -1,0 +1,82 @@
+package dev.holdfast.redlock;
+
+import java.time.Duration;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
+
+/** One process after the other, with one directory for saved leases. */
+final class FakePod {
+
+    static final Duration ROUND_TRIPS = FakeNodes.ROUND_TRIP.multipliedBy(10);
+
+    final FakeDirectory directory = new FakeDirectory();
+    SavedLeases saved;
+    Redlock redlock;
+
+    private final FakeTime time;
+    private final Function<Environment, Redlock> engines;
+    private FakeProcess process;
+    private int processes = 100;
+
+    FakePod(FakeNodes nodes, SafetyRules rules) {
+        this(nodes.time, environment -> nodes.engine("a", environment, rules));
+    }
+
+    FakePod(FakeTime time, Function<Environment, Redlock> engines) {
+        this.time = time;
+        this.engines = engines;
+        this.process = new FakeProcess(time.environment(processes));
+        this.saved = directory.open();
+        this.redlock = engines.apply(process).keepIn(saved, "set").start();
+    }
+
+    void kill() {
+        process.kill();
+    }
+
+    /** Kills the process, and starts the next one. */
+    void restart() {
+        restart(engines, "set");
+    }
+
+    void restart(Function<Environment, Redlock> engine, String nodeSet) {
+        kill();
+        startBeside(engine, nodeSet);
+    }
+
+    /** Starts the next process while this one still runs. */
+    void startBeside() {
+        startBeside(engines, "set");
+    }
+
+    private void startBeside(Function<Environment, Redlock> engine, String nodeSet) {
+        process = new FakeProcess(time.environment(++processes));
+        saved = directory.open();
+        redlock = engine.apply(process).keepIn(saved, nodeSet).start();
+    }
+
+    /** Acquires a free lock, and saves the lease. */
+    Lease hold(Lock lock) {
+        CompletableFuture<Acquisition> result = Asking.ask(redlock, lock, Duration.ZERO);
+        time.pass(ROUND_TRIPS);
+        Lease lease = ((Acquisition.Acquired) result.getNow(new Acquisition.Cancelled())).lease();
+        lease.save("note");
+        return lease;
+    }
+
+    Optional<Lease> resume(Lock lock) {
+        return resume(lock, 0);
+    }
+
+    /** No time passes, so no node can answer. */
+    Optional<Lease> resume(Lock lock, int slot) {
+        CompletableFuture<Acquisition> result = new CompletableFuture<>();
+        redlock.resume(lock, slot, result::complete).start();
+        return switch (result.resultNow()) {
+            case Acquisition.Acquired(var lease) -> Optional.of(lease);
+            case Acquisition.Cancelled _ -> Optional.empty();
+            case Acquisition other -> throw new AssertionError(other);
+        };
+    }
+}
