@@ -135,7 +135,7 @@ class LeaseFileTest {
         ByteBuffer.wrap(bytes).putInt(8, LeaseFile.VERSION + 1);
 
         assertThat(read(bytes)).isEmpty();
-        assertThat(directory.problems).singleElement().asString().contains("format 2");
+        assertThat(directory.problems).singleElement().asString().contains("format is 2");
     }
 
     private static SavedLease lease() {
@@ -176,6 +176,6 @@ class LeaseFileTest {
         places.getFirst().write(lease().toBytes());
         String digest = HexFormat.of().formatHex(SavedLeases.digest(new String(directory.bytes(), ISO_8859_1)), 0, 8);
 
-        assertThat(LeaseFile.VERSION + " " + digest).isEqualTo("1 DIGEST");
+        assertThat(LeaseFile.VERSION + " " + digest).isEqualTo("1 2c7b1f60c4bad2c2");
     }
 }
