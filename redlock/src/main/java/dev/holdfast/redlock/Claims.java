@@ -53,10 +53,19 @@ final class Claims {
         return newId() + '@' + holder;
     }
 
-    /** A waiter's id is its place in the queue. Ids sort by arrival if wall clocks agree, which only fairness needs. */
-    String newWaiterId() {
-        String micros = Long.toString(engine.environment.wallMicros());
-        return "0".repeat(Math.max(0, 16 - micros.length())) + micros + '.' + newAttemptId();
+    /** A waiter's id begins with its place in the queue. Places sort by arrival if wall clocks agree, which only fairness needs. */
+    String newWaiterId(long place) {
+        return digits(place) + '.' + newAttemptId();
+    }
+
+    /** An id that only counts the waiters ahead of a place. It contains no holder's name, so it is never a successor. */
+    String countingId(long place) {
+        return digits(place) + '.' + process;
+    }
+
+    private static String digits(long place) {
+        String digits = Long.toString(place);
+        return "0".repeat(Math.max(0, 16 - digits.length())) + digits;
     }
 
     /** The id of a waiter behind all others. It contains no holder's name, so it is never a successor. */

@@ -31,6 +31,8 @@ public final class Contender {
     /** In the order in which they start. */
     private final List<SlotContender> slots;
 
+    private volatile boolean staysBehind;
+
     // Only callbacks use these fields. They run one at a time.
     private final List<Acquisition> refusals = new ArrayList<>(1);
     private int started = 1;
@@ -57,7 +59,20 @@ public final class Contender {
 
     /** Begins to contend. Call once. */
     public void start() {
-        slots.getFirst().start(Duration.ZERO);
+        if (staysBehind) { // It makes no first attempt, whose refusal would start the next slot.
+            slots.forEach(slot -> slot.start(Duration.ZERO));
+        } else {
+            slots.getFirst().start(Duration.ZERO);
+        }
+    }
+
+    /**
+     * Sets its standing among the waiters of other processes, before or after {@link #start}. At first it is {@link
+     * Standing#WORKS}. Has no effect on a contender that does not wait in the queue.
+     */
+    public void stand(Standing standing) {
+        staysBehind = standing != Standing.WORKS;
+        slots.forEach(slot -> slot.stand(standing));
     }
 
     /**

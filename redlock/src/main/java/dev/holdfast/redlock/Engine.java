@@ -28,6 +28,8 @@ final class Engine {
     /** Absent unless the nodes are external. */
     final Optional<Servers> servers;
 
+    final Horizon horizon = new Horizon();
+
     private final List<LockNode> nodes;
     private final Answers answers;
     private final Serial tasks;

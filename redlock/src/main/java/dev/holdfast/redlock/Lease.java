@@ -106,7 +106,7 @@ public final class Lease implements AutoCloseable {
             Promises given = promises.get();
             Tick now = engine.now();
             long left = ending.get() == null ? Math.min(remaining(now), maxHold - now.mostSince(heldSince)) : 0;
-            left = Math.min(left, Patience.nanosOf(atMost));
+            left = engine.horizon.bound(now, Math.min(left, Patience.nanosOf(atMost)));
             if (!engine.rules.mayPromiseMore(given.open)) {
                 return Duration.ofNanos(Math.max(Math.min(left, -now.mostSince(given.until)), 0));
             }

@@ -121,6 +121,38 @@ public final class Redlock implements AutoCloseable {
     }
 
     /**
+     * Whether a quorum of nodes shows a waiter for this slot whose standing is better than the given one. That waiter may
+     * be gone, or stand down. Completes within about half a second.
+     */
+    public CompletableFuture<Boolean> isBetterWaiting(Lock lock, int slot, Standing than) {
+        CompletableFuture<Boolean> result = new CompletableFuture<>();
+        var request = new Request.Observe(
+                lock.nameOf(slot), claims.countingId(than.front(engine.environment.wallMicros())), 0);
+        engine.run(() -> {
+            int[] awaited = {engine.nodes()};
+            int[] showing = {0};
+            for (int node = 0; node < engine.nodes(); node++) {
+                engine.ask(node, request, reply -> {
+                    showing[0] += reply instanceof Reply.Observed seen && seen.rank() > 0 ? 1 : 0;
+                    boolean isShown = showing[0] >= engine.quorum;
+                    if (--awaited[0] == 0 || isShown) {
+                        engine.callBack(() -> result.complete(isShown));
+                    }
+                });
+            }
+        });
+        return result;
+    }
+
+    /**
+     * No lease promises a moment later than this time from now, because the application will have ended by then. Earlier
+     * promises stay, renewals go on, and a later call can only bring the moment nearer.
+     */
+    public void promiseNoMoreThan(Duration time) {
+        engine.horizon.bringNearer(now(), Patience.nanosOf(time));
+    }
+
+    /**
      * Reads the holder of a lock's slot from all nodes, once. This takes about half a second if a node does not answer.
      *
      * @param slot 0 if the lock has one holder

@@ -35,7 +35,7 @@ final class SlotContender {
 
     // Only tasks of the engine use these fields.
     private final boolean onlyFromVanished;
-    private final String waiterId;
+    private final long arrivedAt;
     private final WaitQueue queue;
     private Witness witness;
     private State state = State.NEW;
@@ -93,9 +93,10 @@ final class SlotContender {
         this.notices = notices;
         this.onlyFromVanished = patience instanceof Patience.WhileVanished;
         this.wait = patience.longest();
-        this.waiterId = switch (patience) {
+        this.arrivedAt = engine.environment.wallMicros();
+        String waiterId = switch (patience) {
             case Patience.Once _ -> "";
-            case Patience.For _, Patience.Forever _ -> claims.newWaiterId();
+            case Patience.For _, Patience.Forever _ -> claims.newWaiterId(arrivedAt);
             case Patience.WhileVanished _ -> claims.newLastWaiterId();
         };
         this.witness = new Witness(engine.rules, engine.nodes());
@@ -108,6 +109,15 @@ final class SlotContender {
     void start(Duration standDown) {
         long nanos = Patience.nanosOf(standDown);
         engine.run(() -> begin(nanos));
+    }
+
+    /** See {@link Contender#stand}. */
+    void stand(Standing standing) {
+        engine.run(() -> {
+            if (wait > 0 && !onlyFromVanished) {
+                queue.move(standing, claims.newWaiterId(standing.place(arrivedAt)));
+            }
+        });
     }
 
     /** Stops contending. A lease that was acquired is released. */
@@ -154,7 +164,18 @@ final class SlotContender {
             backOff = standDown;
             standingDown = true;
             waitOn();
+        } else if (queue.staysBehind()) {
+            waitOn(); // Looks first who else waits.
+            engine.after(timing.operationTimeout(), this::attemptIfUnanswered);
         } else {
+            attempt();
+        }
+    }
+
+    /** Too few nodes may have answered the first look. Only an attempt tells the listener why. */
+    private void attemptIfUnanswered() {
+        if (state == State.WAITING
+                && witness.untilTakeable(queue.waiterId(), startedAt, engine.now()) == Long.MAX_VALUE) {
             attempt();
         }
     }
@@ -169,7 +190,7 @@ final class SlotContender {
             return;
         }
         Claim claim = new Claim(engine, claims, lock, slot, timing);
-        String waiter = queue.isJoined() ? waiterId : "";
+        String waiter = queue.isJoined() ? queue.waiterId() : "";
         new Attempt(contenders, claim, witness, startedAt, waiter, this::onAcquired, this::onRefused).start();
     }
 
@@ -257,7 +278,7 @@ final class SlotContender {
 
     /** Limits the wait to the rest of the holder's lease and one poll. Does not wait if too few nodes answer. */
     private void boundWait(Tick now) {
-        long until = witness.untilTakeable(waiterId, startedAt, now);
+        long until = witness.untilTakeable(queue.waiterId(), startedAt, now);
         wait = until == Long.MAX_VALUE ? 0 : now.mostSince(startedAt) + until + timing.pollEvery();
         if (wait > 0) {
             waitEnd = engine.after(until + timing.pollEvery(), this::onWaitedLongEnough);
@@ -282,7 +303,7 @@ final class SlotContender {
         }
         cancelNext();
         Tick now = engine.now();
-        long until = witness.untilTakeable(waiterId, startedAt, now);
+        long until = witness.untilTakeable(queue.waiterId(), startedAt, now);
         if (onlyFromVanished && until > 0 && (sawLiveHolder() || isKept())) {
             finish(Attempt.refusal(engine, witness, startedAt, Duration.ofNanos(until))
                     .orElse(lastRefusal));
@@ -301,9 +322,12 @@ final class SlotContender {
             }
             return;
         }
+        if (takeableSince == null) {
+            queue.onTakeable();
+        }
         Tick since = takeableSince == null ? now : takeableSince;
         takeableSince = since;
-        long turn = (witness.isReservedFor(waiterId) ? 0 : queue.untilTurn()) - now.leastSince(since);
+        long turn = (witness.isReservedFor(queue.waiterId()) ? 0 : queue.untilTurn()) - now.leastSince(since);
         long stayBack = backOff - now.leastSince(backOffSince);
         if ((!standingDown || stayBack <= 0) && sawHolder && freeSince == null) {
             freeSince = now;
@@ -345,7 +369,7 @@ final class SlotContender {
     private void onWaitedLongEnough() {
         if (state == State.WAITING) {
             Tick now = engine.now();
-            Duration until = Duration.ofNanos(witness.untilTakeable(waiterId, startedAt, now));
+            Duration until = Duration.ofNanos(witness.untilTakeable(queue.waiterId(), startedAt, now));
             finish(
                     until.equals(Patience.FOREVER)
                             ? lastRefusal

@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  * A waiter's place in the queue for a lock. Every node notifies the waiter of changes. The waiter also polls every node
  * from time to time, in case a notification was lost, and learns its rank. Waiters try in the order of their rank, a
  * little apart, so that a release causes one attempt and not a hundred. All of this only decides when the waiter tries,
- * so safety does not depend on it.
+ * so safety does not depend on it. Waiters of a better {@link Standing} rank first, and get a head start.
  *
  * <p>A waiter first stands in the {@link Line} of its process. Its id keeps its place among those of other processes.
  */
@@ -27,6 +27,9 @@ final class WaitQueue implements Line.Waiter {
     /** A waiter that has counted down to this rank polls, because earlier waiters may have come out of their lines. */
     static final int NEARLY_FIRST = 1;
 
+    /** In nanoseconds. Enough for the answers to a poll. */
+    private static final long LAST_LOOK = 12 * STEP;
+
     /** Nodes remove a waiter from the queue after it has missed this many polls. */
     private static final int POLLS_TO_STAY = 3;
 
@@ -40,7 +43,6 @@ final class WaitQueue implements Line.Waiter {
     private final Lock lock;
     private final String name;
     private final LeaseTiming timing;
-    private final String waiterId;
     private final boolean comesLast;
     private final Observer observer;
     private final List<Subscription> subscriptions = new ArrayList<>(0);
@@ -50,6 +52,8 @@ final class WaitQueue implements Line.Waiter {
     private volatile @Nullable Line line;
     private volatile boolean joined;
     private long pollEvery;
+    private String waiterId;
+    private Standing standing = Standing.WORKS;
 
     /** @param comesLast whether the waiter lets all others go first */
     WaitQueue(
@@ -71,6 +75,35 @@ final class WaitQueue implements Line.Waiter {
         this.ranks = new int[engine.nodes()];
         this.attempts = new String[engine.nodes()];
         Arrays.fill(attempts, LockRecord.FREE);
+    }
+
+    String waiterId() {
+        return waiterId;
+    }
+
+    /** Whether waiters that come later may still go first. */
+    boolean staysBehind() {
+        return standing != Standing.WORKS;
+    }
+
+    /** Moves the waiter to the place of another id. It keeps its subscriptions, and what it has seen. */
+    void move(Standing to, String id) {
+        String before = waiterId;
+        standing = to;
+        waiterId = id;
+        if (joined) {
+            contenders.left(before);
+            contenders.joined(id, this::poll);
+            withdraw(before);
+            pollAll();
+        }
+    }
+
+    /** The lock can be taken. A better waiter may have joined since the last poll. */
+    void onTakeable() {
+        if (staysBehind()) {
+            pollAll();
+        }
     }
 
     /** Whether the waiter stands in the queue on the nodes. */
@@ -139,8 +172,12 @@ final class WaitQueue implements Line.Waiter {
         if (nextPoll != null) {
             nextPoll.cancel();
         }
+        withdraw(waiterId);
+    }
+
+    private void withdraw(String id) {
         for (int node = 0; node < ranks.length; node++) {
-            engine.ask(node, new Request.Withdraw(name, waiterId), _ -> {});
+            engine.ask(node, new Request.Withdraw(name, id), _ -> {});
         }
     }
 
@@ -148,7 +185,8 @@ final class WaitQueue implements Line.Waiter {
     long untilTurn() {
         // The rank does not include waiters that joined the queue since the last poll.
         long ahead = rank() + (comesLast ? 1L : 0);
-        return Math.min(ahead * STEP, LONGEST_TURN);
+        long turn = Math.min(ahead * STEP, LONGEST_TURN);
+        return staysBehind() ? turn + (ahead == 0 ? LAST_LOOK : standing.headStart()) : turn;
     }
 
     /** How many waiters are ahead of this one, as the median of the nodes' answers. */
@@ -164,6 +202,10 @@ final class WaitQueue implements Line.Waiter {
         // vanished.
         pollEvery = timing.pollEvery() * (1 + Math.min(rank() / WAITERS_PER_STEP, MOST_STEPS));
         nextPoll = engine.after((long) (pollEvery * jitter), this::poll);
+        pollAll();
+    }
+
+    private void pollAll() {
         for (int node = 0; node < ranks.length; node++) {
             poll(node);
         }

@@ -34,6 +34,27 @@ class PromiseTest {
     }
 
     @Test
+    void noPromiseReachesBeyondTheAnnouncedEnd() {
+        Redlock client = nodes.client("a");
+        CompletableFuture<Acquisition> acquisition = ask(client, Lock.named("payments", LEASE), Duration.ZERO);
+        nodes.time.pass(ROUND_TRIPS);
+        Lease lease = acquired(acquisition);
+
+        client.promiseNoMoreThan(Duration.ofSeconds(40));
+        assertThat(lease.promise(SECOND)).isEqualTo(SECOND);
+        nodes.time.pass(Duration.ofSeconds(37));
+        client.promiseNoMoreThan(Duration.ofSeconds(40));
+        assertThat(lease.promise()).isEqualTo(Duration.ofSeconds(3));
+        CompletableFuture<Void> kept = lease.stopPromising();
+        nodes.time.pass(Duration.ofSeconds(3).minus(ROUND_TRIPS));
+        assertThat(kept).isNotDone();
+        nodes.time.pass(ROUND_TRIPS.multipliedBy(2));
+
+        assertThat(kept).isDone();
+        assertThat(lease.isHeld()).isTrue();
+    }
+
+    @Test
     void promiseIsLimitedByTheLeaseTheCallerAndMaxHold() {
         Lease lease = acquire(Optional.of(Duration.ofMinutes(1)));
 

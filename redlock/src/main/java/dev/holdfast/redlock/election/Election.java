@@ -1,5 +1,7 @@
 package dev.holdfast.redlock.election;
 
+import java.util.concurrent.CompletionStage;
+import dev.holdfast.redlock.Standing;
 import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.Acquisition.Holder;
 import dev.holdfast.redlock.Acquisition.NodeFault;
@@ -31,7 +33,8 @@ import org.jspecify.annotations.Nullable;
  * Campaigns for one lock until it is stopped. After a loss it campaigns again. Thread-safe.
  *
  * <ol>
- *   <li>Campaign: wait in the lock's queue. Only watch the lock while a {@link Condition} is not met.
+ *   <li>Campaign: wait in the lock's queue. Let those of a better {@link Standing} go first. Only watch the lock while a
+ *       {@link Condition} is not met.
  *   <li>Lead: notify the observers, and promise the application a time with each answer.
  *   <li>Hand over: promise no later moment, and wait until the last promise has run out. An application that resigns
  *       skips this step, and a lost lease also skips the next one.
@@ -73,6 +76,8 @@ public final class Election implements AutoCloseable {
     private volatile boolean stopping;
     private volatile boolean over;
     private volatile Lock lock;
+    private volatile Standing standing = Standing.WORKS;
+    private volatile CompletionStage<?> mayRelease = CompletableFuture.completedFuture(null);
     private @Nullable Campaign campaign;
     private Duration standDown = Duration.ZERO;
     private Tick standDownSince;
@@ -278,6 +283,38 @@ public final class Election implements AutoCloseable {
         });
     }
 
+    /** Sets this process's standing among the candidates. At first it is {@link Standing#WORKS}. */
+    public void stand(Standing now) {
+        tasks.add(() -> {
+            Contender contending = contender;
+            if (standing != now && contending != null && mayLead()) {
+                contending.stand(now);
+            }
+            standing = now;
+        });
+    }
+
+    /** The standing. Calls of {@link #stand} that the election has not processed yet do not count. */
+    public Standing standing() {
+        return standing;
+    }
+
+    /** Hands over if this process leads, and a candidate of a better standing waits now. */
+    public void giveWay() {
+        tasks.add(() -> {
+            Term led = term;
+            Standing own = standing;
+            if (led != null && led.reason == null && own != Standing.WORKS) {
+                redlock.isBetterWaiting(lock, led.lease.slot(), own)
+                        .thenAccept(isWaiting -> tasks.add(() -> {
+                            if (isWaiting && term == led && standing == own) {
+                                handOver(led, Reason.UNHEALTHY, "", Duration.ZERO);
+                            }
+                        }));
+            }
+        });
+    }
+
     /** Whether all conditions are met. Calls of {@link #allow} that the election has not processed yet do not count. */
     public boolean mayLead() {
         return unmet.isEmpty();
@@ -318,6 +355,12 @@ public final class Election implements AutoCloseable {
     public void stop() {
         stopping = true;
         tasks.add(() -> handOver(term, Reason.STOPPED, "", Duration.ZERO));
+    }
+
+    /** Like {@link #stop()}, but also keeps the lock until the application has ended, or until {@link #close}. */
+    public void stop(CompletionStage<?> applicationEnded) {
+        mayRelease = applicationEnded;
+        stop();
     }
 
     /** Stops, and releases the lock at once, because the application has stopped. Blocks for two seconds at most. */
@@ -380,6 +423,8 @@ public final class Election implements AutoCloseable {
         Contender contending = redlock.contend(lock, Contender.FOREVER, next);
         campaign = next;
         contender = contending;
+        // One that only watches must not look like a better candidate to others.
+        contending.stand(mayLead() ? standing : Standing.LEAVING);
         Duration left = standDown.minusNanos(redlock.now().leastSince(standDownSince));
         contending.start(mayLead() ? left : Contender.FOREVER);
     }
@@ -422,7 +467,7 @@ public final class Election implements AutoCloseable {
     /** Begins a hand-over, or adds a reason. The release follows when the last promise has run out. */
     private void handOver(@Nullable Term led, Reason reason, String successor, Duration standDownFor) {
         if (led != null && led.leave(reason, successor, standDownFor)) {
-            led.lease.stopPromising().thenRun(() -> tasks.add(() -> release(led)));
+            led.lease.stopPromising().thenCompose(_ -> mayRelease).thenRun(() -> tasks.add(() -> release(led)));
             notifyListeners(new ElectionEvent.HandingOver(led.lease.fencingToken(), reason, led.lease.promise()));
         }
     }

@@ -1,0 +1,48 @@
+package dev.holdfast.redlock;
+
+import java.time.Duration;
+
+/**
+ * How well a waiter could use a lock, the best first. A waiter lets those of a better standing go first, and takes the
+ * lock if none of them does. So a standing excludes no waiter, and safety does not depend on it.
+ */
+public enum Standing {
+    /** Its application works. Waiters of versions without standings count as this. */
+    WORKS(0),
+    /** Its application has given no sign of life yet. */
+    STARTING(4),
+    /** Its application runs, but fails its health check. */
+    UNHEALTHY(5),
+    /** Its application cannot start, or crashes again and again. */
+    FAILING(6),
+    /** It ends soon, or only watches the lock. */
+    LEAVING(7);
+
+    /** In microseconds, about 32 years. A waiter of the next level stands in the queue as if it came this much later. */
+    private static final long LEVEL = 1_000_000_000_000_000L;
+
+    /** More than a notification and a busy machine delay a better waiter. */
+    private static final Duration HEAD_START = Duration.ofMillis(250);
+
+    /** Other versions read it from the queue, so it never changes. The gap leaves room for preferences. */
+    private final int level;
+
+    Standing(int level) {
+        this.level = level;
+    }
+
+    /** The place in the queue of a waiter that arrived at this wall time, in microseconds. */
+    long place(long arrivedAt) {
+        return arrivedAt + level * LEVEL;
+    }
+
+    /** A place behind all better waiters, and ahead of all others. */
+    long front(long wallMicros) {
+        return place(wallMicros) - LEVEL / 2;
+    }
+
+    /** In nanoseconds. How long it leaves a free lock to those ahead of it, who may be gone. */
+    long headStart() {
+        return level * HEAD_START.toNanos();
+    }
+}
