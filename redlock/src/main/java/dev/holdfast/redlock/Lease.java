@@ -135,7 +135,7 @@ public final class Lease implements AutoCloseable {
         synchronized (guard) {
             Tick now = engine.now();
             long left = ending == null ? Math.min(remaining(now), maxHold - now.mostSince(heldSince)) : 0;
-            left = Math.min(left, Patience.nanosOf(atMost));
+            left = engine.horizon.bound(now, Math.min(left, Patience.nanosOf(atMost)));
             if (!engine.rules.mayPromiseMore(promises.open())) {
                 return Duration.ofNanos(Math.max(Math.min(left, -now.mostSince(promises.until())), 0));
             }
