@@ -1,12 +1,12 @@
 package dev.holdfast.redlock;
 
-import java.time.Duration;
-import java.util.concurrent.atomic.AtomicLong;
 import dev.holdfast.redlock.ExternalNode.Voter;
 import dev.holdfast.redlock.Lease.Departure;
 import dev.holdfast.redlock.Members.Member;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.BitSet;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -83,11 +83,13 @@ final class Claim {
     }
 
     Request renew(Request.Witness witness, long token) {
-        return new Request.Renew(name, id, operation.incrementAndGet(), timing.leaseMillis(), lock.keepMillis(), witness, token);
+        return new Request.Renew(
+                name, id, operation.incrementAndGet(), timing.leaseMillis(), lock.keepMillis(), witness, token);
     }
 
     Request commit(long token) {
-        return new Request.Commit(name, id, operation.incrementAndGet(), timing.leaseMillis(), lock.keepMillis(), token);
+        return new Request.Commit(
+                name, id, operation.incrementAndGet(), timing.leaseMillis(), lock.keepMillis(), token);
     }
 
     /**
@@ -97,7 +99,8 @@ final class Claim {
      * @param first receives all acknowledgements after a change, before they count
      * @return whether that cancelled the acknowledgement of another node
      */
-    boolean acknowledge(int node, Tick sent, Tick received, LeaseTiming asked, Consumer<@Nullable Acknowledgement[]> first) {
+    boolean acknowledge(
+            int node, Tick sent, Tick received, LeaseTiming asked, Consumer<@Nullable Acknowledgement[]> first) {
         assert engine.inTask();
         Tick counts = engine.rules.countsFrom(sent, received);
         Acknowledgement before = acknowledged[node];
@@ -151,7 +154,8 @@ final class Claim {
     }
 
     /** The last acknowledgement of each node. Do not change the array. */
-    @Nullable Acknowledgement[] acknowledged() {
+    @Nullable
+    Acknowledgement[] acknowledged() {
         return acknowledged;
     }
 
@@ -249,7 +253,13 @@ final class Claim {
             Request release = keptMillis > 0
                     ? new Request.Keep(name, id, keptUntil, keptMillis)
                     : new Request.Release(
-                            name, id, operation.incrementAndGet(), lock.keepMillis(departure), departure, successor, reserve);
+                            name,
+                            id,
+                            operation.incrementAndGet(),
+                            lock.keepMillis(departure),
+                            departure,
+                            successor,
+                            reserve);
             engine.ask(node, release, reply -> onReply(node, reply));
         }
 

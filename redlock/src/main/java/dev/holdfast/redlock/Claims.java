@@ -1,10 +1,10 @@
 package dev.holdfast.redlock;
 
-import java.util.Optional;
 import dev.holdfast.redlock.Lease.Departure;
 import java.util.Base64;
 import java.util.HashSet;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;

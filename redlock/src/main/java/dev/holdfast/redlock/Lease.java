@@ -1,11 +1,11 @@
 package dev.holdfast.redlock;
 
-import dev.holdfast.redlock.SavedLeases.Leftover;
-import java.util.Arrays;
 import dev.holdfast.redlock.Acquisition.NodeFault;
 import dev.holdfast.redlock.LeaseEvent.Ending;
+import dev.holdfast.redlock.SavedLeases.Leftover;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Optional;

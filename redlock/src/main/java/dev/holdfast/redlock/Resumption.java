@@ -114,6 +114,7 @@ final class Resumption {
         claim.keepAfterwards(Math.max(0, Math.ceilDiv(left, 1_000_000)));
         BitSet all = new BitSet();
         all.set(0, engine.nodes());
-        claim.release(all, Departure.IN_ORDER, "", isConfirmed -> claim.afterRelease(isConfirmed, leftover.place()::erase));
+        claim.release(
+                all, Departure.IN_ORDER, "", isConfirmed -> claim.afterRelease(isConfirmed, leftover.place()::erase));
     }
 }

@@ -135,7 +135,8 @@ public final class SavedLeases implements AutoCloseable {
         Path path = directory.resolve("leases");
         List<byte[]> earlier = read(path, clocks, problems);
         MappedFile next = new MappedFile(directory.resolve("leases.new"));
-        var saved = new SavedLeases(earlier, new LeaseFile(next, clocks, new SecureRandom().nextLong(), problems), lock);
+        var saved =
+                new SavedLeases(earlier, new LeaseFile(next, clocks, new SecureRandom().nextLong(), problems), lock);
         next.moveTo(path);
         return saved;
     }

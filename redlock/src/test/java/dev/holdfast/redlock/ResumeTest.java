@@ -219,7 +219,7 @@ class ResumeTest {
         pod.hold(resumed);
         Duration promised = pod.hold(LOCK).promise();
         pod.restart();
-        pod.resume(resumed).orElseThrow();
+        assertThat(pod.resume(resumed)).isPresent();
 
         pod.redlock.dropSaved();
 

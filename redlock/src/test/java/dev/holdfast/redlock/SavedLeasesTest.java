@@ -48,7 +48,20 @@ class SavedLeasesTest {
     private static void write(SavedLeases saved, int leases, String note) {
         Tick tick = Tick.of(0);
         var lease = new SavedLease(
-                "n", "l".repeat(512), 0, false, "a".repeat(300), 1, 1, 1, 1, tick, new Promises(tick, true), List.of(), Optional.empty(), note);
+                "n",
+                "l".repeat(512),
+                0,
+                false,
+                "a".repeat(300),
+                1,
+                1,
+                1,
+                1,
+                tick,
+                new Promises(tick, true),
+                List.of(),
+                Optional.empty(),
+                note);
         for (int i = 0; i < leases; i++) {
             saved.newPlace().write(lease.toBytes());
         }

@@ -47,7 +47,8 @@ final class SimApp {
             return;
         }
         boolean isLeft = host.engine().saved().stream()
-                .anyMatch(entry -> entry.lock().equals(lock.name()) && entry.note().equals(note(last)));
+                .anyMatch(entry ->
+                        entry.lock().equals(lock.name()) && entry.note().equals(note(last)));
         if (!isLeft && last.isHeld()) {
             throw new Violation("a saved lease is missing");
         }
@@ -177,7 +178,9 @@ final class SimApp {
         next.contender = contender;
         if (simulation.settings.standings && !simulation.calm) {
             contender.stand(random.oneOf(Standing.values()));
-            host.after(random.below(4 * simulation.settings.lease), () -> contender.stand(random.oneOf(Standing.values())));
+            host.after(
+                    random.below(4 * simulation.settings.lease),
+                    () -> contender.stand(random.oneOf(Standing.values())));
         }
         contender.start();
         if (!simulation.calm && random.percent(10)) {

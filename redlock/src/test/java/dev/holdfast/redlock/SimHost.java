@@ -281,7 +281,8 @@ final class SimHost {
     boolean isRunning(String attempt) {
         String own = engine().contenders().claims.newAttemptId();
         return alive
- && (attempt.startsWith(own.substring(0, own.indexOf('.') + 1)) || simulation.checker.isResumedBy(this, attempt));
+                && (attempt.startsWith(own.substring(0, own.indexOf('.') + 1))
+                        || simulation.checker.isResumedBy(this, attempt));
     }
 
     SimApp app(String lock) {

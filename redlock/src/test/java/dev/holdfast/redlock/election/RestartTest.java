@@ -104,7 +104,9 @@ class RestartTest {
                 .isEqualTo(before);
         assertThat(next.events).isEmpty();
         next.lead();
-        assertThat(next.election.resign(before.fencingToken(), Optional.of(LEASE)).join())
+        assertThat(next.election
+                        .resign(before.fencingToken(), Optional.of(LEASE))
+                        .join())
                 .isTrue();
         assertThat(next.events)
                 .startsWith(

@@ -48,7 +48,9 @@ class KilledHolderTest {
 
         public static void main(String[] args) throws Exception {
             List<Endpoint> nodes = Stream.of(args).skip(2).map(Endpoint::parse).toList();
-            Redlock redlock = open(args[1], nodes, SavedLeases.open(Path.of(args[0])).orElseThrow()).start();
+            Redlock redlock = open(
+                            args[1], nodes, SavedLeases.open(Path.of(args[0])).orElseThrow())
+                    .start();
             Lease lease = acquired(ask(redlock, LOCK, Contender.FOREVER));
             lease.save("note");
             System.out.println(lease.fencingToken());
