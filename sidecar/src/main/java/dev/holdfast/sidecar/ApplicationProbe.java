@@ -27,6 +27,7 @@ final class ApplicationProbe implements AutoCloseable {
     private static final int TIMEOUT_MILLIS = 1000;
 
     private final Election election;
+    private final Runnable onSuccess;
     private final Thread thread = Thread.ofVirtual().name("application-probe").unstarted(this::run);
     private AppHealth health;
     private final boolean startsWhenHeld;
@@ -43,8 +44,11 @@ final class ApplicationProbe implements AutoCloseable {
      * @param startsWhenHeld whether Kubernetes starts the application only while this pod holds the lock. Then, after a
      *     refused connection, failures do not count until the next success. The pod must keep the lock while a container
      *     starts or restarts, because the container does not ask again
+     * @param onSuccess runs after each request that succeeds
      */
-    ApplicationProbe(Election election, AppHealth health, boolean presumedHealthy, boolean startsWhenHeld) {
+    ApplicationProbe(
+            Election election, AppHealth health, boolean presumedHealthy, boolean startsWhenHeld, Runnable onSuccess) {
+        this.onSuccess = onSuccess;
         this.election = election;
         this.health = health;
         this.reported = presumedHealthy ? true : null;
@@ -114,6 +118,9 @@ final class ApplicationProbe implements AutoCloseable {
     }
 
     private synchronized void judge(Optional<Exception> failure) {
+        if (failure.isEmpty()) {
+            onSuccess.run();
+        }
         failures = failure.isEmpty() ? 0 : failures + 1;
         boolean isRefused = failure.filter(ConnectException.class::isInstance).isPresent();
         isStarting = failure.isPresent() && (isStarting || (startsWhenHeld && isRefused));

@@ -28,8 +28,11 @@ final class LockSettings implements AutoCloseable {
     private final Map<String, Mutex> mutexes = new HashMap<>();
     private final Map<String, ApplicationProbe> probes = new HashMap<>();
     private final boolean startsWhenHeld;
+    private final Runnable onHealthy;
 
-    LockSettings(List<Election> elections, List<Mutex> mutexes, Start start) {
+    /** @param onHealthy runs after each health check that succeeds */
+    LockSettings(List<Election> elections, List<Mutex> mutexes, Start start, Runnable onHealthy) {
+        this.onHealthy = onHealthy;
         this.startsWhenHeld = start == Start.WHEN_HELD;
         elections.forEach(election -> this.elections.put(election.lock(), election));
         mutexes.forEach(mutex -> this.mutexes.put(mutex.lock(), mutex));
@@ -74,7 +77,7 @@ final class LockSettings implements AutoCloseable {
     }
 
     private void probe(Election election, AppHealth health, boolean presumedHealthy) {
-        ApplicationProbe probe = new ApplicationProbe(election, health, presumedHealthy, startsWhenHeld);
+        ApplicationProbe probe = new ApplicationProbe(election, health, presumedHealthy, startsWhenHeld, onHealthy);
         probes.put(election.lock(), probe);
         probe.start();
     }

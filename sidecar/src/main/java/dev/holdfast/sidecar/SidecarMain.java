@@ -5,8 +5,9 @@ import dev.holdfast.redlock.LeaseTiming;
 import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.RedlockObserver;
 import dev.holdfast.redlock.SystemEnvironment;
+import dev.holdfast.redlock.Tick;
 import dev.holdfast.redlock.election.Election;
-import dev.holdfast.redlock.election.Election.Condition;
+import dev.holdfast.redlock.election.ElectionEvent;
 import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.sidecar.config.ConfigWatch;
 import dev.holdfast.sidecar.config.LockConfig;
@@ -14,6 +15,7 @@ import dev.holdfast.sidecar.config.SidecarConfig;
 import dev.holdfast.sidecar.config.SidecarConfig.Cluster;
 import dev.holdfast.sidecar.http.ApiServer;
 import dev.holdfast.sidecar.http.HealthServer;
+import dev.holdfast.sidecar.kubernetes.OwnPod;
 import dev.holdfast.sidecar.kubernetes.PodConditions;
 import dev.holdfast.sidecar.metrics.SidecarMetrics;
 import dev.holdfast.sidecar.mutex.Leases;
@@ -58,6 +60,9 @@ public final class SidecarMain {
     /** How long a shutdown waits for the Redis nodes after the releases. */
     private static final Duration NODES_PATIENCE = Duration.ofSeconds(2);
 
+    /** How long after the end of the grace period this process waits for its signal. */
+    private static final Duration KUBELET_PATIENCE = Duration.ofSeconds(2);
+
     /** Longer than startup takes, including TLS to the API server and the first election. */
     private static final Duration START = Duration.ofSeconds(10);
 
@@ -84,6 +89,8 @@ public final class SidecarMain {
     private final Vertx vertx = startVertx();
     private final SidecarMetrics metrics = new SidecarMetrics();
     private final Optional<PodConditions> conditions;
+    private final PodEnd end;
+    private final Runnable onSignOfLife;
     private final LockSettings settings;
     private final ConfigWatch watch;
 
@@ -101,7 +108,11 @@ public final class SidecarMain {
             metrics.addPodConditionFailures(kept::failures);
             kept.watchApplication(() -> !leases.held().isEmpty(), this::onRunning);
         });
-        this.settings = new LockSettings(elections, mutexes, config.start());
+        OwnPod pod = conditions.map(OwnPod.class::cast).orElseGet(OwnPod.None::new);
+        this.end = new PodEnd(environment, pod, this::onEndKnown);
+        // With WhenHeld, Kubernetes restarts containers without asking again, so the pod keeps its locks.
+        this.onSignOfLife = startsWhenHeld() || elections.isEmpty() ? () -> {} : candidacy(pod)::onSignOfLife;
+        this.settings = new LockSettings(elections, mutexes, config.start(), onSignOfLife);
         this.watch = new ConfigWatch(config, settings::change, settings::resign);
     }
 
@@ -169,6 +180,20 @@ public final class SidecarMain {
         return election;
     }
 
+    private Candidacy candidacy(OwnPod pod) {
+        Candidacy candidacy = new Candidacy(
+                environment,
+                pod,
+                standing -> elections.forEach(election -> election.stand(standing)),
+                () -> elections.forEach(Election::giveWay));
+        elections.forEach(election -> election.observe(event -> {
+            if (event instanceof ElectionEvent.Acquired || event instanceof ElectionEvent.Lost) {
+                candidacy.onHeld(event instanceof ElectionEvent.Acquired);
+            }
+        }));
+        return candidacy;
+    }
+
     private Mutex mutex(LockConfig lock) {
         metrics.add(lock.lock().name());
         return new Mutex(nodes(lock.nodeSet()), lock.lock(), leases);
@@ -185,8 +210,8 @@ public final class SidecarMain {
     }
 
     private void serve() throws InterruptedException {
-        Future<?> api = apiServer().listen(config.port());
-        Future<?> health = healthServer().listen(config.healthAddress(), config.healthPort());
+        Future<?> api = apiServer().onCall(onSignOfLife).listen(config.port());
+        Future<?> health = healthServer().onEnding(end::onHook).listen(config.healthAddress(), config.healthPort());
         try {
             Future.all(api, health).toCompletionStage().toCompletableFuture().get(10, TimeUnit.SECONDS);
         } catch (ExecutionException | TimeoutException e) {
@@ -230,26 +255,36 @@ public final class SidecarMain {
         return config.start() == SidecarConfig.Start.WHEN_HELD;
     }
 
-    /** Hands over all locks, and the keys that this process renews, while no container of the application runs. */
+    /** Hands over the keys that this process renews, while no container of the application runs. */
     private void onRunning(boolean runs) {
-        // With WhenHeld, Kubernetes restarts containers without asking again, so the pod keeps its locks.
-        if (config.start() == SidecarConfig.Start.ALWAYS) {
-            elections.forEach(election -> election.allow(Condition.RUNNING, runs));
-        }
         if (!runs) {
             leases.abandon();
         }
     }
 
+    /** The kubelet will kill the application after this time. */
+    private void onEndKnown(Duration left) {
+        nodeSets.values().forEach(nodes -> nodes.promiseNoMoreThan(left));
+        // Otherwise a kubelet that hangs would leave the locks with an application that was told to stop.
+        if (!startsWhenHeld()) {
+            environment.after(left.plus(KUBELET_PATIENCE).toNanos(), () -> {
+                elections.forEach(Election::stop);
+                leases.stop();
+            });
+        }
+    }
+
     /**
      * Begins to hand over, and reads from the API server whether the application has ended. If it has, this process
-     * releases all locks at once. Otherwise it serves the application until the last promise expires. If the kubelet
-     * kills this process earlier, the leases expire.
+     * releases all locks at once. Otherwise it serves the application until the last promise expires, and the
+     * kubelet has killed the application. If the kubelet kills this process earlier, the leases expire.
      */
     private void stop() {
+        Tick signal = environment.now();
         watch.close();
         settings.close();
-        elections.forEach(Election::stop);
+        CompletableFuture<Void> killed = new CompletableFuture<>();
+        elections.forEach(election -> election.stop(killed));
         CompletableFuture<Void> keysEnded = leases.stop();
         boolean hasEnded = conditions
                 .map(PodConditions::stop)
@@ -263,6 +298,9 @@ public final class SidecarMain {
                 elections.forEach(election -> closing.execute(election::close));
             }
         } else {
+            long left = end.untilKilled(startsWhenHeld()).toNanos()
+                    - environment.now().leastSince(signal);
+            environment.after(Math.max(left, 0), () -> killed.complete(null));
             elections.forEach(election -> election.await(LeaseTiming.LONGEST));
             keysEnded.join();
         }

@@ -1,7 +1,5 @@
 package dev.holdfast.redlock.election;
 
-import java.util.concurrent.CompletionStage;
-import dev.holdfast.redlock.Standing;
 import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.Acquisition.Holder;
 import dev.holdfast.redlock.Acquisition.NodeFault;
@@ -12,6 +10,7 @@ import dev.holdfast.redlock.LeaseEvent;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.NodeStatus;
 import dev.holdfast.redlock.Redlock;
+import dev.holdfast.redlock.Standing;
 import dev.holdfast.redlock.Tick;
 import dev.holdfast.redlock.election.ElectionEvent.Reason;
 import java.time.Duration;
@@ -22,6 +21,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;

@@ -102,6 +102,12 @@ public final class ApiServer {
         return routes.calls();
     }
 
+    /** Runs this for each call, on the event loop. Call it before {@link #listen}. */
+    public ApiServer onCall(Runnable observer) {
+        routes.onCall(observer);
+        return this;
+    }
+
     /** How many calls wait or stream now. Thread-safe. */
     int waiting() {
         return connections.waiting();

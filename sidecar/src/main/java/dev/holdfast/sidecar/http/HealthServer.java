@@ -11,7 +11,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.Supplier;
 
-/** Serves probes for the kubelet, and metrics. It only reads, because the whole network can call it. */
+/** Serves probes for the kubelet, and metrics. No call changes a lock, because the whole network can call it. */
 public final class HealthServer {
 
     /** This is many times what a kubelet and Prometheus need. */
@@ -91,6 +91,15 @@ public final class HealthServer {
             awaited.forEach(lock -> lock.election().promise());
         }
         call.response().setStatusCode(may ? 200 : 503).end(may ? "ok\n" : "this pod does not hold all its locks yet\n");
+    }
+
+    /** Serves the sidecar's {@code preStop} hook. The observer must not trust the call. Call it before {@link #listen}. */
+    public HealthServer onEnding(Runnable observer) {
+        routes.get("/ending", call -> {
+            observer.run();
+            call.response().end("ok\n");
+        });
+        return this;
     }
 
     /** Listens on this address. Fails if the port is in use. */

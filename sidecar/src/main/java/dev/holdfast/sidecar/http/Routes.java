@@ -32,6 +32,7 @@ final class Routes {
     private final Function<HttpServerRequest, Optional<Problem>> guard;
     private final List<Route> routes = new ArrayList<>();
     private boolean keepsAlive = true;
+    private Runnable onCall = () -> {};
 
     /** @param guard returns the problem to refuse a call with; empty if it admits the call */
     Routes(Vertx vertx, Connections connections, Function<HttpServerRequest, Optional<Problem>> guard) {
@@ -58,6 +59,11 @@ final class Routes {
     Routes oneCallEach() {
         keepsAlive = false;
         return this;
+    }
+
+    /** Runs this for each call, on the event loop. */
+    void onCall(Runnable observer) {
+        onCall = observer;
     }
 
     private Routes add(HttpMethod method, String path, Consumer<Call> action) {
@@ -91,6 +97,7 @@ final class Routes {
     }
 
     private void answer(HttpServerRequest request) {
+        onCall.run();
         List<String> path = segments(Objects.requireNonNullElse(request.path(), ""));
         List<Route> matching = new ArrayList<>(2);
         for (Route route : routes) {

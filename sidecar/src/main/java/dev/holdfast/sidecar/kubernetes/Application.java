@@ -1,16 +1,11 @@
 package dev.holdfast.sidecar.kubernetes;
 
-import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.time.Duration;
 import java.time.Instant;
-import java.time.OffsetDateTime;
-import java.time.format.DateTimeFormatter;
-import java.time.format.DateTimeParseException;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
-import java.util.stream.Stream;
 
 /**
  * The state of the application's containers, read from this pod's status in the API server.
@@ -35,10 +30,8 @@ record Application(boolean hasEnded, boolean isDown, boolean isDelayed) {
      * @param date the answer's {@code Date} header; empty if it has none
      */
     static Application of(JsonObject pod, Optional<String> date) {
-        List<JsonObject> containers = Stream.of(pod.getJsonObject("status", new JsonObject())
-                        .getJsonArray("containerStatuses", new JsonArray()))
-                .flatMap(JsonArray::stream)
-                .map(status -> ((JsonObject) status).getJsonObject("state", new JsonObject()))
+        List<JsonObject> containers = Fields.list(pod, "status", "containerStatuses").stream()
+                .map(status -> Fields.at(status, "state"))
                 .toList();
         boolean hasTerminated =
                 !containers.isEmpty() && containers.stream().allMatch(state -> state.containsKey("terminated"));
@@ -47,7 +40,7 @@ record Application(boolean hasEnded, boolean isDown, boolean isDelayed) {
         return new Application(hasTerminated || endsInTime(pod, date), isDown, isDelayed);
     }
 
-    private static boolean isDown(JsonObject state) {
+    static boolean isDown(JsonObject state) {
         return state.containsKey("terminated") || (state.containsKey("waiting") && !STARTING.contains(reason(state)));
     }
 
@@ -57,16 +50,8 @@ record Application(boolean hasEnded, boolean isDown, boolean isDelayed) {
     }
 
     private static boolean endsInTime(JsonObject pod, Optional<String> date) {
-        String deletion = pod.getJsonObject("metadata", new JsonObject()).getString("deletionTimestamp");
-        if (deletion == null || date.isEmpty()) {
-            return false;
-        }
-        try {
-            Instant now = OffsetDateTime.parse(date.get(), DateTimeFormatter.RFC_1123_DATE_TIME)
-                    .toInstant();
-            return Instant.parse(deletion).isAfter(now.plus(CERTAIN));
-        } catch (DateTimeParseException _) {
-            return false;
-        }
+        Optional<Instant> deletion = Fields.time(Fields.at(pod, "metadata"), "deletionTimestamp");
+        return deletion.flatMap(end -> Fields.date(date).map(now -> end.isAfter(now.plus(CERTAIN))))
+                .orElse(false);
     }
 }

@@ -32,7 +32,7 @@ import org.slf4j.LoggerFactory;
  * it. Every change, answer and timer calls it again. Only one request is under way at a time, and it contains the state
  * at the time of sending. The answers also show whether the application runs. Thread-safe, and never blocks.
  */
-public final class PodConditions {
+public final class PodConditions implements OwnPod {
 
     /**
      * How long after an unanswered request all conditions are sent again. The API server may have applied that request
@@ -83,6 +83,7 @@ public final class PodConditions {
     private final DeniedAnnotations denied;
     private final Set<Integer> loggedFailures = new HashSet<>();
     private final CompletableFuture<Boolean> stopped = new CompletableFuture<>();
+    private final PodReaders readers = new PodReaders();
     private BooleanSupplier holdsKeys = () -> false;
     private Consumer<Boolean> onRunning = _ -> {};
     private boolean isStarted;
@@ -145,6 +146,20 @@ public final class PodConditions {
     public synchronized void watchApplication(BooleanSupplier holdsKeys, Consumer<Boolean> onRunning) {
         this.holdsKeys = holdsKeys;
         this.onRunning = onRunning;
+    }
+
+    @Override
+    public synchronized void observe(Consumer<PodView> observer) {
+        readers.observe(observer);
+    }
+
+    @Override
+    public synchronized CompletableFuture<PodView> read() {
+        CompletableFuture<PodView> view = readers.add();
+        mustSend = true;
+        retryAt = 0;
+        next();
+        return view;
     }
 
     /** Sends all conditions, because an earlier process may have left outdated ones. Then sends each change. */
@@ -277,6 +292,7 @@ public final class PodConditions {
         }
         mustSend = false;
         messagesAt = NEVER;
+        readers.onSent();
         JsonObject allowed = denied.allowed(annotations);
         Sent now = new Sent(changes, allowed, isStopping, api.apply(json, allowed));
         sent = now;
@@ -287,7 +303,8 @@ public final class PodConditions {
         sent = null;
         request.conditions.forEach(condition -> patched.remove(condition.lock()));
         switch (answer) {
-            case Answer.Patched(var application) -> {
+            case Answer.Patched(var application, var pod) -> {
+                readers.onAnswer(pod);
                 request.conditions.forEach(condition -> patched.put(condition.lock(), condition));
                 pause = FIRST_PAUSE;
                 if (!loggedFailures.isEmpty()) {
@@ -325,12 +342,16 @@ public final class PodConditions {
                     watch(UNKNOWN);
                 }
             }
-            case Answer.Abandoned _ -> recheckLater();
+            case Answer.Abandoned _ -> {
+                mustSend |= readers.isAnyWaiting();
+                recheckLater();
+            }
             case Answer.PodGone(int status, String reason) -> {
                 log.atWarn()
                         .addKeyValue("status", status)
                         .addKeyValue("reason", reason)
                         .log("pod not found in the API server; its conditions are no longer updated");
+                readers.onGone();
                 stopped.complete(false);
             }
         }

@@ -145,7 +145,7 @@ final class PodStatus {
     static Answer answer(int status, Optional<String> date, Buffer body) {
         JsonObject json = json(body);
         if (status == 200) {
-            return new Answer.Patched(Application.of(json, date));
+            return new Answer.Patched(Application.of(json, date), PodView.of(json, date));
         }
         String message = json.getString("message", "");
         String reason = message.substring(0, Math.min(message.length(), LONGEST_REASON));
@@ -175,7 +175,7 @@ final class PodStatus {
         int NONE = 0;
 
         /** The API server has applied the patch. */
-        record Patched(Application application) implements Answer {}
+        record Patched(Application application, PodView pod) implements Answer {}
 
         /**
          * The API server rejected the patch, or did not answer.

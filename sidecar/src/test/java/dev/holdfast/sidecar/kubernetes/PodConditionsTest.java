@@ -16,6 +16,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -28,8 +29,9 @@ class PodConditionsTest {
     private static final PodCondition NO_HOLDER = PodCondition.campaigning("payments", "no pod holds it");
     private static final PodCondition FOLLOWS = PodCondition.campaigning("payments", "follows pod b");
     private static final PodCondition STOPPING = PodCondition.stopping("payments");
-    private static final Answer PATCHED = new Answer.Patched(new Application(false, false, false));
-    private static final Answer DOWN = new Answer.Patched(new Application(false, true, false));
+    private static final PodView VIEW = PodView.of(new JsonObject(), Optional.empty());
+    private static final Answer PATCHED = patched(new Application(false, false, false));
+    private static final Answer DOWN = patched(new Application(false, true, false));
     private static final Answer UNREACHABLE = new Answer.Failed(Answer.NONE, "Connection refused", false);
     private static final Answer DENIED = new Answer.Failed(
             403,
@@ -42,6 +44,10 @@ class PodConditionsTest {
     private final FakePodStatus pod = new FakePodStatus();
     private final PodConditions conditions = new PodConditions(pod::patch, time, time.clock());
     private PodCondition condition = NO_HOLDER;
+
+    private static Answer patched(Application application) {
+        return new Answer.Patched(application, VIEW);
+    }
 
     private static PodCondition holds(long token) {
         return PodCondition.held("payments", 0, token);
@@ -252,10 +258,10 @@ class PodConditionsTest {
         conditions.watchApplication(() -> false, running::add);
         start();
         become(holds(7));
-        pod.answer(new Answer.Patched(new Application(false, true, true)));
+        pod.answer(patched(new Application(false, true, true)));
         time.pass(Duration.ZERO);
         assertThat(running).containsExactly(false);
-        pod.answer(new Answer.Patched(new Application(false, true, true)));
+        pod.answer(patched(new Application(false, true, true)));
         pod.patches.clear();
         time.pass(PodConditions.SHORTEST_DELAY);
         assertThat(pod.patches).hasSize(1);
@@ -271,7 +277,7 @@ class PodConditionsTest {
         conditions.watchApplication(() -> false, running::add);
         start();
         become(holds(7));
-        pod.answer(new Answer.Patched(new Application(false, true, true)));
+        pod.answer(patched(new Application(false, true, true)));
         time.pass(PodConditions.SHORTEST_DELAY);
         pod.answer(DOWN);
         time.pass(Duration.ZERO);
@@ -285,7 +291,7 @@ class PodConditionsTest {
         conditions.watchApplication(() -> false, running::add);
         start();
         become(holds(7));
-        pod.answer(new Answer.Patched(new Application(false, true, true)));
+        pod.answer(patched(new Application(false, true, true)));
         Answer failed = new Answer.Failed(Answer.NONE, "no answer", false);
         time.pass(PodConditions.REPEAT.plusSeconds(5));
         pod.answer(failed);
@@ -315,10 +321,27 @@ class PodConditionsTest {
         start();
         become(holds(7));
         CompletableFuture<Boolean> stopped = conditions.stop();
-        pod.answer(new Answer.Patched(new Application(false, false, false)));
+        pod.answer(patched(new Application(false, false, false)));
         assertThat(stopped).isNotDone();
-        pod.answer(new Answer.Patched(new Application(true, false, false)));
+        pod.answer(patched(new Application(true, false, false)));
         assertThat(stopped).isCompletedWithValue(true);
+    }
+
+    @Test
+    void readerGetsOnlyTheAnswerToALaterRequestEvenIfTheFirstOneFails() {
+        List<PodView> seen = new ArrayList<>();
+        conditions.observe(seen::add);
+        start();
+        CompletableFuture<PodView> view = conditions.read();
+        pod.answer(PATCHED);
+        assertThat(seen).containsExactly(VIEW);
+        pod.answer(UNREACHABLE);
+        assertThat(view).isNotDone();
+        time.pass(Duration.ofMillis(250));
+        pod.answer(new Answer.PodGone(404, "not found"));
+
+        assertThat(view).isCompletedWithValue(PodView.GONE);
+        assertThat(conditions.read()).isCompletedWithValue(PodView.GONE);
     }
 
     @Test

@@ -1,0 +1,180 @@
+package dev.holdfast.sidecar;
+
+import dev.holdfast.redlock.Environment;
+import dev.holdfast.redlock.Standing;
+import dev.holdfast.redlock.Tick;
+import dev.holdfast.sidecar.kubernetes.Containers;
+import dev.holdfast.sidecar.kubernetes.OwnPod;
+import dev.holdfast.sidecar.kubernetes.PodView;
+import dev.holdfast.sidecar.kubernetes.PodView.Fate;
+import java.time.Duration;
+import java.util.Locale;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Decides this pod's {@link Standing} among the candidates, and when it offers its locks to a better one. A call of the
+ * application shows that it works, so neither needs the API server. The pod's status tells the rest. Thread-safe, and
+ * never blocks.
+ */
+final class Candidacy {
+
+    private static final Logger log = LoggerFactory.getLogger("application");
+
+    /** How often a holder looks for a better candidate, and notices that its application is silent. */
+    private static final Duration PERIOD = Duration.ofSeconds(1);
+
+    /** After so many periods without a call, the last promise of a default lease ends. */
+    private static final int SILENT_PERIODS = 8;
+
+    private static final Duration FIRST_READ = Duration.ofSeconds(2);
+    private static final Duration LONGEST_READ_OF_HOLDER = Duration.ofSeconds(4);
+    private static final Duration LONGEST_READ = Duration.ofSeconds(30);
+
+    private final Environment environment;
+    private final OwnPod pod;
+    private final Consumer<Standing> onStanding;
+    private final Runnable giveWay;
+
+    /** Whether a call changes nothing, so that it needs no monitor. */
+    private volatile boolean isProven;
+
+    private volatile boolean hasCalledLately;
+
+    private Standing standing = Standing.STARTING;
+    private Containers containers = Containers.WAITING;
+    private boolean isEnding;
+
+    /** From a failure until the application has run for a while. Until then a call proves little. */
+    private boolean hasFailed;
+
+    private @Nullable Tick firstCall;
+    private int held;
+    private int periodsHeld;
+    private int periodsSilent = SILENT_PERIODS;
+    private Duration readAfter = FIRST_READ;
+    private Environment.Timer nextRead = () -> {};
+    private Environment.Timer nextPeriod = () -> {};
+
+    /** @param giveWay hands over each lock for which a better candidate waits */
+    Candidacy(Environment environment, OwnPod pod, Consumer<Standing> onStanding, Runnable giveWay) {
+        this.environment = environment;
+        this.pod = pod;
+        this.onStanding = onStanding;
+        this.giveWay = giveWay;
+        onStanding.accept(standing);
+        pod.observe(this::onPod);
+    }
+
+    /** The application has called the API, or has passed its health check. */
+    void onSignOfLife() {
+        hasCalledLately = true;
+        if (!isProven) {
+            onUnprovenCall();
+        }
+    }
+
+    private synchronized void onUnprovenCall() {
+        Tick now = environment.now();
+        if (firstCall == null) {
+            firstCall = now;
+        }
+        hasFailed &= now.leastSince(firstCall) < Containers.PROOF.toNanos();
+        if (containers == Containers.FAILING) {
+            containers = Containers.NEW;
+            readAfter = FIRST_READ;
+            readLater();
+        }
+        isProven = !hasFailed;
+        decide();
+    }
+
+    /** This pod has acquired a lock, or holds one no more. */
+    synchronized void onHeld(boolean isHeld) {
+        held += isHeld ? 1 : -1;
+        if (isHeld && held == 1) {
+            periodsHeld = 0;
+            nextPeriod = environment.after(PERIOD.toNanos(), this::onPeriod);
+        } else if (held == 0) {
+            nextPeriod.cancel();
+        }
+    }
+
+    private synchronized void onPod(PodView view) {
+        isEnding = !(view.fate() instanceof Fate.Stays);
+        if (containers == Containers.STEADY) {
+            readAfter = FIRST_READ;
+        }
+        containers = view.containers();
+        if (containers == Containers.FAILING) {
+            hasFailed = true;
+            isProven = false;
+            firstCall = null;
+        } else if (containers == Containers.STEADY) {
+            hasFailed = false;
+            isProven = true;
+        }
+        decide();
+        readLater();
+        offer();
+    }
+
+    private void decide() {
+        Standing now = isEnding
+                ? Standing.LEAVING
+                : containers == Containers.FAILING ? Standing.FAILING : isProven ? Standing.WORKS : Standing.STARTING;
+        if (now != standing) {
+            standing = now;
+            log.atInfo()
+                    .addKeyValue("standing", now.name().toLowerCase(Locale.ROOT))
+                    .log("this pod's standing among the candidates has changed");
+            onStanding.accept(now);
+        }
+    }
+
+    /** Reads the pod less and less often, until its containers run steadily. */
+    private void readLater() {
+        nextRead.cancel();
+        if (containers != Containers.STEADY) {
+            nextRead = environment.after(min(readAfter, held > 0 ? LONGEST_READ_OF_HOLDER : LONGEST_READ), this::read);
+        }
+    }
+
+    private synchronized void read() {
+        readAfter = Duration.ofNanos(min(readAfter.multipliedBy(2), LONGEST_READ));
+        environment.after(0, pod::read);
+    }
+
+    private static long min(Duration one, Duration other) {
+        return Math.min(one.toNanos(), other.toNanos());
+    }
+
+    private synchronized void onPeriod() {
+        if (held == 0) {
+            return;
+        }
+        nextPeriod.cancel();
+        nextPeriod = environment.after(PERIOD.toNanos(), this::onPeriod);
+        periodsHeld++;
+        periodsSilent = hasCalledLately ? 0 : periodsSilent + 1;
+        hasCalledLately = false;
+        if (periodsSilent == SILENT_PERIODS) {
+            environment.after(0, pod::read); // The application may have crashed.
+        }
+        offer();
+    }
+
+    /**
+     * A new workload must not move its lock only because another pod starts a little sooner. A pod that ends keeps its
+     * locks, because its application may need them to finish.
+     */
+    private void offer() {
+        boolean hadItsChance =
+                containers != Containers.NEW && PERIOD.multipliedBy(periodsHeld).compareTo(Containers.PROOF) >= 0;
+        if (held > 0 && (standing == Standing.FAILING || (standing == Standing.STARTING && hadItsChance))) {
+            giveWay.run();
+        }
+    }
+}

@@ -1,0 +1,140 @@
+package dev.holdfast.sidecar;
+
+import dev.holdfast.redlock.Environment;
+import dev.holdfast.redlock.Tick;
+import dev.holdfast.sidecar.kubernetes.OwnPod;
+import dev.holdfast.sidecar.kubernetes.PodView;
+import dev.holdfast.sidecar.kubernetes.PodView.Fate;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Learns when the kubelet will kill the application. Thread-safe, and never blocks.
+ *
+ * <p>The kubelet calls the sidecar's {@code preStop} hook when the grace period begins. Any pod can make that call, so it
+ * only tells the time. Whether the pod ends, and how long its grace period is, only the API server tells.
+ */
+final class PodEnd {
+
+    private static final Logger log = LoggerFactory.getLogger("kubernetes");
+
+    /** The kubelet kills the application up to this long after the grace period, and after the sidecar's SIGTERM. */
+    private static final Duration LATE = Duration.ofMillis(500);
+
+    /** The same after a deletion by force. */
+    private static final Duration LATE_BY_FORCE = Duration.ofSeconds(1);
+
+    /** The same after a hook that has overrun. This process is killed too by then, and its leases expire. */
+    private static final Duration LATE_AFTER_HOOK = Duration.ofMillis(2500);
+
+    /** After such a hook, promises end a little before the kill, so that this process can still release its locks. */
+    private static final Duration PROMISED_AFTER_HOOK = Duration.ofMillis(1700);
+
+    /** Calls of strangers cause fewer and fewer requests to the API server. */
+    private static final Duration FIRST_PAUSE = Duration.ofSeconds(1);
+
+    private static final Duration LONGEST_PAUSE = Duration.ofSeconds(16);
+
+    private final Environment environment;
+    private final OwnPod pod;
+    private final Consumer<Duration> onKnown;
+
+    private Fate fate = new Fate.Stays();
+    private @Nullable String image;
+    private boolean isReplaced;
+
+    /** The latest call that no answer has judged yet. */
+    private @Nullable Tick calledAt;
+
+    private boolean isBusy;
+    private Duration pause = FIRST_PAUSE;
+    private Tick judgedAt;
+
+    /** @param onKnown receives the time that the application has left; again if a later deletion shortens it */
+    PodEnd(Environment environment, OwnPod pod, Consumer<Duration> onKnown) {
+        this.environment = environment;
+        this.pod = pod;
+        this.onKnown = onKnown;
+        this.judgedAt = environment.now();
+        pod.observe(this::onPod);
+    }
+
+    /** The sidecar's {@code preStop} hook was called. */
+    synchronized void onHook() {
+        calledAt = environment.now();
+        if (calledAt.leastSince(judgedAt) > LONGEST_PAUSE.multipliedBy(2).toNanos()) {
+            pause = FIRST_PAUSE;
+        }
+        if (!isBusy) {
+            read();
+        }
+    }
+
+    private synchronized void read() {
+        Tick call = calledAt;
+        isBusy = call != null;
+        if (call != null) {
+            environment.after(0, () -> pod.read().thenRun(() -> judge(call)));
+        }
+    }
+
+    private synchronized void judge(Tick call) {
+        judgedAt = environment.now();
+        if (call.equals(calledAt)) {
+            calledAt = null;
+        }
+        environment.after(pause.toNanos(), this::read);
+        pause = pause.compareTo(LONGEST_PAUSE) < 0 ? pause.multipliedBy(2) : LONGEST_PAUSE;
+    }
+
+    private synchronized void onPod(PodView view) {
+        fate = view.fate();
+        image = image == null ? view.sidecarImage() : image;
+        isReplaced = fate instanceof Fate.Stays && !view.sidecarImage().equals(image);
+        if (calledAt != null && fate instanceof Fate.Deleted(var grace, var mayOverrun)) {
+            Duration left = grace.plus(mayOverrun ? PROMISED_AFTER_HOOK : LATE)
+                    .minusNanos(environment.now().mostSince(calledAt));
+            calledAt = null;
+            log.atInfo().addKeyValue("killedIn", left).log("this pod ends");
+            onKnown.accept(left.isNegative() ? Duration.ZERO : left);
+        }
+    }
+
+    /**
+     * Whether only this container ends, because the pod names another image for it now. Call it after SIGTERM. A pod
+     * that is not deleted may still end, as that of a finished Job does, so nothing else counts.
+     *
+     * @return never completes while the API server does not answer
+     */
+    CompletableFuture<Boolean> isOnlySidecarReplaced() {
+        return fate() instanceof Fate.Stays
+                ? pod.read().thenApply(_ -> isReplaced())
+                : CompletableFuture.completedFuture(false);
+    }
+
+    private synchronized Fate fate() {
+        return fate;
+    }
+
+    private synchronized boolean isReplaced() {
+        return isReplaced;
+    }
+
+    /**
+     * How long after this process's SIGTERM an application that has not ended may still run.
+     *
+     * @param isBlind whether the application works without asking, so that the end of its promises does not stop it
+     */
+    Duration untilKilled(boolean isBlind) {
+        return switch (fate()) {
+            case Fate.Stays _ -> Duration.ZERO;
+            case Fate.Deleted(var _, var mayOverrun) -> mayOverrun && isBlind ? LATE_AFTER_HOOK : LATE;
+            case Fate.Disrupted _ -> LATE;
+            case Fate.Gone _ -> LATE_BY_FORCE;
+        };
+    }
+}

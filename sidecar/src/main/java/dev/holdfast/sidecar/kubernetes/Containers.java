@@ -1,0 +1,57 @@
+package dev.holdfast.sidecar.kubernetes;
+
+import io.vertx.core.json.JsonObject;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+
+/** How far the application's containers have come, according to this pod's status. */
+public enum Containers {
+    /** Not all of them run yet, or one restarts. */
+    WAITING,
+    /** All run, but one began a moment ago. One that crashes again and again looks like this after each restart. */
+    NEW,
+    /** All have run for a while. */
+    STEADY,
+    /** None runs, and one cannot start or has crashed again. */
+    FAILING;
+
+    /** How long a container must run to count as working. */
+    public static final Duration PROOF = Duration.ofSeconds(10);
+
+    /** @param now the API server's time; empty if it is unknown */
+    static Containers of(List<JsonObject> statuses, Optional<Instant> now) {
+        List<JsonObject> running = statuses.stream()
+                .filter(status -> Fields.has(status, "state", "running"))
+                .toList();
+        if (running.isEmpty()) {
+            return statuses.stream().anyMatch(Containers::fails) ? FAILING : WAITING;
+        }
+        if (!statuses.stream().allMatch(status -> running.contains(status) || hasFinished(status))) {
+            return WAITING;
+        }
+        boolean isNew = running.stream()
+                .anyMatch(status -> isBrief(Fields.time(Fields.at(status, "state", "running"), "startedAt"), now));
+        return isNew ? NEW : STEADY;
+    }
+
+    private static boolean fails(JsonObject status) {
+        JsonObject last = Fields.at(status, "state", "terminated");
+        // The kubelet restarts a container at once after its first crash.
+        return last.isEmpty()
+                ? Application.isDown(Fields.at(status, "state"))
+                : status.getInteger("restartCount", 0) > 0
+                        && isBrief(Fields.time(last, "startedAt"), Fields.time(last, "finishedAt"));
+    }
+
+    private static boolean hasFinished(JsonObject status) {
+        return Fields.at(status, "state", "terminated").getInteger("exitCode", 1) == 0;
+    }
+
+    private static boolean isBrief(Optional<Instant> from, Optional<Instant> until) {
+        return from.isPresent()
+                && until.isPresent()
+                && until.get().isBefore(from.get().plus(PROOF));
+    }
+}

@@ -1,0 +1,84 @@
+package dev.holdfast.sidecar.kubernetes;
+
+import io.vertx.core.json.JsonObject;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * This pod, as one answer of the API server shows it.
+ *
+ * @param isCreated whether the kubelet has ever created a container of the application
+ * @param sidecarImage the image that the pod's spec names for the sidecar; empty if it names none
+ * @param sidecarRestarts how often the kubelet has restarted the sidecar
+ */
+public record PodView(Containers containers, boolean isCreated, Fate fate, String sidecarImage, int sidecarRestarts) {
+
+    /** The view of a pod that does not exist any more. */
+    public static final PodView GONE = new PodView(Containers.WAITING, true, new Fate.Gone(), "", 0);
+
+    private static final String SIDECAR = "holdfast";
+
+    /** A kubelet waits at least this long between SIGTERM and SIGKILL, even if a hook has used up the grace period. */
+    private static final long LEAST_SECONDS = 2;
+
+    /** Whether and how the pod ends. */
+    public sealed interface Fate {
+
+        /** Nothing shows that it ends. */
+        record Stays() implements Fate {}
+
+        /** Kubernetes is about to evict it, and has named no time. */
+        record Disrupted() implements Fate {}
+
+        /**
+         * The kubelet kills the application when the grace period is over.
+         *
+         * @param mayOverrun whether a {@code preStop} hook may take so long that the kill comes up to two seconds later
+         */
+        record Deleted(Duration grace, boolean mayOverrun) implements Fate {}
+
+        /** It was deleted by force. The kubelet kills the application about two seconds after it learns of that. */
+        record Gone() implements Fate {}
+    }
+
+    /** @param date the answer's {@code Date} header; empty if it has none */
+    static PodView of(JsonObject pod, Optional<String> date) {
+        List<JsonObject> statuses = Fields.list(pod, "status", "containerStatuses");
+        return new PodView(
+                Containers.of(statuses, Fields.date(date)),
+                statuses.stream().anyMatch(PodView::wasCreated),
+                fate(pod),
+                sidecar(Fields.list(pod, "spec", "initContainers")).getString("image", ""),
+                sidecar(Fields.list(pod, "status", "initContainerStatuses")).getInteger("restartCount", 0));
+    }
+
+    private static boolean wasCreated(JsonObject status) {
+        return status.containsKey("containerID")
+                || !Fields.has(status, "state", "waiting")
+                || !Fields.at(status, "lastState").isEmpty();
+    }
+
+    private static JsonObject sidecar(List<JsonObject> containers) {
+        return containers.stream()
+                .filter(container -> SIDECAR.equals(container.getString("name")))
+                .findFirst()
+                .orElseGet(JsonObject::new);
+    }
+
+    private static Fate fate(JsonObject pod) {
+        JsonObject metadata = Fields.at(pod, "metadata");
+        if (metadata.containsKey("deletionTimestamp")) {
+            long grace = metadata.getLong("deletionGracePeriodSeconds", 0L);
+            boolean mayOverrun = Fields.list(pod, "spec", "containers").stream()
+                    .map(container -> Fields.at(container, "lifecycle", "preStop"))
+                    .anyMatch(hook -> !hook.isEmpty()
+                            && Fields.at(hook, "sleep").getLong("seconds", grace) > grace - LEAST_SECONDS);
+            return grace < LEAST_SECONDS ? new Fate.Gone() : new Fate.Deleted(Duration.ofSeconds(grace), mayOverrun);
+        }
+        boolean isDisrupted = Fields.list(pod, "status", "conditions").stream()
+                .anyMatch(condition -> "DisruptionTarget".equals(condition.getString("type"))
+                        && "True".equals(condition.getString("status")));
+        return isDisrupted ? new Fate.Disrupted() : new Fate.Stays();
+    }
+}
