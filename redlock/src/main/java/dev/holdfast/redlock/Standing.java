@@ -11,8 +11,6 @@ public enum Standing {
     WORKS(0),
     /** Its application has given no sign of life yet. */
     STARTING(4),
-    /** Its application runs, but fails its health check. */
-    UNHEALTHY(5),
     /** Its application cannot start, or crashes again and again. */
     FAILING(6),
     /** It ends soon, or only watches the lock. */
@@ -24,7 +22,7 @@ public enum Standing {
     /** More than a notification and a busy machine delay a better waiter. */
     private static final Duration HEAD_START = Duration.ofMillis(250);
 
-    /** Other versions read it from the queue, so it never changes. The gap leaves room for preferences. */
+    /** Other versions read it from the queue, so it never changes. The gaps leave room for preferences. */
     private final int level;
 
     Standing(int level) {

@@ -14,7 +14,6 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collections;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
@@ -23,8 +22,6 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
 
 /** A real sidecar with real nodes and a real API server, and faults on both sides. */
 @Tag("thorough")
@@ -50,13 +47,8 @@ class PodConditionFaultsTest {
     }
 
     private SidecarProcess startSidecar() throws IOException {
-        return startSidecar("Always");
-    }
-
-    private SidecarProcess startSidecar(String start) throws IOException {
         Map<String, String> environment =
-                new HashMap<>(pod.environment("127.0.0.1", apiServer.endpoint().port()));
-        environment.put("HOLDFAST_START", start);
+                pod.environment("127.0.0.1", apiServer.endpoint().port());
         return new SidecarProcess(
                 "shop-0", "payments", LEASE, cluster.set(), cluster.set().nodes(), environment, List.of());
     }
@@ -109,19 +101,6 @@ class PodConditionFaultsTest {
             assertThat(history.entries().getFirst()).startsWith("False/");
             assertThat(history.entries()).doesNotContain(held(token));
         }
-    }
-
-    /** A container that started with the lock is restarted without asking for it. */
-    @ParameterizedTest
-    @CsvSource({"Always, false", "WhenHeld, true"})
-    void crashingApplicationLosesTheLockUnlessItStartedWithIt(String start, boolean keepsIt) throws Exception {
-        pod.crash();
-        sidecar.close();
-        sidecar = startSidecar(start);
-        await().atMost(PATIENCE).until(() -> sidecar.log().contains("the application's containers have changed"));
-
-        sidecar.await(PATIENCE, state -> state.getBoolean("held") == keepsIt);
-        await().during(LEASE).atMost(PATIENCE).until(() -> sidecar.holds() == keepsIt);
     }
 
     @Test

@@ -1,6 +1,7 @@
 package dev.holdfast.sidecar.kubernetes;
 
 import dev.holdfast.sidecar.config.SidecarConfig.Cluster;
+import io.fabric8.kubernetes.api.model.BindingBuilder;
 import io.fabric8.kubernetes.api.model.ListOptions;
 import io.fabric8.kubernetes.api.model.ListOptionsBuilder;
 import io.fabric8.kubernetes.api.model.NamespaceBuilder;
@@ -20,6 +21,7 @@ import io.fabric8.kubernetes.client.dsl.PodResource;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -107,6 +109,24 @@ public final class TestPod {
 
     void delete() {
         resource().withGracePeriod(0).delete();
+    }
+
+    /** Deletes the pod, which stays because no kubelet ends it. Without a machine it would be gone at once. */
+    public void deleteWithin(Duration grace) {
+        server.client()
+                .bindings()
+                .inNamespace(namespace)
+                .resource(new BindingBuilder()
+                        .withNewMetadata()
+                        .withName(NAME)
+                        .endMetadata()
+                        .withNewTarget()
+                        .withKind("Node")
+                        .withName("machine")
+                        .endTarget()
+                        .build())
+                .create();
+        resource().withGracePeriod(grace.toSeconds()).delete();
     }
 
     private String create() {

@@ -1,0 +1,171 @@
+package dev.holdfast.sidecar;
+
+import static java.time.Duration.ofMinutes;
+import static java.time.Duration.ofSeconds;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.holdfast.redlock.Standing;
+import dev.holdfast.sidecar.kubernetes.Containers;
+import dev.holdfast.sidecar.kubernetes.PodView.Fate;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+/** A pod's standing, and when it offers its locks to others. */
+class CandidacyTest {
+
+    private final FakeTime time = new FakeTime();
+    private final FakePod pod = new FakePod(time);
+    private final List<Standing> standings = new ArrayList<>();
+    private int offers;
+    private final Candidacy candidacy = new Candidacy(time, pod, standings::add, () -> offers++);
+
+    private void show(Containers containers) {
+        pod.containers = containers;
+        pod.show();
+    }
+
+    private void callFor(int seconds) {
+        for (int i = 0; i < seconds; i++) {
+            candidacy.onSignOfLife();
+            time.pass(ofSeconds(1));
+        }
+    }
+
+    @Test
+    void oneCallProvesThatTheApplicationWorksWithoutTheApiServer() {
+        pod.answers = false;
+
+        candidacy.onSignOfLife();
+
+        assertThat(standings).containsExactly(Standing.STARTING, Standing.WORKS);
+    }
+
+    @Test
+    void applicationThatNeverCallsWorksOnceItRunsSteadilyAndThenTheReadsEnd() {
+        show(Containers.WAITING);
+        pod.containers = Containers.NEW;
+        time.pass(ofSeconds(10));
+        assertThat(standings).containsExactly(Standing.STARTING);
+        pod.containers = Containers.STEADY;
+        time.pass(ofMinutes(10));
+
+        assertThat(standings).endsWith(Standing.WORKS);
+        assertThat(pod.reads).isEqualTo(3);
+    }
+
+    @Test
+    void followerThatNeverStartsReadsItsPodTwiceAMinute() {
+        show(Containers.FAILING);
+        time.pass(ofMinutes(1));
+        pod.reads = 0;
+        time.pass(ofMinutes(10));
+
+        assertThat(pod.reads).isBetween(19, 20);
+        assertThat(standings).endsWith(Standing.FAILING);
+        assertThat(offers).isZero();
+    }
+
+    @Test
+    void callsBetweenCrashesDoNotCountAsWork() {
+        show(Containers.FAILING);
+        for (int crash = 0; crash < 5; crash++) {
+            candidacy.onSignOfLife();
+            time.pass(ofSeconds(20));
+            assertThat(standings).endsWith(Standing.STARTING, Standing.FAILING);
+        }
+
+        assertThat(standings).doesNotContain(Standing.WORKS);
+    }
+
+    @Test
+    void applicationThatCallsForTenSecondsAfterAFailureWorksWithoutTheApiServer() {
+        show(Containers.FAILING);
+        pod.answers = false;
+
+        callFor(10);
+        assertThat(standings).endsWith(Standing.STARTING);
+        callFor(1);
+
+        assertThat(standings).endsWith(Standing.WORKS);
+    }
+
+    @Test
+    void failingHolderOffersItsLocksAtOnceAndThenEverySecond() {
+        show(Containers.STEADY);
+        candidacy.onHeld(true);
+        show(Containers.FAILING);
+        assertThat(offers).isOne();
+        pod.answers = false;
+        time.pass(ofSeconds(5));
+        assertThat(offers).isEqualTo(6);
+
+        candidacy.onHeld(false);
+        time.pass(ofMinutes(1));
+        assertThat(offers).isEqualTo(6);
+    }
+
+    @Test
+    void holderWhoseContainersDoNotStartOffersItsLocksAfterTenSeconds() {
+        candidacy.onHeld(true);
+        show(Containers.WAITING);
+
+        time.pass(ofSeconds(9));
+        assertThat(offers).isZero();
+        time.pass(ofSeconds(1));
+
+        assertThat(offers).isPositive();
+    }
+
+    @Test
+    void holderOfANewWorkloadKeepsItsLocksWhileItsContainersAreNew() {
+        candidacy.onHeld(true);
+        show(Containers.WAITING);
+        time.pass(ofSeconds(5));
+        pod.containers = Containers.NEW;
+        time.pass(ofSeconds(10));
+        pod.containers = Containers.STEADY;
+        time.pass(ofMinutes(1));
+
+        assertThat(offers).isZero();
+    }
+
+    @Test
+    void oneCrashOfTheHoldersApplicationMovesNothing() {
+        candidacy.onHeld(true);
+        show(Containers.STEADY);
+        time.pass(ofMinutes(1));
+
+        show(Containers.WAITING);
+        time.pass(ofSeconds(3));
+        show(Containers.NEW);
+
+        assertThat(standings).containsExactly(Standing.STARTING, Standing.WORKS);
+        assertThat(offers).isZero();
+    }
+
+    @Test
+    void holderReadsItsPodOnceWhenItsApplicationFallsSilent() {
+        candidacy.onHeld(true);
+        show(Containers.STEADY);
+        callFor(60);
+        time.pass(ofSeconds(7));
+        assertThat(pod.reads).isZero();
+
+        time.pass(ofMinutes(5));
+
+        assertThat(pod.reads).isOne();
+    }
+
+    @Test
+    void podThatEndsComesLastButKeepsItsLocks() {
+        candidacy.onHeld(true);
+        pod.fate = new Fate.Deleted(ofSeconds(30), false);
+
+        show(Containers.FAILING);
+        callFor(30);
+
+        assertThat(standings).containsExactly(Standing.STARTING, Standing.LEAVING);
+        assertThat(offers).isZero();
+    }
+}

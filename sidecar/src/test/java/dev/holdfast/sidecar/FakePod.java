@@ -1,0 +1,54 @@
+package dev.holdfast.sidecar;
+
+import dev.holdfast.sidecar.kubernetes.Containers;
+import dev.holdfast.sidecar.kubernetes.OwnPod;
+import dev.holdfast.sidecar.kubernetes.PodView;
+import dev.holdfast.sidecar.kubernetes.PodView.Fate;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+
+/** A pod whose state a test sets. The API server answers each read after a moment, or never. */
+final class FakePod implements OwnPod {
+
+    static final Duration ANSWER = Duration.ofMillis(10);
+
+    Containers containers = Containers.WAITING;
+    Fate fate = new Fate.Stays();
+    String image = "sidecar:1";
+    boolean isCreated = true;
+    int sidecarRestarts;
+    boolean answers = true;
+    int reads;
+
+    private final FakeTime time;
+    private final List<Consumer<PodView>> observers = new ArrayList<>();
+
+    FakePod(FakeTime time) {
+        this.time = time;
+    }
+
+    @Override
+    public void observe(Consumer<PodView> observer) {
+        observers.add(observer);
+    }
+
+    @Override
+    public CompletableFuture<PodView> read() {
+        reads++;
+        CompletableFuture<PodView> view = new CompletableFuture<>();
+        if (answers) {
+            time.after(ANSWER.toNanos(), () -> view.complete(show()));
+        }
+        return view;
+    }
+
+    /** Answers a patch of the conditions. */
+    PodView show() {
+        PodView view = new PodView(containers, isCreated, fate, image, sidecarRestarts);
+        observers.forEach(observer -> observer.accept(view));
+        return view;
+    }
+}

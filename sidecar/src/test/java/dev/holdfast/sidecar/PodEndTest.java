@@ -1,0 +1,107 @@
+package dev.holdfast.sidecar;
+
+import static java.time.Duration.ofMillis;
+import static java.time.Duration.ofSeconds;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.holdfast.sidecar.kubernetes.PodView.Fate;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Test;
+
+/** When the sidecar expects the kubelet to kill the application. */
+class PodEndTest {
+
+    private static final Duration GRACE = ofSeconds(30);
+
+    private final FakeTime time = new FakeTime();
+    private final FakePod pod = new FakePod(time);
+
+    /** Counted from the start of the test. */
+    private final List<Duration> kills = new ArrayList<>();
+
+    private final PodEnd end =
+            new PodEnd(time, pod, left -> kills.add(time.sinceStart().plus(left)));
+
+    @Test
+    void gracePeriodCountsFromTheHookAlsoIfTheApiServerAnswersLate() {
+        pod.fate = new Fate.Deleted(GRACE, false);
+        pod.answers = false;
+        end.onHook();
+        time.pass(ofSeconds(7));
+
+        pod.show();
+
+        assertThat(kills).containsExactly(ofMillis(30_500));
+    }
+
+    @Test
+    void hookOfTheApplicationMayDelayTheKill() {
+        pod.fate = new Fate.Deleted(GRACE, true);
+        end.onHook();
+        time.pass(ofSeconds(1));
+
+        assertThat(kills).containsExactly(ofMillis(31_700));
+        assertThat(end.untilKilled(false)).isEqualTo(ofMillis(500));
+        assertThat(end.untilKilled(true))
+                .as("such an application gets two more seconds")
+                .isGreaterThan(ofSeconds(2));
+    }
+
+    @Test
+    void callOfAStrangerChangesNothingAndDoesNotCountLater() {
+        end.onHook();
+        time.pass(ofSeconds(100));
+        pod.fate = new Fate.Deleted(GRACE, false);
+        pod.show();
+        assertThat(kills).isEmpty();
+
+        end.onHook();
+        time.pass(FakePod.ANSWER);
+
+        assertThat(kills).containsExactly(ofMillis(130_500));
+    }
+
+    @Test
+    void floodOfCallsCausesFewRequestsAndDoesNotHideTheEnd() {
+        for (int i = 0; i < 6000; i++) {
+            end.onHook();
+            time.pass(ofMillis(100));
+        }
+        assertThat(pod.reads).as("in ten minutes").isLessThan(45);
+
+        pod.fate = new Fate.Deleted(GRACE, false);
+        end.onHook();
+        time.pass(ofSeconds(17));
+
+        assertThat(kills).containsExactly(ofMillis(630_500));
+    }
+
+    @Test
+    void evictionWithoutAGracePeriodNamesNoTime() {
+        pod.fate = new Fate.Disrupted();
+        end.onHook();
+        time.pass(GRACE);
+
+        assertThat(kills).isEmpty();
+    }
+
+    @Test
+    void onlyAnotherImageInAPodThatStaysMeansThatThePodGoesOn() {
+        pod.show();
+        assertThat(isOnlySidecarReplaced()).as("a Job may have finished").isFalse();
+        pod.image = "sidecar:2";
+        assertThat(isOnlySidecarReplaced()).isTrue();
+        pod.fate = new Fate.Deleted(GRACE, false);
+        assertThat(isOnlySidecarReplaced()).isFalse();
+    }
+
+    private boolean isOnlySidecarReplaced() {
+        CompletableFuture<Boolean> answer = end.isOnlySidecarReplaced();
+        time.pass(FakePod.ANSWER);
+        assertThat(answer).isDone();
+        return answer.join();
+    }
+}

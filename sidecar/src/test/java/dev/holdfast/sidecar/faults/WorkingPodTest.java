@@ -1,0 +1,141 @@
+package dev.holdfast.sidecar.faults;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import dev.holdfast.redlock.redis.RedisCluster;
+import dev.holdfast.sidecar.kubernetes.NeedsApiServer;
+import dev.holdfast.sidecar.kubernetes.TestApiServer;
+import dev.holdfast.sidecar.kubernetes.TestPod;
+import io.vertx.core.json.JsonObject;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** The lock goes to a pod that can work. Uses real sidecars, nodes and an API server, and plays the kubelet. */
+@Tag("thorough")
+@NeedsApiServer
+@Timeout(120)
+class WorkingPodTest {
+
+    private static final Duration LEASE = Duration.ofSeconds(10);
+    private static final Duration PATIENCE = Duration.ofSeconds(40);
+
+    private final List<SidecarProcess> sidecars = new ArrayList<>();
+    private RedisCluster cluster;
+    private TestPod pod;
+
+    @BeforeEach
+    void start() throws Exception {
+        cluster = new RedisCluster(3, LEASE);
+        pod = new TestPod(TestApiServer.running());
+    }
+
+    @AfterEach
+    void stop() throws Exception {
+        sidecars.forEach(SidecarProcess::close);
+        cluster.close();
+    }
+
+    private SidecarProcess inPod(String start) throws IOException {
+        TestApiServer server = TestApiServer.running();
+        Map<String, String> environment = new HashMap<>(pod.environment(server.host(), server.port()));
+        environment.put("HOLDFAST_START", start);
+        return sidecar("shop-0", environment);
+    }
+
+    private SidecarProcess sidecar(String name, Map<String, String> environment) throws IOException {
+        sidecars.add(new SidecarProcess(
+                name, "payments", LEASE, cluster.set(), cluster.set().nodes(), environment, List.of()));
+        return sidecars.getLast();
+    }
+
+    private SidecarProcess follower() throws Exception {
+        SidecarProcess follower = sidecar("shop-1", Map.of());
+        follower.await(PATIENCE, state -> TwoSidecars.holderIs(state, "shop-0"));
+        return follower;
+    }
+
+    /** Does not call the sidecar, because that would be a sign of life. */
+    private void awaitCondition(String start) {
+        await().atMost(PATIENCE).until(() -> pod.condition("payments").startsWith(start));
+    }
+
+    @Test
+    void crashingPodHoldsWhileItIsAloneAndThenLetsAWorkingOneGoFirst() throws Exception {
+        pod.crash();
+        inPod("Always");
+        awaitCondition("True/");
+        await().during(Duration.ofSeconds(2)).until(() -> pod.condition("payments"), now -> now.startsWith("True/"));
+
+        SidecarProcess good = sidecar("shop-1", Map.of());
+        good.await(PATIENCE, state -> state.getBoolean("held"));
+        awaitCondition("False/Campaigning/follows pod shop-1");
+        SidecarProcess later = sidecar("shop-2", Map.of());
+        later.await(PATIENCE, state -> TwoSidecars.holderIs(state, "shop-1"));
+        try (TestPod.History history = pod.history("payments")) {
+            assertThat(good.resign(new JsonObject().put("fencingToken", token(good))))
+                    .isEqualTo(200);
+            awaitCondition("False/Campaigning/follows pod shop-2");
+            assertThat(history.entries()).noneMatch(entry -> entry.startsWith("True/"));
+        }
+    }
+
+    /** A container that started with the lock is restarted without asking for it. */
+    @Test
+    void crashingApplicationThatStartedWithTheLockKeepsIt() throws Exception {
+        pod.crash();
+        inPod("WhenHeld");
+        awaitCondition("True/");
+        follower();
+
+        await().during(Duration.ofSeconds(3)).until(() -> pod.condition("payments"), now -> now.startsWith("True/"));
+    }
+
+    @Test
+    void promisesEndWithTheGracePeriodAndTheNextPodBeginsThen() throws Exception {
+        Duration grace = Duration.ofSeconds(3);
+        SidecarProcess holder = inPod("Always");
+        awaitCondition("True/");
+        SidecarProcess next = follower();
+
+        pod.deleteWithin(grace);
+        long hook = System.nanoTime();
+        assertThat(holder.probe("/ending").statusCode()).isEqualTo(200);
+        await().atMost(PATIENCE).until(() -> holder.log().contains("this pod ends"));
+        long asked = System.nanoTime();
+        Duration promised = Duration.ofMillis(holder.state().orElseThrow().getLong("validForMs"));
+        CompletableFuture<Long> began = next.stateLater("?until=held&timeout=30s").thenApply(_ -> System.nanoTime());
+
+        assertThat(promised).isPositive().isLessThan(grace.plusMillis(501));
+        // No signal follows, as when the kubelet hangs.
+        assertThat(began.join()).isGreaterThan(Math.max(asked + promised.toNanos(), hook + grace.toNanos()));
+        assertThat(next.holds()).isTrue();
+        await().until(() ->
+                next.metrics().contains("holdfast_lock_handover_duration_seconds_count{lock=\"payments\"} 1"));
+    }
+
+    @Test
+    void callOfAStrangerChangesNothing() throws Exception {
+        SidecarProcess holder = inPod("Always");
+        long token = token(holder);
+
+        assertThat(holder.probe("/ending").statusCode()).isEqualTo(200);
+
+        await().during(Duration.ofSeconds(2)).until(() -> token(holder) == token);
+        assertThat(holder.log()).doesNotContain("this pod ends", "leaving");
+    }
+
+    private static long token(SidecarProcess sidecar) throws Exception {
+        return sidecar.await(PATIENCE, state -> state.getBoolean("held")).getLong("fencingToken");
+    }
+}

@@ -1,0 +1,98 @@
+package dev.holdfast.sidecar.kubernetes;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.holdfast.sidecar.kubernetes.PodView.Fate;
+import io.vertx.core.json.JsonObject;
+import java.time.Duration;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** Reads pods as kubelets and the API server write them. */
+class PodViewTest {
+
+    private static final String ENDED = "'startedAt':'2026-12-17T08:00:50Z','finishedAt':'2026-12-17T08:00:51Z'";
+    private static final Map<String, String> STATUSES = Map.of(
+            "waits", "{'state':{'waiting':{'reason':'PodInitializing'}}}",
+            "noImage", "{'state':{'waiting':{'reason':'ErrImageNeverPull'}}}",
+            "delayed", "{'containerID':'c','state':{'waiting':{'reason':'CrashLoopBackOff'}}}",
+            "new", "{'state':{'running':{'startedAt':'2026-12-17T08:00:51Z'}}}",
+            "steady", "{'state':{'running':{'startedAt':'2026-12-17T08:00:50Z'}}}",
+            "finished", "{'state':{'terminated':{'exitCode':0," + ENDED + "}}}",
+            "crashed", "{'restartCount':0,'state':{'terminated':{'exitCode':1," + ENDED + "}}}",
+            "crashedAgain", "{'restartCount':1,'state':{'terminated':{'exitCode':1," + ENDED + "}}}",
+            "crashedAfterLong",
+                    "{'restartCount':4,'state':{'terminated':{'exitCode':1," + ENDED.replace("08:00:50", "07:00:00")
+                            + "}}}");
+
+    private static PodView view(String pod) {
+        return PodView.of(new JsonObject(pod.replace('\'', '"')), Optional.of("Thu, 17 Dec 2026 08:01:00 GMT"));
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "waits, WAITING, false",
+        "noImage, FAILING, false",
+        "noImage waits, FAILING, false",
+        "noImage steady, WAITING, true",
+        "delayed, FAILING, true",
+        "new steady, NEW, true",
+        "steady, STEADY, true",
+        "steady finished, STEADY, true",
+        "crashed, WAITING, true",
+        "crashedAgain, FAILING, true",
+        "crashedAfterLong, WAITING, true",
+    })
+    void containers(String names, Containers expected, boolean isCreated) {
+        String statuses = Stream.of(names.split(" ")).map(STATUSES::get).collect(Collectors.joining(","));
+
+        PodView view = view("{'status':{'containerStatuses':[" + statuses + "]}}");
+
+        assertThat(view.containers()).isEqualTo(expected);
+        assertThat(view.isCreated()).isEqualTo(isCreated);
+    }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            quoteCharacter = '`',
+            value = {
+                "{} | false",
+                "{'postStart':{'exec':{}}} | false",
+                "{'preStop':{'exec':{'command':['stop']}}} | true",
+                "{'preStop':{'sleep':{'seconds':28}}} | false",
+                "{'preStop':{'sleep':{'seconds':29}}} | true",
+            })
+    void deletedPodHasAGracePeriodThatAHookMayOverrun(String lifecycle, boolean mayOverrun) {
+        PodView view = view("{'metadata':{'deletionTimestamp':'2026-12-17T08:01:30Z','deletionGracePeriodSeconds':30},"
+                + "'spec':{'containers':[{},{'lifecycle':" + lifecycle + "}]}}");
+
+        assertThat(view.fate()).isEqualTo(new Fate.Deleted(Duration.ofSeconds(30), mayOverrun));
+    }
+
+    @Test
+    void otherFates() {
+        String disrupted = "{'status':{'conditions':[{'type':'DisruptionTarget','status':'True'}]}}";
+
+        assertThat(view("{}").fate()).isEqualTo(new Fate.Stays());
+        assertThat(view(disrupted).fate()).isEqualTo(new Fate.Disrupted());
+        assertThat(view(disrupted.replace("True", "False")).fate()).isEqualTo(new Fate.Stays());
+        assertThat(view("{'metadata':{'deletionTimestamp':'2026-12-17T08:01:00Z','deletionGracePeriodSeconds':0}}")
+                        .fate())
+                .isEqualTo(new Fate.Gone());
+    }
+
+    @Test
+    void sidecarIsFoundByItsName() {
+        PodView view = view("{'spec':{'initContainers':[{'name':'mesh','image':'m'},{'name':'holdfast','image':'h'}]},"
+                + "'status':{'initContainerStatuses':[{'name':'mesh'},{'name':'holdfast','restartCount':2}]}}");
+
+        assertThat(view.sidecarImage()).isEqualTo("h");
+        assertThat(view.sidecarRestarts()).isEqualTo(2);
+    }
+}
