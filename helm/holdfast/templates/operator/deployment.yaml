@@ -80,6 +80,9 @@ spec:
               value: {{ .Values.sidecar.image.pullPolicy }}
             - name: HOLDFAST_SIDECAR_LOG_LEVEL
               value: {{ .Values.sidecar.logLevel | quote }}
+            {{- /* After helm upgrade --reuse-values from an older chart, the value is absent. */}}
+            - name: HOLDFAST_SIDECAR_RESUME
+              value: {{ ne (toString .Values.sidecar.resume) "false" | quote }}
             - name: HOLDFAST_SIDECAR_RESOURCES
               value: {{ .Values.sidecar.resources | default dict | toJson | quote }}
             {{- if .Values.clusterNodeSet.enabled }}

@@ -30,6 +30,11 @@ livenessProbe:
   periodSeconds: 10
   timeoutSeconds: 3
   failureThreshold: 6
+# The kubelet calls this as soon as the pod begins to end. SIGTERM comes only after the application's end. The kubelet ignores the
+# status of the answer, so an image without this route does no harm.
+lifecycle:
+  preStop:
+    httpGet: {path: /ending, port: 4041}
 # Usually no user, so that the sidecar runs as the pod's user, or as the image's. OpenShift assigns one, and refuses a fixed one.
 securityContext:
   runAsNonRoot: true

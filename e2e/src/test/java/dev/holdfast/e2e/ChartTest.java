@@ -205,6 +205,17 @@ class ChartTest {
                         + "\"imagePullSecrets\":[{\"name\":\"registry\"}]}"));
     }
 
+    /** The value is absent after {@code helm upgrade --reuse-values} from an older chart. */
+    @ParameterizedTest
+    @CsvSource({"true, true", "null, true", "false, false"})
+    void sidecarsResumeUnlessItIsSwitchedOff(String value, String variable) {
+        JsonNode container = Rendered.chart("sidecar.resume", value)
+                .the("Deployment", "holdfast-operator")
+                .at("/spec/template/spec/containers/0");
+
+        assertThat(environment(container, "HOLDFAST_SIDECAR_RESUME")).isEqualTo(variable);
+    }
+
     /** Helm has no other way to remove the default requests and limits. */
     @Test
     void sidecarsCanHaveNoRequestsAndLimits() {

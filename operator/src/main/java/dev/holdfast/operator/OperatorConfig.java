@@ -90,7 +90,8 @@ record OperatorConfig(
                                 "JSON such as {\"requests\":{\"memory\":\"96Mi\"},\"limits\":{\"memory\":\"160Mi\"}}",
                                 text -> JSON.readValue(text, ResourceRequirements.class)),
                         names(variables.text("HOLDFAST_WATCH_NAMESPACES", "")),
-                        clusterNodeSet.isPresent()),
+                        clusterNodeSet.isPresent(),
+                        variables.parse("HOLDFAST_SIDECAR_RESUME", true, "true or false", OperatorConfig::truth)),
                 clusterNodeSet,
                 variables.text("HOLDFAST_WEBHOOK_CERTIFICATE", ""),
                 variables.parse("HOLDFAST_WEBHOOK_PORT", WEBHOOK_PORT, "a free port", Integer::parseInt),
@@ -105,6 +106,14 @@ record OperatorConfig(
 
     private static Map<String, Object> object(String text) throws JsonProcessingException {
         return JSON.readValue(text, new TypeReference<Map<String, Object>>() {});
+    }
+
+    private static boolean truth(String text) {
+        return switch (text) {
+            case "true" -> true;
+            case "false" -> false;
+            default -> throw new IllegalArgumentException(text);
+        };
     }
 
     private static Set<String> names(String list) {

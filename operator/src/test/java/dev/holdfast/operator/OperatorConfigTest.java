@@ -49,6 +49,7 @@ class OperatorConfigTest {
         environment.putAll(Map.of(
                 "HOLDFAST_WATCH_NAMESPACES", " team-a, team-b,",
                 "HOLDFAST_SIDECAR_PULL_POLICY", "Always",
+                "HOLDFAST_SIDECAR_RESUME", "false",
                 "HOLDFAST_SIDECAR_LOG_LEVEL", "warn,io.vertx=DEBUG",
                 "HOLDFAST_WEBHOOK_CERTIFICATE", "/etc/certificate",
                 "HOLDFAST_WEBHOOK_PORT", "10443",
@@ -71,7 +72,8 @@ class OperatorConfigTest {
                                         .withLimits(Map.of("cpu", new Quantity("500m")))
                                         .build(),
                                 Set.of("team-a", "team-b"),
-                                true),
+                                true,
+                                false),
                         Optional.of(Map.of("image", "registry.example/valkey:8", "storage", Map.of("size", "1Gi"))),
                         "/etc/certificate",
                         10443,
@@ -84,6 +86,7 @@ class OperatorConfigTest {
         "HOLDFAST_NAMESPACE, '', HOLDFAST_NAMESPACE is not set; set it to the operator's own namespace",
         "HOLDFAST_POD, ' ', HOLDFAST_POD is not set; set it to the name of the operator's own pod",
         "HOLDFAST_SIDECAR_IMAGE, '', HOLDFAST_SIDECAR_IMAGE is not set; set it to the image of the injected sidecar",
+        "HOLDFAST_SIDECAR_RESUME, no, 'HOLDFAST_SIDECAR_RESUME is \"no\"; set it to true or false'",
         "HOLDFAST_HEALTH_PORT, http, 'HOLDFAST_HEALTH_PORT is \"http\"; set it to a free port'",
         "HOLDFAST_SIDECAR_RESOURCES, 160Mi, 'HOLDFAST_SIDECAR_RESOURCES is \"160Mi\"; set it to JSON such as"
                 + " {\"requests\":{\"memory\":\"96Mi\"},\"limits\":{\"memory\":\"160Mi\"}}'",

@@ -441,6 +441,8 @@ spec:
               value: IfNotPresent
             - name: HOLDFAST_SIDECAR_LOG_LEVEL
               value: "INFO"
+            - name: HOLDFAST_SIDECAR_RESUME
+              value: "true"
             - name: HOLDFAST_SIDECAR_RESOURCES
               value: "{\"limits\":{\"memory\":\"160Mi\"},\"requests\":{\"cpu\":\"10m\",\"memory\":\"96Mi\"}}"
             - name: HOLDFAST_CLUSTER_NODE_SET

@@ -2979,6 +2979,8 @@ spec:
               value: IfNotPresent
             - name: HOLDFAST_SIDECAR_LOG_LEVEL
               value: "WARN"
+            - name: HOLDFAST_SIDECAR_RESUME
+              value: "true"
             - name: HOLDFAST_SIDECAR_RESOURCES
               value: "{\"limits\":{\"cpu\":\"200m\",\"memory\":\"160Mi\"},\"requests\":{\"cpu\":\"10m\",\"memory\":\"96Mi\"}}"
             - name: HOLDFAST_CLUSTER_NODE_SET

@@ -12,6 +12,7 @@ import java.util.Set;
  * @param resources the sidecar's requests and limits
  * @param namespaces the namespaces whose pods can get a sidecar; empty for all
  * @param hasClusterRedis whether there are nodes for locks that name no node set
+ * @param sidecarsResume whether sidecars get the volume from which they resume their leases after a restart
  */
 public record InjectionSettings(
         String sidecarImage,
@@ -19,10 +20,22 @@ public record InjectionSettings(
         String logLevel,
         ResourceRequirements resources,
         Set<String> namespaces,
-        boolean hasClusterRedis) {
+        boolean hasClusterRedis,
+        boolean sidecarsResume) {
 
     public InjectionSettings {
         namespaces = Set.copyOf(namespaces);
+    }
+
+    /** Sidecars resume their leases. */
+    public InjectionSettings(
+            String sidecarImage,
+            String pullPolicy,
+            String logLevel,
+            ResourceRequirements resources,
+            Set<String> namespaces,
+            boolean hasClusterRedis) {
+        this(sidecarImage, pullPolicy, logLevel, resources, namespaces, hasClusterRedis, true);
     }
 
     boolean serves(String namespace) {

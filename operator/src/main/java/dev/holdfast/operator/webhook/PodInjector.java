@@ -132,11 +132,14 @@ final class PodInjector {
                     "the annotation holdfast.dev/start is WhenHeld, but a lock of mode Mutex is held on demand only; name"
                             + " locks of mode Leader, or remove the annotation");
         }
-        List<Addition> patch = Patch.to(
-                pod,
-                SidecarContainer.of(settings, start.get(), pod.getSpec()),
-                SidecarVolumes.of(wanted, credentials, start.get()),
-                wanted);
+        Container sidecar = SidecarContainer.of(settings, start.get(), pod.getSpec());
+        List<Volume> volumes = new ArrayList<>(SidecarVolumes.of(wanted, credentials, start.get()));
+        Optional<StateVolume> state = StateVolume.of(pod.getSpec(), settings);
+        if (state.isPresent()) {
+            sidecar = state.get().mountIn(sidecar);
+            volumes.add(state.get().volume());
+        }
+        List<Addition> patch = Patch.to(pod, sidecar, volumes, wanted);
         return patch.isEmpty()
                 ? new Skip(Skip.Reason.ALREADY_INJECTED)
                 : new Inject(patch, PodValidation.warnings(pod));

@@ -55,6 +55,8 @@ record MountedSidecar(Map<String, String> environment) {
         // Instead of /etc/holdfast, which a test cannot write.
         environment.put("HOLDFAST_CONFIG", folder.toString());
         environment.put("HOLDFAST_LOCKS", folder.toString());
+        environment.replace(
+                "HOLDFAST_STATE", Files.createDirectories(folder.resolve("state")).toString());
         return new MountedSidecar(Map.copyOf(environment));
     }
 

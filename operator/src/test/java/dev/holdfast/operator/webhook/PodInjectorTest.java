@@ -132,6 +132,20 @@ class PodInjectorTest {
         assertThat(container.getEnv()).contains(new EnvVar("HOLDFAST_LOG_LEVEL", "DEBUG", null));
     }
 
+    /** {@code kubectl drain} refuses pods with an emptyDir. */
+    @Test
+    void aSidecarThatDoesNotResumeGetsNoEmptyDir() {
+        InjectionSettings without = new InjectionSettings("sidecar", "Always", "", RESOURCES, Set.of(), true, false);
+
+        assertThat(new PodInjector(settings(Set.of()), LOCKS).decide(pod, "shop"))
+                .asString()
+                .contains("holdfast-state", "HOLDFAST_STATE");
+        assertThat(new PodInjector(without, LOCKS).decide(pod, "shop"))
+                .isInstanceOf(Inject.class)
+                .asString()
+                .doesNotContain("holdfast-state", "HOLDFAST_STATE");
+    }
+
     /** The kubelet would refuse to start it as the pod's user, which is root. */
     @Test
     void theSidecarSetsItsUserOnlyInAPodOfRoot() {

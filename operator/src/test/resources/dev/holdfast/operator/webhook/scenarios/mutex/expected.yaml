@@ -53,8 +53,15 @@ spec:
       value: "/etc/holdfast-locks"
     - name: "HOLDFAST_START"
       value: "Always"
+    - name: "HOLDFAST_STATE"
+      value: "/var/run/holdfast"
     image: "ghcr.io/holdfast-dev/sidecar:test"
     imagePullPolicy: "IfNotPresent"
+    lifecycle:
+      preStop:
+        httpGet:
+          path: "/ending"
+          port: 4041
     livenessProbe:
       failureThreshold: 6
       httpGet:
@@ -95,6 +102,8 @@ spec:
     - mountPath: "/etc/holdfast-locks"
       name: "holdfast-locks"
       readOnly: true
+    - mountPath: "/var/run/holdfast"
+      name: "holdfast-state"
   volumes:
   - name: "holdfast"
     projected:
@@ -130,3 +139,7 @@ spec:
           - key: "jobs.json"
             path: "jobs.json"
           name: "holdfast-jobs-lock"
+  - emptyDir:
+      medium: "Memory"
+      sizeLimit: "16Mi"
+    name: "holdfast-state"

@@ -47,8 +47,15 @@ spec:
       value: "/etc/holdfast-locks"
     - name: "HOLDFAST_START"
       value: "Always"
+    - name: "HOLDFAST_STATE"
+      value: "/var/run/holdfast"
     image: "ghcr.io/holdfast-dev/sidecar:test"
     imagePullPolicy: "IfNotPresent"
+    lifecycle:
+      preStop:
+        httpGet:
+          path: "/ending"
+          port: 4041
     livenessProbe:
       failureThreshold: 6
       httpGet:
@@ -89,6 +96,8 @@ spec:
     - mountPath: "/etc/holdfast-locks"
       name: "holdfast-locks"
       readOnly: true
+    - mountPath: "/var/run/holdfast"
+      name: "holdfast-state"
   - name: "migrate"
     image: "shop/migrate:1"
     env:
@@ -165,3 +174,7 @@ spec:
           - key: "payments.json"
             path: "payments.json"
           name: "holdfast-payments-lock"
+  - emptyDir:
+      medium: "Memory"
+      sizeLimit: "16Mi"
+    name: "holdfast-state"

@@ -59,8 +59,15 @@ spec:
       value: "/etc/holdfast-locks"
     - name: "HOLDFAST_START"
       value: "WhenHeld"
+    - name: "HOLDFAST_STATE"
+      value: "/var/run/holdfast"
     image: "ghcr.io/holdfast-dev/sidecar:test"
     imagePullPolicy: "IfNotPresent"
+    lifecycle:
+      preStop:
+        httpGet:
+          path: "/ending"
+          port: 4041
     livenessProbe:
       failureThreshold: 6
       httpGet:
@@ -101,6 +108,8 @@ spec:
     - mountPath: "/etc/holdfast-locks"
       name: "holdfast-locks"
       readOnly: true
+    - mountPath: "/var/run/holdfast"
+      name: "holdfast-state"
   volumes:
   - name: "holdfast"
     projected:
@@ -148,3 +157,7 @@ spec:
           - key: "nightly.json"
             path: "nightly.json"
           name: "holdfast-nightly-lock"
+  - emptyDir:
+      medium: "Memory"
+      sizeLimit: "16Mi"
+    name: "holdfast-state"

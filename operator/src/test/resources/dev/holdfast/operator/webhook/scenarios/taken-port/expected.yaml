@@ -56,8 +56,15 @@ spec:
       value: "/etc/holdfast-locks"
     - name: "HOLDFAST_START"
       value: "Always"
+    - name: "HOLDFAST_STATE"
+      value: "/var/run/holdfast"
     image: "ghcr.io/holdfast-dev/sidecar:test"
     imagePullPolicy: "IfNotPresent"
+    lifecycle:
+      preStop:
+        httpGet:
+          path: "/ending"
+          port: 4041
     livenessProbe:
       failureThreshold: 6
       httpGet:
@@ -98,6 +105,8 @@ spec:
     - mountPath: "/etc/holdfast-locks"
       name: "holdfast-locks"
       readOnly: true
+    - mountPath: "/var/run/holdfast"
+      name: "holdfast-state"
   volumes:
   - name: "holdfast"
     projected:
@@ -139,3 +148,7 @@ spec:
           - key: "payments.json"
             path: "payments.json"
           name: "holdfast-payments-lock"
+  - emptyDir:
+      medium: "Memory"
+      sizeLimit: "16Mi"
+    name: "holdfast-state"
