@@ -16,8 +16,11 @@ spec:
         holdfast.dev/locks: report-jobs
         # The containers below start once this pod has one of the lock's three slots.
         holdfast.dev/start: WhenHeld
+        # They end before another pod can get it.
+        holdfast.dev/on-lost: Stop
     spec:
       restartPolicy: Never
+      terminationGracePeriodSeconds: 5
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
@@ -57,8 +60,11 @@ spec:
         holdfast.dev/locks: report-jobs
         # The containers below start once this pod has one of the lock's three slots.
         holdfast.dev/start: WhenHeld
+        # They end before another pod can get it.
+        holdfast.dev/on-lost: Stop
     spec:
       restartPolicy: Never
+      terminationGracePeriodSeconds: 5
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532

@@ -4,4 +4,5 @@ metadata:
   name: report-jobs
 spec:
   holders: 3
-  leaseDuration: 3s
+  # Twice the time that the kubelet needs to end a pod with a grace period of 5 s.
+  leaseDuration: 30s

@@ -4,7 +4,8 @@ kind: Job
 metadata:
   name: nightly-1
 spec:
-  backoffLimit: 0
+  # If a pod was stopped, the Job starts a new one, which waits for the lock again.
+  backoffLimit: 3
   template:
     metadata:
       labels:
@@ -14,8 +15,11 @@ spec:
         holdfast.dev/locks: nightly
         # The containers below start once this pod holds the lock.
         holdfast.dev/start: WhenHeld
+        # They end before another pod can get it.
+        holdfast.dev/on-lost: Stop
     spec:
       restartPolicy: Never
+      terminationGracePeriodSeconds: 5
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
@@ -43,7 +47,8 @@ kind: Job
 metadata:
   name: nightly-2
 spec:
-  backoffLimit: 0
+  # If a pod was stopped, the Job starts a new one, which waits for the lock again.
+  backoffLimit: 3
   template:
     metadata:
       labels:
@@ -53,8 +58,11 @@ spec:
         holdfast.dev/locks: nightly
         # The containers below start once this pod holds the lock.
         holdfast.dev/start: WhenHeld
+        # They end before another pod can get it.
+        holdfast.dev/on-lost: Stop
     spec:
       restartPolicy: Never
+      terminationGracePeriodSeconds: 5
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532

@@ -3,4 +3,5 @@ kind: DistributedLock
 metadata:
   name: nightly
 spec:
-  leaseDuration: 3s
+  # Twice the time that the kubelet needs to end a pod with a grace period of 5 s.
+  leaseDuration: 30s

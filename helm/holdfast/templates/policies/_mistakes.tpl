@@ -29,6 +29,8 @@ variables:
       string(variables.annotations[?'holdfast.dev/locks'].orValue('')).split(',').map(lock, lock.trim()).filter(lock, lock != '')
   - name: start
     expression: string(variables.annotations[?'holdfast.dev/start'].orValue('Always'))
+  - name: onLost
+    expression: string(variables.annotations[?'holdfast.dev/on-lost'].orValue('Continue'))
   - name: refusals
     expression: "['false', 'disabled', 'no', 'off', '0']"
   - name: optsOut
@@ -43,7 +45,7 @@ variables:
   - name: known
     expression: >-
       '^label (holdfast[.]dev/inject|holder[.]holdfast[.]dev/.+)$|' +
-      '^annotation (holdfast[.]dev/(locks|start|node-sets)|(fencing-token|resign)[.]holdfast[.]dev/.+)$'
+      '^annotation (holdfast[.]dev/(locks|start|on-lost|node-sets)|(fencing-token|resign)[.]holdfast[.]dev/.+)$'
   # `meant` is set if the key asks for something that the pod does not get by the right key. Any other key may be one of a
   # newer version, so it must not stop a pod after a rollback.
   - name: unknown
@@ -58,6 +60,9 @@ variables:
             variables.label == 'true' && it.value.lowerAscii() != 'always' &&
             it.key.matches('{{ $prefix }}({{ include "holdfast.likeStart" . }})$'))
           ? 'annotation holdfast.dev/start'
+          : variables.onLost != 'Stop' && it.value.lowerAscii() == 'stop' &&
+            it.key.matches('{{ $prefix }}({{ include "holdfast.likeOnLost" . }})$')
+          ? 'annotation holdfast.dev/on-lost'
           : variables.label != 'true' && it.value != '' && !(it.value.lowerAscii() in variables.refusals) &&
             it.key.matches('{{ $prefix }}({{ include "holdfast.likeInject" . }})$')
           ? 'label holdfast.dev/inject'
@@ -107,5 +112,8 @@ variables:
       : size(variables.sidecars) > 0 && (variables.mountsOtherLocks || variables.start == 'WhenHeld' && !variables.sidecarWaits)
       ? 'has a copied sidecar that does not match holdfast.dev/locks or holdfast.dev/start; ' +
         'remove the init container "holdfast" and the volumes "holdfast" and "holdfast-locks"'
+      : size(variables.sidecars) > 0 && variables.onLost == 'Stop' && !variables.environment.exists(e, e.name == 'HOLDFAST_STOP_WITHIN')
+      ? 'has holdfast.dev/on-lost: Stop, but a sidecar that would not stop it; ' +
+        'wait until the operator is upgraded, or remove the init container "holdfast" from a copy'
       : ''
 {{- end -}}

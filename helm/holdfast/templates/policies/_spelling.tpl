@@ -16,7 +16,7 @@
 {{- join "|" (uniq $ways) -}}
 {{- end -}}
 
-{{/* Regular expressions for what people write when they mean the names inject, locks and start. */}}
+{{/* Regular expressions for what people write when they mean the names inject, locks, start and on-lost. */}}
 {{- define "holdfast.likeInject" -}}
 {{ include "holdfast.withOneSlip" "inject" }}|injection
 {{- end -}}
@@ -29,13 +29,17 @@
 {{ include "holdfast.withOneSlip" "start" }}
 {{- end -}}
 
+{{- define "holdfast.likeOnLost" -}}
+{{ include "holdfast.withOneSlip" "on-lost" }}
+{{- end -}}
+
 {{/* A regular expression for the prefixes that people write when they mean holdfast.dev/. */}}
 {{- define "holdfast.likePrefix" -}}
 (sidecar[.])?holdfast([.][a-z]+)?/|{{ include "holdfast.withOneSlip" "holdfast.dev/" }}
 {{- end -}}
 
-{{/* A regular expression for the keys that are meant for Holdfast: all of holdfast.dev, and the three names after a prefix
+{{/* A regular expression for the keys that are meant for Holdfast: all of holdfast.dev, and the four names after a prefix
 that is nearly right. Other keys of such a prefix may belong to another product. */}}
 {{- define "holdfast.ourKeys" -}}
-(?i)^([^/]*[.])?holdfast[.]dev/|^({{ include "holdfast.likePrefix" . }})({{ include "holdfast.likeInject" . }}|{{ include "holdfast.likeLocks" . }}|{{ include "holdfast.likeStart" . }})$
+(?i)^([^/]*[.])?holdfast[.]dev/|^({{ include "holdfast.likePrefix" . }})({{ include "holdfast.likeInject" . }}|{{ include "holdfast.likeLocks" . }}|{{ include "holdfast.likeStart" . }}|{{ include "holdfast.likeOnLost" . }})$
 {{- end -}}

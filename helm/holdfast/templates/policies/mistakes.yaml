@@ -66,6 +66,15 @@ spec:
     - expression: variables.label != 'true' || variables.start in ['Always', 'WhenHeld']
       messageExpression: >-
         'pods will be refused: ' + variables.subject + ' has an unknown value in holdfast.dev/start; write Always or WhenHeld'
+    - expression: variables.label != 'true' || variables.onLost in ['Continue', 'Stop']
+      messageExpression: >-
+        'pods will be refused: ' + variables.subject + ' has an unknown value in holdfast.dev/on-lost; write Stop or Continue'
+    - expression: >-
+        variables.label != 'true' || variables.onLost != 'Stop' ||
+        variables.start == 'WhenHeld' && variables.pod.spec.?restartPolicy.orValue('') == 'Never'
+      messageExpression: >-
+        'pods will be refused: ' + variables.subject + ' has holdfast.dev/on-lost: Stop, ' +
+        'which needs holdfast.dev/start: WhenHeld and restartPolicy: Never'
     - expression: variables.isRedisNode || size(variables.misplaced) == 0
       messageExpression: >-
         request.kind.kind + ' ' + object.metadata.name + ' has the ' + variables.misplaced.join(' and the ') +
@@ -75,7 +84,7 @@ spec:
     - expression: variables.isRedisNode || size(variables.ignored) == 0
       messageExpression: >-
         variables.subject + ' has the ' + variables.ignored.join(' and the ') + ', which this version of Holdfast ignores; ' +
-        'it reads the label holdfast.dev/inject and the annotations holdfast.dev/locks and holdfast.dev/start'
+        'it reads the label holdfast.dev/inject and the annotations holdfast.dev/locks, holdfast.dev/start and holdfast.dev/on-lost'
     - expression: variables.isCopy || !variables.optsOut || variables.start != 'WhenHeld'
       messageExpression: >-
         variables.subject + ' has holdfast.dev/start: WhenHeld, but its label holdfast.dev/inject is "' + variables.label +

@@ -15,6 +15,9 @@ public final class PodContract {
     /** {@code Always} or {@code WhenHeld}. */
     public static final String START_ANNOTATION = "holdfast.dev/start";
 
+    /** {@code Stop} if the pod's containers end when it loses a lock, or {@code Continue}. */
+    public static final String ON_LOST_ANNOTATION = "holdfast.dev/on-lost";
+
     /** The node set of each lock when the pod was created, as {@code lock=set}, separated by commas. */
     public static final String NODE_SETS_ANNOTATION = "holdfast.dev/node-sets";
 

@@ -111,6 +111,9 @@ class PodMistakesTest {
             holdfast.dev/inject: 'true'  | holdfast.dev/locks: a, holdfast.dev/strat: held     | write the annotation holdfast.dev/start
             holdfast.dev/inject: 'true'  | holdfast.dev/locks: a, holdfast.dev/run: when-held  | write the annotation holdfast.dev/start
             holdfast.dev/inject: 'true'  | holdfast.dev/locks: a, holdfast.io/start: WhenHeld  | write the annotation holdfast.dev/start
+            holdfast.dev/inject: 'true'  | holdfast.dev/locks: a, holdfast.dev/onLost: Stop    | write the annotation holdfast.dev/on-lost
+            holdfast.dev/inject: 'true'  | holdfast.dev/locks: a, holdfast.io/on-loss: stop    | write the annotation holdfast.dev/on-lost
+            holdfast.dev/inject: 'true', holdfast.dev/on-lost: Stop   | holdfast.dev/locks: a  | write the annotation holdfast.dev/on-lost
             holdfast.dev/inject: 'true', holdfast.dev/start: WhenHeld | holdfast.dev/locks: a  | write the annotation holdfast.dev/start
             """)
     void aMistakeStopsThePodAndWarnsAboutItsWorkload(
@@ -126,6 +129,7 @@ class PodMistakesTest {
     @CsvSource(delimiter = '|', quoteCharacter = '`', textBlock = """
                                           |                                                              |
             holdfast.dev/inject: 'true'   | holdfast.dev/locks: a, holdfast.dev/start: WhenHeld          |
+            holdfast.dev/inject: 'true'   | holdfast.dev/locks: a, holdfast.dev/start: WhenHeld, holdfast.dev/on-lost: Stop |
             holdfast.dev/inject: 'false'  | holdfast.dev/locks: a                                        |
             holdfast.dev/inject: Disabled | holdfast.dev/locks: a                                        |
                                           | holdfast.dev/locks: '', holdfast.dev/start: Always           |
@@ -199,6 +203,15 @@ class PodMistakesTest {
                 .singleElement()
                 .asString()
                 .contains("write Always or WhenHeld");
+        assertThat(warnings(apply("Job", "", LABEL, LOCKS + ", holdfast.dev/on-lost: Kill")))
+                .singleElement()
+                .asString()
+                .contains("write Stop or Continue");
+        assertThat(warnings(apply(
+                        "Deployment", "", LABEL, LOCKS + ", holdfast.dev/start: WhenHeld, holdfast.dev/on-lost: Stop")))
+                .singleElement()
+                .asString()
+                .contains("restartPolicy: Never");
     }
 
     @Test
@@ -306,6 +319,17 @@ class PodMistakesTest {
         pod.getMetadata().getAnnotations().put(key, value);
 
         assertThat(refusal(send(pod))).contains("copied sidecar that does not match");
+    }
+
+    /** During an upgrade, a replica of the older operator may still answer. It ignores the annotation. */
+    @Test
+    void aPodThatWantsToBeStoppedNeedsASidecarThatKnowsIt() throws IOException {
+        assertThat(warnings(send(injected("stop-on-loss")))).isEmpty();
+        Pod pod = injected("start-when-held");
+
+        pod.getMetadata().getAnnotations().put("holdfast.dev/on-lost", "Stop");
+
+        assertThat(refusal(send(pod))).contains("a sidecar that would not stop it");
     }
 
     private static Pod injected(String scenario) throws IOException {

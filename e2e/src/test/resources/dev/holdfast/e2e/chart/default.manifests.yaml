@@ -671,7 +671,7 @@ spec:
       expression: >-
         ([dyn(dyn(object).?metadata.orValue({}))] + []).exists(m,
           [m.?labels.orValue({}), m.?annotations.orValue({})].exists(keys, keys.exists(key,
-            key.matches('(?i)^([^/]*[.])?holdfast[.]dev/|^((sidecar[.])?holdfast([.][a-z]+)?/|holdfast.dev/.|.?oldfast.dev/|.holdfast.dev/|ohldfast.dev/|h.?ldfast.dev/|h.oldfast.dev/|hlodfast.dev/|ho.?dfast.dev/|ho.ldfast.dev/|hodlfast.dev/|hol.?fast.dev/|hol.dfast.dev/|holfdast.dev/|hold.?ast.dev/|hold.fast.dev/|holdafst.dev/|holdf.?st.dev/|holdf.ast.dev/|holdfsat.dev/|holdfa.?t.dev/|holdfa.st.dev/|holdfats.dev/|holdfas.?.dev/|holdfas.t.dev/|holdfas.tdev/|holdfast.?dev/|holdfast..dev/|holdfastd.ev/|holdfast..?ev/|holdfast.edv/|holdfast.d.?v/|holdfast.d.ev/|holdfast.dve/|holdfast.de.?/|holdfast.de.v/|holdfast.de/v|holdfast.dev.?|holdfast.dev./)(inject.|.?nject|.inject|niject|i.?ject|i.nject|ijnect|in.?ect|in.ject|inejct|inj.?ct|inj.ect|injcet|inje.?t|inje.ct|injetc|injec.?|injec.t|injection|locks.|.?ocks|.locks|olcks|l.?cks|l.ocks|lcoks|lo.?ks|lo.cks|lokcs|loc.?s|loc.ks|locsk|lock.?|lock.s|start.|.?tart|.start|tsart|s.?art|s.tart|satrt|st.?rt|st.art|strat|sta.?t|sta.rt|statr|star.?|star.t)$')))) ||
+            key.matches('(?i)^([^/]*[.])?holdfast[.]dev/|^((sidecar[.])?holdfast([.][a-z]+)?/|holdfast.dev/.|.?oldfast.dev/|.holdfast.dev/|ohldfast.dev/|h.?ldfast.dev/|h.oldfast.dev/|hlodfast.dev/|ho.?dfast.dev/|ho.ldfast.dev/|hodlfast.dev/|hol.?fast.dev/|hol.dfast.dev/|holfdast.dev/|hold.?ast.dev/|hold.fast.dev/|holdafst.dev/|holdf.?st.dev/|holdf.ast.dev/|holdfsat.dev/|holdfa.?t.dev/|holdfa.st.dev/|holdfats.dev/|holdfas.?.dev/|holdfas.t.dev/|holdfas.tdev/|holdfast.?dev/|holdfast..dev/|holdfastd.ev/|holdfast..?ev/|holdfast.edv/|holdfast.d.?v/|holdfast.d.ev/|holdfast.dve/|holdfast.de.?/|holdfast.de.v/|holdfast.de/v|holdfast.dev.?|holdfast.dev./)(inject.|.?nject|.inject|niject|i.?ject|i.nject|ijnect|in.?ect|in.ject|inejct|inj.?ct|inj.ect|injcet|inje.?t|inje.ct|injetc|injec.?|injec.t|injection|locks.|.?ocks|.locks|olcks|l.?cks|l.ocks|lcoks|lo.?ks|lo.cks|lokcs|loc.?s|loc.ks|locsk|lock.?|lock.s|start.|.?tart|.start|tsart|s.?art|s.tart|satrt|st.?rt|st.art|strat|sta.?t|sta.rt|statr|star.?|star.t|on-lost.|.?n-lost|.on-lost|no-lost|o.?-lost|o.n-lost|o-nlost|on.?lost|on.-lost|onl-ost|on-.?ost|on-.lost|on-olst|on-l.?st|on-l.ost|on-lsot|on-lo.?t|on-lo.st|on-lots|on-los.?|on-los.t)$')))) ||
         dyn(object).spec.?volumes.orValue([]).exists(v, v.name == 'holdfast' &&
           v.?projected.?sources.orValue([]).exists(s, s.?serviceAccountToken.?path.orValue('') == 'kubernetes/token'))
   variables:
@@ -692,6 +692,8 @@ spec:
         string(variables.annotations[?'holdfast.dev/locks'].orValue('')).split(',').map(lock, lock.trim()).filter(lock, lock != '')
     - name: start
       expression: string(variables.annotations[?'holdfast.dev/start'].orValue('Always'))
+    - name: onLost
+      expression: string(variables.annotations[?'holdfast.dev/on-lost'].orValue('Continue'))
     - name: refusals
       expression: "['false', 'disabled', 'no', 'off', '0']"
     - name: optsOut
@@ -702,11 +704,11 @@ spec:
         ([dyn(variables.pod.?metadata.orValue({}))] + []).map(m,
           m.?labels.orValue({}).map(key, {'kind': 'label', 'key': string(key), 'value': string(m.labels[key])}) +
           m.?annotations.orValue({}).map(key, {'kind': 'annotation', 'key': string(key), 'value': string(m.annotations[key])})
-        ).map(found, found.filter(it, it.key.matches('(?i)^([^/]*[.])?holdfast[.]dev/|^((sidecar[.])?holdfast([.][a-z]+)?/|holdfast.dev/.|.?oldfast.dev/|.holdfast.dev/|ohldfast.dev/|h.?ldfast.dev/|h.oldfast.dev/|hlodfast.dev/|ho.?dfast.dev/|ho.ldfast.dev/|hodlfast.dev/|hol.?fast.dev/|hol.dfast.dev/|holfdast.dev/|hold.?ast.dev/|hold.fast.dev/|holdafst.dev/|holdf.?st.dev/|holdf.ast.dev/|holdfsat.dev/|holdfa.?t.dev/|holdfa.st.dev/|holdfats.dev/|holdfas.?.dev/|holdfas.t.dev/|holdfas.tdev/|holdfast.?dev/|holdfast..dev/|holdfastd.ev/|holdfast..?ev/|holdfast.edv/|holdfast.d.?v/|holdfast.d.ev/|holdfast.dve/|holdfast.de.?/|holdfast.de.v/|holdfast.de/v|holdfast.dev.?|holdfast.dev./)(inject.|.?nject|.inject|niject|i.?ject|i.nject|ijnect|in.?ect|in.ject|inejct|inj.?ct|inj.ect|injcet|inje.?t|inje.ct|injetc|injec.?|injec.t|injection|locks.|.?ocks|.locks|olcks|l.?cks|l.ocks|lcoks|lo.?ks|lo.cks|lokcs|loc.?s|loc.ks|locsk|lock.?|lock.s|start.|.?tart|.start|tsart|s.?art|s.tart|satrt|st.?rt|st.art|strat|sta.?t|sta.rt|statr|star.?|star.t)$')))
+        ).map(found, found.filter(it, it.key.matches('(?i)^([^/]*[.])?holdfast[.]dev/|^((sidecar[.])?holdfast([.][a-z]+)?/|holdfast.dev/.|.?oldfast.dev/|.holdfast.dev/|ohldfast.dev/|h.?ldfast.dev/|h.oldfast.dev/|hlodfast.dev/|ho.?dfast.dev/|ho.ldfast.dev/|hodlfast.dev/|hol.?fast.dev/|hol.dfast.dev/|holfdast.dev/|hold.?ast.dev/|hold.fast.dev/|holdafst.dev/|holdf.?st.dev/|holdf.ast.dev/|holdfsat.dev/|holdfa.?t.dev/|holdfa.st.dev/|holdfats.dev/|holdfas.?.dev/|holdfas.t.dev/|holdfas.tdev/|holdfast.?dev/|holdfast..dev/|holdfastd.ev/|holdfast..?ev/|holdfast.edv/|holdfast.d.?v/|holdfast.d.ev/|holdfast.dve/|holdfast.de.?/|holdfast.de.v/|holdfast.de/v|holdfast.dev.?|holdfast.dev./)(inject.|.?nject|.inject|niject|i.?ject|i.nject|ijnect|in.?ect|in.ject|inejct|inj.?ct|inj.ect|injcet|inje.?t|inje.ct|injetc|injec.?|injec.t|injection|locks.|.?ocks|.locks|olcks|l.?cks|l.ocks|lcoks|lo.?ks|lo.cks|lokcs|loc.?s|loc.ks|locsk|lock.?|lock.s|start.|.?tart|.start|tsart|s.?art|s.tart|satrt|st.?rt|st.art|strat|sta.?t|sta.rt|statr|star.?|star.t|on-lost.|.?n-lost|.on-lost|no-lost|o.?-lost|o.n-lost|o-nlost|on.?lost|on.-lost|onl-ost|on-.?ost|on-.lost|on-olst|on-l.?st|on-l.ost|on-lsot|on-lo.?t|on-lo.st|on-lots|on-los.?|on-los.t)$')))
     - name: known
       expression: >-
         '^label (holdfast[.]dev/inject|holder[.]holdfast[.]dev/.+)$|' +
-        '^annotation (holdfast[.]dev/(locks|start|node-sets)|(fencing-token|resign)[.]holdfast[.]dev/.+)$'
+        '^annotation (holdfast[.]dev/(locks|start|on-lost|node-sets)|(fencing-token|resign)[.]holdfast[.]dev/.+)$'
     # `meant` is set if the key asks for something that the pod does not get by the right key. Any other key may be one of a
     # newer version, so it must not stop a pod after a rollback.
     - name: unknown
@@ -721,6 +723,9 @@ spec:
               variables.label == 'true' && it.value.lowerAscii() != 'always' &&
               it.key.matches('(?i)(/|^holdfast.dev.?)(start.|.?tart|.start|tsart|s.?art|s.tart|satrt|st.?rt|st.art|strat|sta.?t|sta.rt|statr|star.?|star.t)$'))
             ? 'annotation holdfast.dev/start'
+            : variables.onLost != 'Stop' && it.value.lowerAscii() == 'stop' &&
+              it.key.matches('(?i)(/|^holdfast.dev.?)(on-lost.|.?n-lost|.on-lost|no-lost|o.?-lost|o.n-lost|o-nlost|on.?lost|on.-lost|onl-ost|on-.?ost|on-.lost|on-olst|on-l.?st|on-l.ost|on-lsot|on-lo.?t|on-lo.st|on-lots|on-los.?|on-los.t)$')
+            ? 'annotation holdfast.dev/on-lost'
             : variables.label != 'true' && it.value != '' && !(it.value.lowerAscii() in variables.refusals) &&
               it.key.matches('(?i)(/|^holdfast.dev.?)(inject.|.?nject|.inject|niject|i.?ject|i.nject|ijnect|in.?ect|in.ject|inejct|inj.?ct|inj.ect|injcet|inje.?t|inje.ct|injetc|injec.?|injec.t|injection)$')
             ? 'label holdfast.dev/inject'
@@ -770,6 +775,9 @@ spec:
         : size(variables.sidecars) > 0 && (variables.mountsOtherLocks || variables.start == 'WhenHeld' && !variables.sidecarWaits)
         ? 'has a copied sidecar that does not match holdfast.dev/locks or holdfast.dev/start; ' +
           'remove the init container "holdfast" and the volumes "holdfast" and "holdfast-locks"'
+        : size(variables.sidecars) > 0 && variables.onLost == 'Stop' && !variables.environment.exists(e, e.name == 'HOLDFAST_STOP_WITHIN')
+        ? 'has holdfast.dev/on-lost: Stop, but a sidecar that would not stop it; ' +
+          'wait until the operator is upgraded, or remove the init container "holdfast" from a copy'
         : ''
   validations:
     - expression: variables.mistake == ''
@@ -803,7 +811,7 @@ spec:
       expression: >-
         ([dyn(dyn(object).?metadata.orValue({}))] + []).exists(m,
           [m.?labels.orValue({}), m.?annotations.orValue({})].exists(keys, keys.exists(key,
-            key.matches('(?i)^([^/]*[.])?holdfast[.]dev/|^((sidecar[.])?holdfast([.][a-z]+)?/|holdfast.dev/.|.?oldfast.dev/|.holdfast.dev/|ohldfast.dev/|h.?ldfast.dev/|h.oldfast.dev/|hlodfast.dev/|ho.?dfast.dev/|ho.ldfast.dev/|hodlfast.dev/|hol.?fast.dev/|hol.dfast.dev/|holfdast.dev/|hold.?ast.dev/|hold.fast.dev/|holdafst.dev/|holdf.?st.dev/|holdf.ast.dev/|holdfsat.dev/|holdfa.?t.dev/|holdfa.st.dev/|holdfats.dev/|holdfas.?.dev/|holdfas.t.dev/|holdfas.tdev/|holdfast.?dev/|holdfast..dev/|holdfastd.ev/|holdfast..?ev/|holdfast.edv/|holdfast.d.?v/|holdfast.d.ev/|holdfast.dve/|holdfast.de.?/|holdfast.de.v/|holdfast.de/v|holdfast.dev.?|holdfast.dev./)(inject.|.?nject|.inject|niject|i.?ject|i.nject|ijnect|in.?ect|in.ject|inejct|inj.?ct|inj.ect|injcet|inje.?t|inje.ct|injetc|injec.?|injec.t|injection|locks.|.?ocks|.locks|olcks|l.?cks|l.ocks|lcoks|lo.?ks|lo.cks|lokcs|loc.?s|loc.ks|locsk|lock.?|lock.s|start.|.?tart|.start|tsart|s.?art|s.tart|satrt|st.?rt|st.art|strat|sta.?t|sta.rt|statr|star.?|star.t)$')))) ||
+            key.matches('(?i)^([^/]*[.])?holdfast[.]dev/|^((sidecar[.])?holdfast([.][a-z]+)?/|holdfast.dev/.|.?oldfast.dev/|.holdfast.dev/|ohldfast.dev/|h.?ldfast.dev/|h.oldfast.dev/|hlodfast.dev/|ho.?dfast.dev/|ho.ldfast.dev/|hodlfast.dev/|hol.?fast.dev/|hol.dfast.dev/|holfdast.dev/|hold.?ast.dev/|hold.fast.dev/|holdafst.dev/|holdf.?st.dev/|holdf.ast.dev/|holdfsat.dev/|holdfa.?t.dev/|holdfa.st.dev/|holdfats.dev/|holdfas.?.dev/|holdfas.t.dev/|holdfas.tdev/|holdfast.?dev/|holdfast..dev/|holdfastd.ev/|holdfast..?ev/|holdfast.edv/|holdfast.d.?v/|holdfast.d.ev/|holdfast.dve/|holdfast.de.?/|holdfast.de.v/|holdfast.de/v|holdfast.dev.?|holdfast.dev./)(inject.|.?nject|.inject|niject|i.?ject|i.nject|ijnect|in.?ect|in.ject|inejct|inj.?ct|inj.ect|injcet|inje.?t|inje.ct|injetc|injec.?|injec.t|injection|locks.|.?ocks|.locks|olcks|l.?cks|l.ocks|lcoks|lo.?ks|lo.cks|lokcs|loc.?s|loc.ks|locsk|lock.?|lock.s|start.|.?tart|.start|tsart|s.?art|s.tart|satrt|st.?rt|st.art|strat|sta.?t|sta.rt|statr|star.?|star.t|on-lost.|.?n-lost|.on-lost|no-lost|o.?-lost|o.n-lost|o-nlost|on.?lost|on.-lost|onl-ost|on-.?ost|on-.lost|on-olst|on-l.?st|on-l.ost|on-lsot|on-lo.?t|on-lo.st|on-lots|on-los.?|on-los.t)$')))) ||
         dyn(object).spec.?volumes.orValue([]).exists(v, v.name == 'holdfast' &&
           v.?projected.?sources.orValue([]).exists(s, s.?serviceAccountToken.?path.orValue('') == 'kubernetes/token'))
   variables:
@@ -824,6 +832,8 @@ spec:
         string(variables.annotations[?'holdfast.dev/locks'].orValue('')).split(',').map(lock, lock.trim()).filter(lock, lock != '')
     - name: start
       expression: string(variables.annotations[?'holdfast.dev/start'].orValue('Always'))
+    - name: onLost
+      expression: string(variables.annotations[?'holdfast.dev/on-lost'].orValue('Continue'))
     - name: refusals
       expression: "['false', 'disabled', 'no', 'off', '0']"
     - name: optsOut
@@ -834,11 +844,11 @@ spec:
         ([dyn(variables.pod.?metadata.orValue({}))] + []).map(m,
           m.?labels.orValue({}).map(key, {'kind': 'label', 'key': string(key), 'value': string(m.labels[key])}) +
           m.?annotations.orValue({}).map(key, {'kind': 'annotation', 'key': string(key), 'value': string(m.annotations[key])})
-        ).map(found, found.filter(it, it.key.matches('(?i)^([^/]*[.])?holdfast[.]dev/|^((sidecar[.])?holdfast([.][a-z]+)?/|holdfast.dev/.|.?oldfast.dev/|.holdfast.dev/|ohldfast.dev/|h.?ldfast.dev/|h.oldfast.dev/|hlodfast.dev/|ho.?dfast.dev/|ho.ldfast.dev/|hodlfast.dev/|hol.?fast.dev/|hol.dfast.dev/|holfdast.dev/|hold.?ast.dev/|hold.fast.dev/|holdafst.dev/|holdf.?st.dev/|holdf.ast.dev/|holdfsat.dev/|holdfa.?t.dev/|holdfa.st.dev/|holdfats.dev/|holdfas.?.dev/|holdfas.t.dev/|holdfas.tdev/|holdfast.?dev/|holdfast..dev/|holdfastd.ev/|holdfast..?ev/|holdfast.edv/|holdfast.d.?v/|holdfast.d.ev/|holdfast.dve/|holdfast.de.?/|holdfast.de.v/|holdfast.de/v|holdfast.dev.?|holdfast.dev./)(inject.|.?nject|.inject|niject|i.?ject|i.nject|ijnect|in.?ect|in.ject|inejct|inj.?ct|inj.ect|injcet|inje.?t|inje.ct|injetc|injec.?|injec.t|injection|locks.|.?ocks|.locks|olcks|l.?cks|l.ocks|lcoks|lo.?ks|lo.cks|lokcs|loc.?s|loc.ks|locsk|lock.?|lock.s|start.|.?tart|.start|tsart|s.?art|s.tart|satrt|st.?rt|st.art|strat|sta.?t|sta.rt|statr|star.?|star.t)$')))
+        ).map(found, found.filter(it, it.key.matches('(?i)^([^/]*[.])?holdfast[.]dev/|^((sidecar[.])?holdfast([.][a-z]+)?/|holdfast.dev/.|.?oldfast.dev/|.holdfast.dev/|ohldfast.dev/|h.?ldfast.dev/|h.oldfast.dev/|hlodfast.dev/|ho.?dfast.dev/|ho.ldfast.dev/|hodlfast.dev/|hol.?fast.dev/|hol.dfast.dev/|holfdast.dev/|hold.?ast.dev/|hold.fast.dev/|holdafst.dev/|holdf.?st.dev/|holdf.ast.dev/|holdfsat.dev/|holdfa.?t.dev/|holdfa.st.dev/|holdfats.dev/|holdfas.?.dev/|holdfas.t.dev/|holdfas.tdev/|holdfast.?dev/|holdfast..dev/|holdfastd.ev/|holdfast..?ev/|holdfast.edv/|holdfast.d.?v/|holdfast.d.ev/|holdfast.dve/|holdfast.de.?/|holdfast.de.v/|holdfast.de/v|holdfast.dev.?|holdfast.dev./)(inject.|.?nject|.inject|niject|i.?ject|i.nject|ijnect|in.?ect|in.ject|inejct|inj.?ct|inj.ect|injcet|inje.?t|inje.ct|injetc|injec.?|injec.t|injection|locks.|.?ocks|.locks|olcks|l.?cks|l.ocks|lcoks|lo.?ks|lo.cks|lokcs|loc.?s|loc.ks|locsk|lock.?|lock.s|start.|.?tart|.start|tsart|s.?art|s.tart|satrt|st.?rt|st.art|strat|sta.?t|sta.rt|statr|star.?|star.t|on-lost.|.?n-lost|.on-lost|no-lost|o.?-lost|o.n-lost|o-nlost|on.?lost|on.-lost|onl-ost|on-.?ost|on-.lost|on-olst|on-l.?st|on-l.ost|on-lsot|on-lo.?t|on-lo.st|on-lots|on-los.?|on-los.t)$')))
     - name: known
       expression: >-
         '^label (holdfast[.]dev/inject|holder[.]holdfast[.]dev/.+)$|' +
-        '^annotation (holdfast[.]dev/(locks|start|node-sets)|(fencing-token|resign)[.]holdfast[.]dev/.+)$'
+        '^annotation (holdfast[.]dev/(locks|start|on-lost|node-sets)|(fencing-token|resign)[.]holdfast[.]dev/.+)$'
     # `meant` is set if the key asks for something that the pod does not get by the right key. Any other key may be one of a
     # newer version, so it must not stop a pod after a rollback.
     - name: unknown
@@ -853,6 +863,9 @@ spec:
               variables.label == 'true' && it.value.lowerAscii() != 'always' &&
               it.key.matches('(?i)(/|^holdfast.dev.?)(start.|.?tart|.start|tsart|s.?art|s.tart|satrt|st.?rt|st.art|strat|sta.?t|sta.rt|statr|star.?|star.t)$'))
             ? 'annotation holdfast.dev/start'
+            : variables.onLost != 'Stop' && it.value.lowerAscii() == 'stop' &&
+              it.key.matches('(?i)(/|^holdfast.dev.?)(on-lost.|.?n-lost|.on-lost|no-lost|o.?-lost|o.n-lost|o-nlost|on.?lost|on.-lost|onl-ost|on-.?ost|on-.lost|on-olst|on-l.?st|on-l.ost|on-lsot|on-lo.?t|on-lo.st|on-lots|on-los.?|on-los.t)$')
+            ? 'annotation holdfast.dev/on-lost'
             : variables.label != 'true' && it.value != '' && !(it.value.lowerAscii() in variables.refusals) &&
               it.key.matches('(?i)(/|^holdfast.dev.?)(inject.|.?nject|.inject|niject|i.?ject|i.nject|ijnect|in.?ect|in.ject|inejct|inj.?ct|inj.ect|injcet|inje.?t|inje.ct|injetc|injec.?|injec.t|injection)$')
             ? 'label holdfast.dev/inject'
@@ -902,6 +915,9 @@ spec:
         : size(variables.sidecars) > 0 && (variables.mountsOtherLocks || variables.start == 'WhenHeld' && !variables.sidecarWaits)
         ? 'has a copied sidecar that does not match holdfast.dev/locks or holdfast.dev/start; ' +
           'remove the init container "holdfast" and the volumes "holdfast" and "holdfast-locks"'
+        : size(variables.sidecars) > 0 && variables.onLost == 'Stop' && !variables.environment.exists(e, e.name == 'HOLDFAST_STOP_WITHIN')
+        ? 'has holdfast.dev/on-lost: Stop, but a sidecar that would not stop it; ' +
+          'wait until the operator is upgraded, or remove the init container "holdfast" from a copy'
         : ''
     # The operator's own keys on Redis nodes differ between versions.
     - name: isRedisNode
@@ -912,7 +928,7 @@ spec:
     - expression: variables.isRedisNode || size(variables.ignored) == 0
       messageExpression: >-
         variables.subject + ' has the ' + variables.ignored.join(' and the ') + ', which this version of Holdfast ignores; ' +
-        'it reads the label holdfast.dev/inject and the annotations holdfast.dev/locks and holdfast.dev/start'
+        'it reads the label holdfast.dev/inject and the annotations holdfast.dev/locks, holdfast.dev/start and holdfast.dev/on-lost'
     - expression: variables.isCopy || !variables.optsOut || variables.start != 'WhenHeld'
       messageExpression: >-
         variables.subject + ' has holdfast.dev/start: WhenHeld, but its label holdfast.dev/inject is "' + variables.label +
@@ -954,7 +970,7 @@ spec:
       expression: >-
         ([dyn(dyn(object).spec.?jobTemplate.orValue(dyn(object)).spec.template.?metadata.orValue({}))] + [dyn(object).metadata, dyn(dyn(object).spec.?jobTemplate.?metadata.orValue({}))]).exists(m,
           [m.?labels.orValue({}), m.?annotations.orValue({})].exists(keys, keys.exists(key,
-            key.matches('(?i)^([^/]*[.])?holdfast[.]dev/|^((sidecar[.])?holdfast([.][a-z]+)?/|holdfast.dev/.|.?oldfast.dev/|.holdfast.dev/|ohldfast.dev/|h.?ldfast.dev/|h.oldfast.dev/|hlodfast.dev/|ho.?dfast.dev/|ho.ldfast.dev/|hodlfast.dev/|hol.?fast.dev/|hol.dfast.dev/|holfdast.dev/|hold.?ast.dev/|hold.fast.dev/|holdafst.dev/|holdf.?st.dev/|holdf.ast.dev/|holdfsat.dev/|holdfa.?t.dev/|holdfa.st.dev/|holdfats.dev/|holdfas.?.dev/|holdfas.t.dev/|holdfas.tdev/|holdfast.?dev/|holdfast..dev/|holdfastd.ev/|holdfast..?ev/|holdfast.edv/|holdfast.d.?v/|holdfast.d.ev/|holdfast.dve/|holdfast.de.?/|holdfast.de.v/|holdfast.de/v|holdfast.dev.?|holdfast.dev./)(inject.|.?nject|.inject|niject|i.?ject|i.nject|ijnect|in.?ect|in.ject|inejct|inj.?ct|inj.ect|injcet|inje.?t|inje.ct|injetc|injec.?|injec.t|injection|locks.|.?ocks|.locks|olcks|l.?cks|l.ocks|lcoks|lo.?ks|lo.cks|lokcs|loc.?s|loc.ks|locsk|lock.?|lock.s|start.|.?tart|.start|tsart|s.?art|s.tart|satrt|st.?rt|st.art|strat|sta.?t|sta.rt|statr|star.?|star.t)$')))) ||
+            key.matches('(?i)^([^/]*[.])?holdfast[.]dev/|^((sidecar[.])?holdfast([.][a-z]+)?/|holdfast.dev/.|.?oldfast.dev/|.holdfast.dev/|ohldfast.dev/|h.?ldfast.dev/|h.oldfast.dev/|hlodfast.dev/|ho.?dfast.dev/|ho.ldfast.dev/|hodlfast.dev/|hol.?fast.dev/|hol.dfast.dev/|holfdast.dev/|hold.?ast.dev/|hold.fast.dev/|holdafst.dev/|holdf.?st.dev/|holdf.ast.dev/|holdfsat.dev/|holdfa.?t.dev/|holdfa.st.dev/|holdfats.dev/|holdfas.?.dev/|holdfas.t.dev/|holdfas.tdev/|holdfast.?dev/|holdfast..dev/|holdfastd.ev/|holdfast..?ev/|holdfast.edv/|holdfast.d.?v/|holdfast.d.ev/|holdfast.dve/|holdfast.de.?/|holdfast.de.v/|holdfast.de/v|holdfast.dev.?|holdfast.dev./)(inject.|.?nject|.inject|niject|i.?ject|i.nject|ijnect|in.?ect|in.ject|inejct|inj.?ct|inj.ect|injcet|inje.?t|inje.ct|injetc|injec.?|injec.t|injection|locks.|.?ocks|.locks|olcks|l.?cks|l.ocks|lcoks|lo.?ks|lo.cks|lokcs|loc.?s|loc.ks|locsk|lock.?|lock.s|start.|.?tart|.start|tsart|s.?art|s.tart|satrt|st.?rt|st.art|strat|sta.?t|sta.rt|statr|star.?|star.t|on-lost.|.?n-lost|.on-lost|no-lost|o.?-lost|o.n-lost|o-nlost|on.?lost|on.-lost|onl-ost|on-.?ost|on-.lost|on-olst|on-l.?st|on-l.ost|on-lsot|on-lo.?t|on-lo.st|on-lots|on-los.?|on-los.t)$')))) ||
         dyn(object).spec.?jobTemplate.orValue(dyn(object)).spec.template.spec.?volumes.orValue([]).exists(v, v.name == 'holdfast' &&
           v.?projected.?sources.orValue([]).exists(s, s.?serviceAccountToken.?path.orValue('') == 'kubernetes/token'))
   variables:
@@ -975,6 +991,8 @@ spec:
         string(variables.annotations[?'holdfast.dev/locks'].orValue('')).split(',').map(lock, lock.trim()).filter(lock, lock != '')
     - name: start
       expression: string(variables.annotations[?'holdfast.dev/start'].orValue('Always'))
+    - name: onLost
+      expression: string(variables.annotations[?'holdfast.dev/on-lost'].orValue('Continue'))
     - name: refusals
       expression: "['false', 'disabled', 'no', 'off', '0']"
     - name: optsOut
@@ -985,11 +1003,11 @@ spec:
         ([dyn(variables.pod.?metadata.orValue({}))] + [dyn(object).metadata, dyn(dyn(object).spec.?jobTemplate.?metadata.orValue({}))]).map(m,
           m.?labels.orValue({}).map(key, {'kind': 'label', 'key': string(key), 'value': string(m.labels[key])}) +
           m.?annotations.orValue({}).map(key, {'kind': 'annotation', 'key': string(key), 'value': string(m.annotations[key])})
-        ).map(found, found.filter(it, it.key.matches('(?i)^([^/]*[.])?holdfast[.]dev/|^((sidecar[.])?holdfast([.][a-z]+)?/|holdfast.dev/.|.?oldfast.dev/|.holdfast.dev/|ohldfast.dev/|h.?ldfast.dev/|h.oldfast.dev/|hlodfast.dev/|ho.?dfast.dev/|ho.ldfast.dev/|hodlfast.dev/|hol.?fast.dev/|hol.dfast.dev/|holfdast.dev/|hold.?ast.dev/|hold.fast.dev/|holdafst.dev/|holdf.?st.dev/|holdf.ast.dev/|holdfsat.dev/|holdfa.?t.dev/|holdfa.st.dev/|holdfats.dev/|holdfas.?.dev/|holdfas.t.dev/|holdfas.tdev/|holdfast.?dev/|holdfast..dev/|holdfastd.ev/|holdfast..?ev/|holdfast.edv/|holdfast.d.?v/|holdfast.d.ev/|holdfast.dve/|holdfast.de.?/|holdfast.de.v/|holdfast.de/v|holdfast.dev.?|holdfast.dev./)(inject.|.?nject|.inject|niject|i.?ject|i.nject|ijnect|in.?ect|in.ject|inejct|inj.?ct|inj.ect|injcet|inje.?t|inje.ct|injetc|injec.?|injec.t|injection|locks.|.?ocks|.locks|olcks|l.?cks|l.ocks|lcoks|lo.?ks|lo.cks|lokcs|loc.?s|loc.ks|locsk|lock.?|lock.s|start.|.?tart|.start|tsart|s.?art|s.tart|satrt|st.?rt|st.art|strat|sta.?t|sta.rt|statr|star.?|star.t)$')))
+        ).map(found, found.filter(it, it.key.matches('(?i)^([^/]*[.])?holdfast[.]dev/|^((sidecar[.])?holdfast([.][a-z]+)?/|holdfast.dev/.|.?oldfast.dev/|.holdfast.dev/|ohldfast.dev/|h.?ldfast.dev/|h.oldfast.dev/|hlodfast.dev/|ho.?dfast.dev/|ho.ldfast.dev/|hodlfast.dev/|hol.?fast.dev/|hol.dfast.dev/|holfdast.dev/|hold.?ast.dev/|hold.fast.dev/|holdafst.dev/|holdf.?st.dev/|holdf.ast.dev/|holdfsat.dev/|holdfa.?t.dev/|holdfa.st.dev/|holdfats.dev/|holdfas.?.dev/|holdfas.t.dev/|holdfas.tdev/|holdfast.?dev/|holdfast..dev/|holdfastd.ev/|holdfast..?ev/|holdfast.edv/|holdfast.d.?v/|holdfast.d.ev/|holdfast.dve/|holdfast.de.?/|holdfast.de.v/|holdfast.de/v|holdfast.dev.?|holdfast.dev./)(inject.|.?nject|.inject|niject|i.?ject|i.nject|ijnect|in.?ect|in.ject|inejct|inj.?ct|inj.ect|injcet|inje.?t|inje.ct|injetc|injec.?|injec.t|injection|locks.|.?ocks|.locks|olcks|l.?cks|l.ocks|lcoks|lo.?ks|lo.cks|lokcs|loc.?s|loc.ks|locsk|lock.?|lock.s|start.|.?tart|.start|tsart|s.?art|s.tart|satrt|st.?rt|st.art|strat|sta.?t|sta.rt|statr|star.?|star.t|on-lost.|.?n-lost|.on-lost|no-lost|o.?-lost|o.n-lost|o-nlost|on.?lost|on.-lost|onl-ost|on-.?ost|on-.lost|on-olst|on-l.?st|on-l.ost|on-lsot|on-lo.?t|on-lo.st|on-lots|on-los.?|on-los.t)$')))
     - name: known
       expression: >-
         '^label (holdfast[.]dev/inject|holder[.]holdfast[.]dev/.+)$|' +
-        '^annotation (holdfast[.]dev/(locks|start|node-sets)|(fencing-token|resign)[.]holdfast[.]dev/.+)$'
+        '^annotation (holdfast[.]dev/(locks|start|on-lost|node-sets)|(fencing-token|resign)[.]holdfast[.]dev/.+)$'
     # `meant` is set if the key asks for something that the pod does not get by the right key. Any other key may be one of a
     # newer version, so it must not stop a pod after a rollback.
     - name: unknown
@@ -1004,6 +1022,9 @@ spec:
               variables.label == 'true' && it.value.lowerAscii() != 'always' &&
               it.key.matches('(?i)(/|^holdfast.dev.?)(start.|.?tart|.start|tsart|s.?art|s.tart|satrt|st.?rt|st.art|strat|sta.?t|sta.rt|statr|star.?|star.t)$'))
             ? 'annotation holdfast.dev/start'
+            : variables.onLost != 'Stop' && it.value.lowerAscii() == 'stop' &&
+              it.key.matches('(?i)(/|^holdfast.dev.?)(on-lost.|.?n-lost|.on-lost|no-lost|o.?-lost|o.n-lost|o-nlost|on.?lost|on.-lost|onl-ost|on-.?ost|on-.lost|on-olst|on-l.?st|on-l.ost|on-lsot|on-lo.?t|on-lo.st|on-lots|on-los.?|on-los.t)$')
+            ? 'annotation holdfast.dev/on-lost'
             : variables.label != 'true' && it.value != '' && !(it.value.lowerAscii() in variables.refusals) &&
               it.key.matches('(?i)(/|^holdfast.dev.?)(inject.|.?nject|.inject|niject|i.?ject|i.nject|ijnect|in.?ect|in.ject|inejct|inj.?ct|inj.ect|injcet|inje.?t|inje.ct|injetc|injec.?|injec.t|injection)$')
             ? 'label holdfast.dev/inject'
@@ -1053,6 +1074,9 @@ spec:
         : size(variables.sidecars) > 0 && (variables.mountsOtherLocks || variables.start == 'WhenHeld' && !variables.sidecarWaits)
         ? 'has a copied sidecar that does not match holdfast.dev/locks or holdfast.dev/start; ' +
           'remove the init container "holdfast" and the volumes "holdfast" and "holdfast-locks"'
+        : size(variables.sidecars) > 0 && variables.onLost == 'Stop' && !variables.environment.exists(e, e.name == 'HOLDFAST_STOP_WITHIN')
+        ? 'has holdfast.dev/on-lost: Stop, but a sidecar that would not stop it; ' +
+          'wait until the operator is upgraded, or remove the init container "holdfast" from a copy'
         : ''
     # The operator's own keys on Redis nodes differ between versions.
     - name: isRedisNode
@@ -1072,6 +1096,15 @@ spec:
     - expression: variables.label != 'true' || variables.start in ['Always', 'WhenHeld']
       messageExpression: >-
         'pods will be refused: ' + variables.subject + ' has an unknown value in holdfast.dev/start; write Always or WhenHeld'
+    - expression: variables.label != 'true' || variables.onLost in ['Continue', 'Stop']
+      messageExpression: >-
+        'pods will be refused: ' + variables.subject + ' has an unknown value in holdfast.dev/on-lost; write Stop or Continue'
+    - expression: >-
+        variables.label != 'true' || variables.onLost != 'Stop' ||
+        variables.start == 'WhenHeld' && variables.pod.spec.?restartPolicy.orValue('') == 'Never'
+      messageExpression: >-
+        'pods will be refused: ' + variables.subject + ' has holdfast.dev/on-lost: Stop, ' +
+        'which needs holdfast.dev/start: WhenHeld and restartPolicy: Never'
     - expression: variables.isRedisNode || size(variables.misplaced) == 0
       messageExpression: >-
         request.kind.kind + ' ' + object.metadata.name + ' has the ' + variables.misplaced.join(' and the ') +
@@ -1080,7 +1113,7 @@ spec:
     - expression: variables.isRedisNode || size(variables.ignored) == 0
       messageExpression: >-
         variables.subject + ' has the ' + variables.ignored.join(' and the ') + ', which this version of Holdfast ignores; ' +
-        'it reads the label holdfast.dev/inject and the annotations holdfast.dev/locks and holdfast.dev/start'
+        'it reads the label holdfast.dev/inject and the annotations holdfast.dev/locks, holdfast.dev/start and holdfast.dev/on-lost'
     - expression: variables.isCopy || !variables.optsOut || variables.start != 'WhenHeld'
       messageExpression: >-
         variables.subject + ' has holdfast.dev/start: WhenHeld, but its label holdfast.dev/inject is "' + variables.label +

@@ -36,6 +36,7 @@ sealed interface Injection {
             UNKNOWN_NODE_SET,
             UNKNOWN_VALUE,
             BAD_START,
+            BAD_ON_LOST,
             NAME_CLASH,
             OTHER_LOCKS,
             HOST_NETWORK,
@@ -69,7 +70,7 @@ sealed interface Injection {
 
     /**
      * One operation of a JSON patch (RFC 6902). It is always {@code add}, so a pod keeps everything that it has. The only
-     * value that may be replaced is the webhook's own annotation.
+     * values that may be replaced are the webhook's own.
      *
      * @param value a Kubernetes object, a list of objects, or a string
      */

@@ -132,14 +132,28 @@ final class PodInjector {
                     "the annotation holdfast.dev/start is WhenHeld, but a lock of mode Mutex is held on demand only; name"
                             + " locks of mode Leader, or remove the annotation");
         }
-        Container sidecar = SidecarContainer.of(settings, start.get(), pod.getSpec());
-        List<Volume> volumes = new ArrayList<>(SidecarVolumes.of(wanted, credentials, start.get()));
+        denial = StopOnLoss.check(pod, start.get(), wanted);
+        if (denial.isPresent()) {
+            return denial.get();
+        }
+        return inject(pod, start.get(), wanted, credentials);
+    }
+
+    private Injection inject(Pod pod, Start start, List<WantedLock> wanted, Set<WantedCredentials> credentials) {
+        Container sidecar = SidecarContainer.of(settings, start, pod.getSpec());
+        List<Volume> volumes = new ArrayList<>(SidecarVolumes.of(wanted, credentials, start));
         Optional<StateVolume> state = StateVolume.of(pod.getSpec(), settings);
         if (state.isPresent()) {
             sidecar = state.get().mountIn(sidecar);
             volumes.add(state.get().volume());
         }
-        List<Addition> patch = Patch.to(pod, sidecar, volumes, wanted);
+        List<Addition> patch = new ArrayList<>();
+        Optional<StopOnLoss> stop = StopOnLoss.of(pod);
+        if (stop.isPresent()) {
+            sidecar = stop.get().tell(sidecar);
+            patch.addAll(stop.get().additions());
+        }
+        patch.addAll(Patch.to(pod, sidecar, volumes, wanted));
         return patch.isEmpty()
                 ? new Skip(Skip.Reason.ALREADY_INJECTED)
                 : new Inject(patch, PodValidation.warnings(pod));

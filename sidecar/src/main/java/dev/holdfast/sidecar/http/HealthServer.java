@@ -11,7 +11,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.Supplier;
 
-/** Serves probes for the kubelet, and metrics. No call changes a lock, because the whole network can call it. */
+/** Serves probes for the kubelet, and metrics. No call harms a good lease, because the whole network can call it. */
 public final class HealthServer {
 
     /** This is many times what a kubelet and Prometheus need. */
@@ -32,6 +32,7 @@ public final class HealthServer {
     private final List<LockEvents> awaited;
     private final Optional<String> obstacle;
     private final Routes routes;
+    private Optional<WorkGuard> guard = Optional.empty();
 
     /**
      * Creates a server that does not listen yet. Call it before the elections start, or the server misses events.
@@ -65,6 +66,18 @@ public final class HealthServer {
                                 .end(metrics.get()));
     }
 
+    /** Lets the guard decide whether the application may start and go on. Call it before {@link #listen}. */
+    public HealthServer guard(WorkGuard work) {
+        guard = Optional.of(work);
+        routes.get("/heldz", call -> work.probe()
+                .ifPresentOrElse(
+                        refusal -> call.response()
+                                .setStatusCode(refusal.isFinal() ? 410 : 503)
+                                .end(refusal.reason() + '\n'),
+                        () -> call.response().end("ok\n")));
+        return this;
+    }
+
     /**
      * Answers whether the application may start. With {@code ?wait}, the answer comes as soon as it may. Otherwise a
      * kubelet that polls every second would start it up to a second late.
@@ -75,18 +88,21 @@ public final class HealthServer {
         } else if (mayStart() || !call.request().params().contains("wait")) {
             answerStart(call);
         } else if (call.mayWait()) {
-            LockEvents.await(call, awaited, this::mayStart, LONGEST_WAIT, () -> answerStart(call));
+            LockEvents.await(call, awaited, this::mayStart, LONGEST_WAIT, () -> {
+                guard.ifPresent(WorkGuard::giveBackShortLeases);
+                answerStart(call);
+            });
         }
     }
 
     private boolean mayStart() {
-        return awaited.stream()
+        return guard.map(WorkGuard::mayStart).orElse(true) && awaited.stream()
                 .allMatch(lock ->
                         lock.election().leadership() instanceof Leadership.Leading leading && !leading.handingOver());
     }
 
     private void answerStart(Call call) {
-        boolean may = mayStart();
+        boolean may = mayStart() && guard.map(WorkGuard::start).orElse(true);
         if (may) { // The application starts after this answer, and relies on its locks.
             awaited.forEach(lock -> lock.election().promise());
         }

@@ -1,0 +1,213 @@
+package dev.holdfast.sidecar.http;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import dev.holdfast.redlock.Lock;
+import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.election.ElectionEvent;
+import dev.holdfast.redlock.election.Leadership;
+import dev.holdfast.redlock.redis.RedisCluster;
+import io.vertx.core.Vertx;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse.BodyHandlers;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Asks a health server as a kubelet does, with a real Redis node. */
+@Timeout(90)
+class WorkGuardTest {
+
+    private static final Duration LEASE = Duration.ofSeconds(4);
+    private static final Duration STOP_WITHIN = LEASE.dividedBy(2);
+
+    private final Vertx vertx = Vertx.vertx();
+    private final HttpClient client = HttpClient.newHttpClient();
+    private final RedisCluster cluster;
+    private final List<Election> elections = new ArrayList<>();
+    private Path message = Path.of("");
+    private int port;
+
+    WorkGuardTest() throws Exception {
+        cluster = new RedisCluster(1, Duration.ofMinutes(1));
+    }
+
+    @BeforeEach
+    void createMessage(@TempDir Path folder) throws Exception {
+        message = Files.createFile(folder.resolve("termination-log"));
+    }
+
+    @AfterEach
+    void stop() throws Exception {
+        elections.forEach(Election::close);
+        cluster.close();
+        client.close();
+        vertx.close().toCompletionStage().toCompletableFuture().get(10, TimeUnit.SECONDS);
+    }
+
+    @Test
+    void probesFailWhileTheLeaseIsStillLongEnoughToEndTheWork() throws Exception {
+        Election election = election("payments", LEASE);
+        begin(STOP_WITHIN);
+
+        cluster.server(0).freeze();
+        await().pollInterval(Duration.ofMillis(20)).until(() -> status("/heldz") != 200);
+
+        assertThat(election.leadership()).isInstanceOf(Leadership.Leading.class);
+        assertThat(message).content().contains("lock payments is certain for less than 2s");
+        await().until(() -> status("/heldz") == 410);
+        assertThat(message).content().contains("lock payments was lost");
+        cluster.server(0).thaw();
+    }
+
+    @Test
+    void theWorkGoesOnIfRenewalsSucceedAgainInTime() throws Exception {
+        election("payments", Duration.ofSeconds(9));
+        // The rest of the lease falls below this before each renewal.
+        serve(Duration.ofSeconds(7));
+        await().pollInterval(Duration.ofMillis(20)).until(() -> status("/heldz") == 200);
+
+        await().pollInterval(Duration.ofMillis(20)).until(() -> status("/heldz") == 503);
+        await().pollInterval(Duration.ofMillis(20)).until(() -> status("/heldz") == 200);
+
+        assertThat(message).isEmptyFile();
+    }
+
+    @Test
+    void aHandOverWaitsUntilTheKubeletHasEndedTheWork() throws Exception {
+        Election election = election("payments", Duration.ofMinutes(1));
+        CompletableFuture<Duration> promised = promiseAtHandOver(election);
+        serve(Duration.ofSeconds(10));
+        await().until(() -> status("/heldz") == 200);
+
+        election.handOver(Optional.empty()).get();
+
+        assertThat(promised.get()).isGreaterThan(Duration.ofSeconds(5));
+        assertThat(status("/heldz")).isEqualTo(410);
+    }
+
+    /** The application's resignation releases at once, so the pod could hold the lock again before the kubelet acts. */
+    @Test
+    void workThatHasLostOneLockGivesUpAllAndNeverCampaignsAgain() throws Exception {
+        Election payments = election("payments", LEASE);
+        Election reports = election("reports", LEASE);
+        begin(STOP_WITHIN);
+
+        resign(payments);
+
+        await().until(() -> reports.leadership() instanceof Leadership.Stopping);
+        assertThat(payments.leadership()).isInstanceOf(Leadership.Stopping.class);
+        assertThat(status("/heldz")).isEqualTo(410);
+        assertThat(status("/startupz")).isEqualTo(503);
+        assertThat(message).content().endsWith("lock payments was given up by the application");
+    }
+
+    /** Its image may still be on the way. Any pod can call the probe, which must not end a pod that only waits. */
+    @Test
+    void aPodWhoseWorkHasNotBegunCampaignsAgain() throws Exception {
+        Election election = election("payments", LEASE);
+        election.allow(Election.Condition.IN_ORDER, false);
+        serve(STOP_WITHIN);
+        assertThat(status("/heldz")).isEqualTo(503);
+        election.allow(Election.Condition.IN_ORDER, true);
+        assertThat(status("/startupz?wait")).isEqualTo(200);
+
+        resign(election);
+
+        await().until(() -> status("/heldz") == 200);
+    }
+
+    @Test
+    void anOrdinaryEndLeavesNoMessage() throws Exception {
+        Election election = election("payments", LEASE);
+        begin(STOP_WITHIN);
+
+        election.close();
+
+        assertThat(status("/heldz")).isEqualTo(410);
+        assertThat(message).isEmptyFile();
+    }
+
+    @Test
+    void aLeaseThatIsTooShortStartsNoWorkAndIsGivenBack() throws Exception {
+        Election election = election("payments", LEASE);
+        CompletableFuture<Duration> promised = promiseAtHandOver(election);
+        WorkGuard guard = serve(LEASE);
+        await().until(() -> election.leadership() instanceof Leadership.Leading);
+
+        assertThat(status("/startupz")).isEqualTo(503);
+        guard.giveBackShortLeases();
+
+        assertThat(promised.get()).isZero();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"", "15", "0s", "1m"})
+    void anInvalidTimeSaysWhatToSet(String time) {
+        assertThatThrownBy(() -> WorkGuard.of(Map.of("HOLDFAST_STOP_WITHIN", time), List.of()))
+                .hasMessageContaining("set whole seconds");
+    }
+
+    private Election election(String lock, Duration lease) {
+        Election election = new Election(cluster.client("pod-a"), Lock.named(lock, lease));
+        elections.add(election);
+        return election;
+    }
+
+    private WorkGuard serve(Duration stopWithin) throws Exception {
+        WorkGuard guard = new WorkGuard(elections, stopWithin, message);
+        port = new HealthServer(vertx, elections, () -> "")
+                .guard(guard)
+                .listen("127.0.0.1", 0)
+                .toCompletionStage()
+                .toCompletableFuture()
+                .get(10, TimeUnit.SECONDS)
+                .actualPort();
+        elections.forEach(Election::start);
+        return guard;
+    }
+
+    private void begin(Duration stopWithin) throws Exception {
+        serve(stopWithin);
+        assertThat(status("/startupz?wait")).isEqualTo(200);
+        await().until(() -> status("/heldz") == 200);
+    }
+
+    private static CompletableFuture<Duration> promiseAtHandOver(Election election) {
+        CompletableFuture<Duration> promised = new CompletableFuture<>();
+        election.observe(event -> {
+            if (event instanceof ElectionEvent.HandingOver handingOver) {
+                promised.complete(handingOver.promised());
+            }
+        });
+        return promised;
+    }
+
+    private static void resign(Election election) throws Exception {
+        long token = ((Leadership.Leading) election.leadership()).fencingToken();
+        assertThat(election.resign(token, Optional.of(Duration.ZERO)).get()).isTrue();
+    }
+
+    private int status(String path) throws Exception {
+        HttpRequest request = HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + port + path))
+                .build();
+        return client.send(request, BodyHandlers.discarding()).statusCode();
+    }
+}
