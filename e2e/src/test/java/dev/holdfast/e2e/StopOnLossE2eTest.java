@@ -152,8 +152,9 @@ class StopOnLossE2eTest extends EachInItsNamespace {
                 .atMost(PATIENCE)
                 .ignoreExceptions() // The API server needs a moment to reach a machine that was cut off.
                 .until(
-                        () -> Instant.ofEpochMilli(Long.parseLong(shell.run(pod(job), end + " -1 " + folder + '/' + log(job))
-                                .strip())),
+                        () -> Instant.ofEpochMilli(
+                                Long.parseLong(shell.run(pod(job), end + " -1 " + folder + '/' + log(job))
+                                        .strip())),
                         _ -> true);
     }
 

@@ -97,7 +97,8 @@ final class StopOnLoss {
                     + " which Jobs and single pods allow");
         }
         if (sidecarIndex().isPresent() && variableIndex().isEmpty()) {
-            return Optional.of("the pod is a copy of one without it; remove the init container \"holdfast\" from the copy");
+            return Optional.of(
+                    "the pod is a copy of one without it; remove the init container \"holdfast\" from the copy");
         }
         return pod.getInitContainers().stream()
                 // Other webhooks may put theirs before the sidecar, where they do not run under the lock.
@@ -110,12 +111,15 @@ final class StopOnLoss {
                         .flatMap(container -> obstacleIn(container).stream()
                                 .map(why -> "container \"" + container.getName() + "\" has " + why))
                         .findFirst())
-                .or(() -> locks.stream().flatMap(lock -> obstacleIn(lock).stream()).findFirst());
+                .or(() -> locks.stream()
+                        .flatMap(lock -> obstacleIn(lock).stream())
+                        .findFirst());
     }
 
     private static Optional<String> obstacleIn(Container container) {
         if (container.getLivenessProbe() != null && !PROBE.equals(container.getLivenessProbe())) {
-            return Optional.of("a livenessProbe, and Holdfast needs that place for its own; use appHealth of the lock instead");
+            return Optional.of(
+                    "a livenessProbe, and Holdfast needs that place for its own; use appHealth of the lock instead");
         }
         if (container.getStartupProbe() != null) {
             return Optional.of("a startupProbe, and the kubelet would not ask the sidecar until it passes; remove it");

@@ -69,12 +69,14 @@ public final class HealthServer {
     /** Lets the guard decide whether the application may start and go on. Call it before {@link #listen}. */
     public HealthServer guard(WorkGuard work) {
         guard = Optional.of(work);
-        routes.get("/heldz", call -> work.probe()
-                .ifPresentOrElse(
-                        refusal -> call.response()
-                                .setStatusCode(refusal.isFinal() ? 410 : 503)
-                                .end(refusal.reason() + '\n'),
-                        () -> call.response().end("ok\n")));
+        routes.get(
+                "/heldz",
+                call -> work.probe()
+                        .ifPresentOrElse(
+                                refusal -> call.response()
+                                        .setStatusCode(refusal.isFinal() ? 410 : 503)
+                                        .end(refusal.reason() + '\n'),
+                                () -> call.response().end("ok\n")));
         return this;
     }
 
@@ -96,9 +98,10 @@ public final class HealthServer {
     }
 
     private boolean mayStart() {
-        return guard.map(WorkGuard::mayStart).orElse(true) && awaited.stream()
-                .allMatch(lock ->
-                        lock.election().leadership() instanceof Leadership.Leading leading && !leading.handingOver());
+        return guard.map(WorkGuard::mayStart).orElse(true)
+                && awaited.stream()
+                        .allMatch(lock -> lock.election().leadership() instanceof Leadership.Leading leading
+                                && !leading.handingOver());
     }
 
     private void answerStart(Call call) {

@@ -183,7 +183,8 @@ public final class WorkGuard {
                         .addKeyValue("reason", why.reason())
                         .log("liveness probes fail; if that lasts, the kubelet ends the containers"),
                 () -> log.info("liveness probes succeed again"));
-        String text = refusal.map(why -> "holdfast.dev/on-lost: Stop failed the liveness probes, because " + why.reason())
+        String text = refusal.map(
+                        why -> "holdfast.dev/on-lost: Stop failed the liveness probes, because " + why.reason())
                 .orElse("");
         try {
             Files.writeString(terminationMessage, text, StandardOpenOption.WRITE, StandardOpenOption.TRUNCATE_EXISTING);
