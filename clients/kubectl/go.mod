@@ -1,0 +1,3 @@
+module holdfast.dev/kubectl-holdfast
+
+go 1.22

@@ -1,0 +1,172 @@
+package cluster
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"holdfast.dev/kubectl-holdfast/internal/kubectl"
+)
+
+var (
+	// ErrGone means that the pod no longer exists. Another may have its name.
+	ErrGone = errors.New("the pod no longer exists")
+	// ErrChanged means that the pod has changed since it was read, and that the call did nothing.
+	ErrChanged = errors.New("the pod has changed")
+)
+
+// Scope selects namespaces. The empty scope is the namespace of kubectl's context.
+type Scope struct {
+	Namespace string
+	All       bool
+}
+
+func (s Scope) option() string {
+	if s.All {
+		return "--all-namespaces"
+	}
+	return "--namespace=" + s.Namespace
+}
+
+// Object is a manifest, or a part of one.
+type Object = map[string]any
+
+// API makes the plugin's calls to the API server. It is safe for concurrent use.
+type API struct{ Client *kubectl.Client }
+
+// Pods lists the pods that ask for a sidecar. The selector may be empty.
+func (a API) Pods(scope Scope, selector string) ([]Pod, error) {
+	if selector != "" {
+		selector = "," + selector
+	}
+	var list struct{ Items []Pod }
+	err := a.Client.Run(nil, &list, "get", "pods", scope.option(), "--selector="+InjectLabel+"=true"+selector, "--output=json")
+	return list.Items, err
+}
+
+// Locks lists the DistributedLocks.
+func (a API) Locks(scope Scope) ([]Lock, error) {
+	var list struct{ Items []Lock }
+	err := a.Client.Run(nil, &list, "get", "distributedlocks.holdfast.dev", scope.option(), "--output=json")
+	return list.Items, err
+}
+
+// Kubelets returns the version of each machine's kubelet, such as v1.34.3. It is empty if the user may not list machines.
+func (a API) Kubelets() (map[string]string, error) {
+	var list struct {
+		Items []struct {
+			Metadata Metadata
+			Status   struct {
+				NodeInfo struct{ KubeletVersion string }
+			}
+		}
+	}
+	if err := a.Client.Run(nil, &list, "get", "nodes", "--output=json"); err != nil && !kubectl.HasReason(err, "Forbidden") {
+		return nil, err
+	}
+	versions := map[string]string{}
+	for _, node := range list.Items {
+		versions[node.Metadata.Name] = node.Status.NodeInfo.KubeletVersion
+	}
+	return versions, nil
+}
+
+// Reread returns the present state of a pod, or ErrGone.
+func (a API) Reread(pod Pod) (Pod, error) {
+	var now Pod
+	err := a.Client.Run(nil, &now, "get", "--raw="+path(pod))
+	if err == nil && now.Metadata.UID != pod.Metadata.UID {
+		return Pod{}, ErrGone
+	}
+	return now, classify(err)
+}
+
+// Event is an Event of a pod. If it happens again, its count rises.
+type Event struct {
+	Metadata        struct{ UID string }
+	Reason, Message string
+	Count           int
+}
+
+// SidecarWarnings lists the Events of type Warning about a pod's sidecar.
+func (a API) SidecarWarnings(pod Pod) ([]Event, error) {
+	var list struct{ Items []Event }
+	selector := "type=Warning,involvedObject.uid=" + pod.Metadata.UID + ",involvedObject.fieldPath=spec.initContainers{" + Sidecar + "}"
+	err := a.Client.Run(nil, &list, "get", "events", "--namespace="+pod.Metadata.Namespace, "--field-selector="+selector, "--output=json")
+	return list.Items, err
+}
+
+// SetSidecarImage changes the image, unless the pod has changed since it was read.
+func (a API) SetSidecarImage(pod Pod, image string, dryRun bool) error {
+	var unchanged []Object
+	if !dryRun {
+		unchanged = append(unchanged, Object{"op": "replace", "path": "/metadata/resourceVersion", "value": pod.Metadata.ResourceVersion})
+	}
+	return a.patch(pod, "json", append(unchanged, imagePatch(pod, image)), dryRun)
+}
+
+// RestoreSidecarImage sets the image that the pod had when it was read, whatever else has changed since.
+func (a API) RestoreSidecarImage(pod Pod) error {
+	samePod := Object{"op": "test", "path": "/metadata/uid", "value": pod.Metadata.UID}
+	return a.patch(pod, "json", []Object{samePod, imagePatch(pod, pod.Sidecar().Image)}, false)
+}
+
+func imagePatch(pod Pod, image string) Object {
+	return Object{"op": "replace", "path": fmt.Sprintf("/spec/initContainers/%d/image", pod.sidecarIndex()), "value": image}
+}
+
+// RequestHandOver asks a holder to hand a lock over. If the holder has another token by then, nothing happens.
+func (a API) RequestHandOver(holder Pod, lock, successor string) error {
+	request := Object{"resign.holdfast.dev/" + lock: holder.Token(lock) + " " + successor}
+	return a.patch(holder, "merge", Object{"metadata": Object{"annotations": request}}, false)
+}
+
+func (a API) patch(pod Pod, kind string, patch any, dryRun bool) error {
+	text, err := json.Marshal(patch)
+	if err != nil {
+		return err
+	}
+	return classify(a.Client.Run(nil, nil, "patch", "pod", pod.Metadata.Name, "--namespace="+pod.Metadata.Namespace,
+		"--type="+kind, "--patch="+string(text), dryRunOption(dryRun)))
+}
+
+// Create returns the pod as the API server has admitted it.
+func (a API) Create(namespace string, manifest Object, dryRun bool) (Pod, error) {
+	var created Pod
+	err := a.Client.Run(manifest, &created, "create", "--filename=-", "--namespace="+namespace, "--validate=false",
+		"--output=json", dryRunOption(dryRun))
+	return created, err
+}
+
+// Delete deletes a pod, unless it has changed since it was read.
+func (a API) Delete(pod Pod) error {
+	unchanged := Object{"uid": pod.Metadata.UID, "resourceVersion": pod.Metadata.ResourceVersion}
+	options := Object{"apiVersion": "v1", "kind": "DeleteOptions", "preconditions": unchanged}
+	return classify(a.Client.Run(options, nil, "delete", "--raw="+path(pod), "--filename=-"))
+}
+
+// DeleteByName deletes a pod if it exists, and does not wait for its end.
+func (a API) DeleteByName(namespace, name string) error {
+	return a.Client.Run(nil, nil, "delete", "pod", name, "--namespace="+namespace, "--ignore-not-found", "--wait=false")
+}
+
+func path(pod Pod) string {
+	return "/api/v1/namespaces/" + pod.Metadata.Namespace + "/pods/" + pod.Metadata.Name
+}
+
+func dryRunOption(dryRun bool) string {
+	if dryRun {
+		return "--dry-run=server"
+	}
+	return "--dry-run=none"
+}
+
+func classify(err error) error {
+	switch {
+	case kubectl.HasReason(err, "NotFound"):
+		return ErrGone
+	case kubectl.HasReason(err, "Conflict"):
+		return ErrChanged
+	}
+	return err
+}

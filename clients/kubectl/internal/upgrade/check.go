@@ -1,0 +1,199 @@
+package upgrade
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+
+	"holdfast.dev/kubectl-holdfast/internal/cluster"
+)
+
+// checksAtOnce bounds the load on a registry.
+const checksAtOnce = 10
+
+// A check starts an image in a pod of its own, beside a pod that will get or has that image.
+type check struct {
+	beside            cluster.Pod
+	image, pullPolicy string
+}
+
+// checksFor returns a check of the new image for each machine and each way to pull it there, because the kubelet ends
+// the old sidecar before it looks for the new image. It adds one check for each old image that may have to save leases.
+func checksFor(pods []cluster.Pod, image string) []check {
+	type way struct{ image, machine, pullPolicy, secrets string }
+	var checks []check
+	seen := map[way]bool{}
+	add := func(w way, c check) {
+		if !seen[w] {
+			seen[w] = true
+			checks = append(checks, c)
+		}
+	}
+	for _, pod := range pods {
+		sidecar, secrets := pod.Sidecar(), string(pod.Spec.ImagePullSecrets)
+		if secrets != "" {
+			secrets += pod.Metadata.Namespace
+		}
+		add(way{image, pod.Spec.NodeName, sidecar.ImagePullPolicy, secrets}, check{pod, image, sidecar.ImagePullPolicy})
+		if savesState(pod) && pod.SidecarStatus().Started {
+			// The old image is on this machine, and may be gone from its registry.
+			add(way{image: sidecar.Image}, check{pod, sidecar.Image, "Never"})
+		}
+	}
+	return checks
+}
+
+// manifest returns a pod that every rule admits which has admitted the pod beside it. Its sidecar takes no lock, as in
+// a copy by kubectl debug.
+func (c check) manifest(name string, seconds int) cluster.Object {
+	pod, sidecar := c.beside, c.beside.Sidecar()
+	return cluster.Object{
+		"apiVersion": "v1",
+		"kind":       "Pod",
+		"metadata": cluster.Object{
+			"name":        name,
+			"labels":      cluster.Object{"app.kubernetes.io/name": "holdfast-image-check", "sidecar.istio.io/inject": "false"},
+			"annotations": cluster.Object{"linkerd.io/inject": "disabled"},
+			// If the command is killed, the deadline ends this pod, and Kubernetes deletes it with its owner.
+			"ownerReferences": []cluster.Object{{"apiVersion": "v1", "kind": "Pod", "name": pod.Metadata.Name, "uid": pod.Metadata.UID}},
+		},
+		"spec": cluster.Object{
+			"activeDeadlineSeconds":         seconds,
+			"nodeName":                      pod.Spec.NodeName, // Without the scheduler, a cordon does not matter.
+			"tolerations":                   pod.Spec.Tolerations,
+			"serviceAccountName":            pod.Spec.ServiceAccountName,
+			"imagePullSecrets":              pod.Spec.ImagePullSecrets,
+			"securityContext":               pod.Spec.SecurityContext,
+			"runtimeClassName":              pod.Spec.RuntimeClassName,
+			"automountServiceAccountToken":  false,
+			"enableServiceLinks":            false,
+			"restartPolicy":                 "Never",
+			"terminationGracePeriodSeconds": 1,
+			"containers": []cluster.Object{{
+				"name":            "check",
+				"image":           c.image,
+				"imagePullPolicy": c.pullPolicy,
+				"resources":       sidecar.Resources,
+				"securityContext": sidecar.SecurityContext,
+				"env": []cluster.Object{
+					{"name": "HOLDFAST_POD", "value": name},
+					{"name": "HOLDFAST_INJECT_LABEL", "value": "false"},
+				},
+				"startupProbe": cluster.Object{
+					"httpGet":          cluster.Object{"path": "/startupz", "port": cluster.HealthPort},
+					"periodSeconds":    1,
+					"failureThreshold": seconds,
+				},
+				"terminationMessagePolicy": "FallbackToLogsOnError",
+			}},
+		},
+	}
+}
+
+// verdict reads the pod of a check. Every release that runs without locks also resumes leases. Earlier ones exit with
+// code 2 and ask for HOLDFAST_LOCKS, which proves as well that they start.
+func verdict(pod cluster.Pod) (resumes bool, err error) {
+	var status cluster.ContainerStatus
+	for _, each := range pod.Status.ContainerStatuses {
+		if each.Name == "check" {
+			status = each
+		}
+	}
+	ended := status.State.Terminated
+	switch {
+	case status.Started:
+		return true, nil
+	case ended != nil && ended.ExitCode == 2 && strings.Contains(ended.Message, "HOLDFAST_LOCKS"):
+		return false, nil
+	case pod.Status.Phase == "Failed" && pod.Status.Message != "":
+		return false, final{errors.New(pod.Status.Message)}
+	case ended != nil || status.State.CannotStart():
+		return false, final{errors.New(status.State.String())}
+	case status.State.Running != nil:
+		return false, errors.New("it runs, but does not answer as a sidecar does")
+	}
+	return false, fmt.Errorf("its container is %v", status.State)
+}
+
+// checkImages fails unless all checks pass. It records which images cannot resume.
+func (u *upgrade) checkImages(ctx context.Context, pods []cluster.Pod) error {
+	checks := checksFor(pods, u.rules.image)
+	u.say("", "starting %s to try the image", count(len(checks), "pod"))
+	return first(inParallel(ctx, checksAtOnce, checks, func(ctx context.Context, c check) error {
+		resumes, err := u.runCheck(ctx, c)
+		if err != nil {
+			return fmt.Errorf("%s does not start in namespace %s on machine %s: %w\n"+
+				"Correct the image, its pull secret or what refuses the pod. If you know that the image starts, use --skip-image-check",
+				c.image, c.beside.Metadata.Namespace, c.beside.Spec.NodeName, err)
+		}
+		u.mutex.Lock()
+		defer u.mutex.Unlock()
+		u.rules.cannotResume[c.image] = u.rules.cannotResume[c.image] || !resumes
+		return nil
+	}))
+}
+
+func (u *upgrade) runCheck(ctx context.Context, c check) (resumes bool, err error) {
+	// The name is known beforehand, so the pod is deleted even if Ctrl-C ends the kubectl that creates it.
+	namespace, name := c.beside.Metadata.Namespace, checkName()
+	defer func() {
+		err := u.api.DeleteByName(namespace, name)
+		if err != nil { // The same Ctrl-C may have ended this kubectl.
+			err = u.api.DeleteByName(namespace, name)
+		}
+		if err != nil {
+			u.say("!!", "%v; run kubectl -n %s delete pod %s", err, namespace, name)
+		}
+	}()
+	var pod cluster.Pod
+	err = u.until(ctx, func() (err error) {
+		pod, err = u.api.Create(namespace, c.manifest(name, int(u.timeout.Seconds())+60), false)
+		// A quota may have room again when another check has ended.
+		if err != nil && !strings.Contains(err.Error(), "exceeded quota") && !strings.Contains(err.Error(), "resourcequotas") {
+			return final{err}
+		}
+		return err
+	})
+	if err != nil {
+		return false, err
+	}
+	err = u.until(ctx, func() error {
+		now, err := u.api.Reread(pod)
+		if errors.Is(err, cluster.ErrGone) {
+			return final{errors.New("something has deleted the pod that tried it")}
+		} else if err == nil {
+			resumes, err = verdict(now)
+		}
+		return err
+	})
+	return resumes, err
+}
+
+func checkName() string {
+	return fmt.Sprintf("holdfast-image-check-%08x", rand.Uint32())
+}
+
+// injectedImage asks the webhook which image a new pod gets, in a dry run. That needs no right outside the namespace,
+// and sees what other webhooks make of the image. It tries a few pods, because a lock may be gone or a quota full.
+func (u *upgrade) injectedImage(groups [][]cluster.Pod) (string, error) {
+	var err error
+	for _, group := range groups[:min(len(groups), 5)] {
+		like := group[0]
+		manifest := check{like, like.Sidecar().Image, "Never"}.manifest(checkName(), 1)
+		metadata := manifest["metadata"].(cluster.Object)
+		metadata["labels"].(cluster.Object)[cluster.InjectLabel] = "true"
+		metadata["annotations"].(cluster.Object)[cluster.LocksAnnotation] = like.Metadata.Annotations[cluster.LocksAnnotation]
+
+		var pod cluster.Pod
+		if pod, err = u.api.Create(like.Metadata.Namespace, manifest, true); err != nil {
+			continue
+		}
+		if pod.HasSidecar() {
+			return pod.Sidecar().Image, nil
+		}
+		err = errors.New("a new pod gets no sidecar")
+	}
+	return "", err
+}

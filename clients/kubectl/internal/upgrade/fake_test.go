@@ -1,0 +1,228 @@
+package upgrade
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"holdfast.dev/kubectl-holdfast/internal/cluster"
+)
+
+// fake is a cluster with faults that a real one does not have on demand. Its kubelet takes one step whenever the
+// upgrade sleeps. The name of an image says how it behaves: missing, unpullable, deaf, crashing, or forgetful of its leases.
+type fake struct {
+	mutex sync.Mutex
+	now   time.Time
+	pods  pods
+	// kubelet has the steps that are still to come, for each pod.
+	kubelet  map[string][]change
+	checks   map[string]cluster.Pod
+	warnings []cluster.Event
+	// calls has what has changed the cluster.
+	calls []string
+	// before runs before each such call, and can refuse it.
+	before func(call string) error
+	// afterPatch is the answer to a patch that has arrived.
+	afterPatch error
+}
+
+func newFake(all ...cluster.Pod) *fake {
+	return &fake{
+		now: start, pods: all, kubelet: map[string][]change{}, checks: map[string]cluster.Pod{},
+		before: func(string) error { return nil },
+	}
+}
+
+func (f *fake) upgrade(ctx context.Context, o options) (string, error) {
+	var out strings.Builder
+	o.parallel, o.timeout = 1, time.Minute
+	u := newUpgrade(o, f, f, &out)
+	err := u.run(ctx)
+	u.mutex.Lock()
+	defer u.mutex.Unlock()
+	return out.String(), err
+}
+
+func (f *fake) locked() func() {
+	f.mutex.Lock()
+	return f.mutex.Unlock
+}
+
+func (f *fake) call(format string, arguments ...any) error {
+	call := fmt.Sprintf(format, arguments...)
+	if err := f.before(call); err != nil {
+		return err
+	}
+	f.calls = append(f.calls, call)
+	return nil
+}
+
+func (f *fake) find(name string) *cluster.Pod {
+	if i := slices.IndexFunc(f.pods, func(p cluster.Pod) bool { return p.Metadata.Name == name }); i >= 0 {
+		return &f.pods[i]
+	}
+	return nil
+}
+
+func (f *fake) Now() time.Time {
+	defer f.locked()()
+	return f.now
+}
+
+func (f *fake) Sleep(d time.Duration) {
+	defer f.locked()()
+	f.now = f.now.Add(d)
+	for name, steps := range f.kubelet {
+		if p := f.find(name); p != nil && len(steps) > 0 {
+			f.kubelet[name] = steps[1:]
+			steps[0](p)
+		}
+	}
+}
+
+func (f *fake) Pods(cluster.Scope, string) ([]cluster.Pod, error) {
+	defer f.locked()()
+	return slices.Clone(f.pods), nil
+}
+
+func (f *fake) Locks(cluster.Scope) ([]cluster.Lock, error) { return locks(), nil }
+func (f *fake) Kubelets() (map[string]string, error)        { return nil, nil }
+
+func (f *fake) Reread(p cluster.Pod) (cluster.Pod, error) {
+	defer f.locked()()
+	if check, ok := f.checks[p.Metadata.Name]; ok {
+		return check, nil
+	} else if now := f.find(p.Metadata.Name); now != nil {
+		return *now, nil
+	}
+	return cluster.Pod{}, cluster.ErrGone
+}
+
+func (f *fake) SidecarWarnings(cluster.Pod) ([]cluster.Event, error) {
+	defer f.locked()()
+	return slices.Clone(f.warnings), nil
+}
+
+func (f *fake) SetSidecarImage(p cluster.Pod, name string, dryRun bool) error {
+	defer f.locked()()
+	if dryRun {
+		return f.before("try to patch")
+	}
+	for other, steps := range f.kubelet {
+		if len(steps) > 0 && other != p.Metadata.Name {
+			return errors.New("the test sees that " + other + " has not recovered yet")
+		}
+	}
+	if err := f.call("patch %s %s", p.Metadata.Name, name); err != nil {
+		return err
+	}
+	f.restart(p, name)
+	return f.afterPatch
+}
+
+func (f *fake) RestoreSidecarImage(p cluster.Pod) error {
+	defer f.locked()()
+	if err := f.call("restore %s after %v", p.Metadata.Name, f.now.Sub(start)); err != nil {
+		return err
+	}
+	f.restart(p, p.Sidecar().Image)
+	return nil
+}
+
+func (f *fake) restart(before cluster.Pod, name string) {
+	image(name)(f.find(before.Metadata.Name))
+	runs := sidecar(func(s *cluster.ContainerStatus) {
+		s.ContainerID, s.Started, s.RestartCount = s.ContainerID+"+", false, s.RestartCount+1
+		s.State = cluster.State{Running: &cluster.Running{StartedAt: f.now}}
+	})
+	exits := func(code int) change {
+		return sidecar(func(s *cluster.ContainerStatus) {
+			s.State = cluster.State{Terminated: &cluster.Terminated{ExitCode: code}}
+		})
+	}
+	passes := sidecar(func(s *cluster.ContainerStatus) { s.Started = true })
+	resumes := func(p *cluster.Pod) {
+		for _, lock := range p.Locks() {
+			if token := before.Token(lock); token == "" {
+				reports(lock, "Campaigning", "")(p)
+			} else if name == "forgetful" || !savesState(*p) {
+				reports(lock, "Held", token+"1")(p)
+			} else {
+				reports(lock, "Held", token)(p)
+			}
+		}
+	}
+	recovers := func(p *cluster.Pod) {
+		set(p, before.Condition("Ready"))
+		set(p, before.Condition("ContainersReady"))
+	}
+	// The sidecar's report and the kubelet's arrive in either order.
+	steps := []change{exits(0), runs, passes, ready("False"), resumes, recovers}
+	switch name {
+	case "forgetful":
+		steps = []change{runs, passes, resumes}
+	case "missing":
+		steps = []change{exits(0), func(*cluster.Pod) {
+			f.warnings = append(f.warnings, cluster.Event{Message: `Failed to pull image "missing"`})
+		}}
+	case "unpullable":
+		steps = []change{sidecarWaits("ErrImagePull")}
+	case "deaf":
+		steps = []change{runs}
+	case "crashing":
+		steps = []change{runs, exits(4)}
+	}
+	f.kubelet[before.Metadata.Name] = steps
+}
+
+func (f *fake) RequestHandOver(holder cluster.Pod, lock, successor string) error {
+	defer f.locked()()
+	f.kubelet[holder.Metadata.Name] = []change{
+		reports(lock, "Campaigning", ""),
+		func(*cluster.Pod) { reports(lock, "Held", holder.Token(lock)+"1")(f.find(successor)) },
+	}
+	return f.call("hand %s from %s to %s", lock, holder.Metadata.Name, successor)
+}
+
+func (f *fake) Create(_ string, manifest cluster.Object, dryRun bool) (cluster.Pod, error) {
+	defer f.locked()()
+	if dryRun {
+		return pod("dry-run", "", image("v2")), f.before("ask the webhook")
+	}
+	var check cluster.Pod
+	check.Metadata.Name = manifest["metadata"].(cluster.Object)["name"].(string)
+	status := cluster.ContainerStatus{Name: "check"}
+	switch manifest["spec"].(cluster.Object)["containers"].([]cluster.Object)[0]["image"] {
+	case "missing":
+		status.State.Waiting = &cluster.Waiting{Reason: "ErrImagePull", Message: "not found"}
+	case "deaf":
+		status.State.Running = &cluster.Running{}
+	case "crashing":
+		status.State.Terminated = &cluster.Terminated{ExitCode: 2, Message: "unknown option"}
+	case "forgetful":
+		status.State.Terminated = &cluster.Terminated{ExitCode: 2, Message: "mount the locks' Secrets there, or set HOLDFAST_LOCKS"}
+	default:
+		status.Started = true
+	}
+	check.Status.ContainerStatuses = []cluster.ContainerStatus{status}
+	f.checks[check.Metadata.Name] = check
+	return check, f.before("create a check")
+}
+
+func (f *fake) Delete(p cluster.Pod) error {
+	defer f.locked()()
+	f.kubelet[p.Metadata.Name] = []change{func(p *cluster.Pod) {
+		*p = pod(p.Metadata.Name+"new", p.Metadata.Annotations[cluster.LocksAnnotation], waiting, image("v2"))
+	}}
+	return f.call("delete %s", p.Metadata.Name)
+}
+
+func (f *fake) DeleteByName(_, name string) error {
+	defer f.locked()()
+	delete(f.checks, name)
+	return nil
+}

@@ -1,0 +1,145 @@
+package upgrade
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"holdfast.dev/kubectl-holdfast/internal/cluster"
+)
+
+var start = time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)
+
+type change = func(*cluster.Pod)
+
+// pod returns a Ready pod that saves its state, and campaigns for its locks. "pay-1" belongs to the Deployment "pay".
+func pod(name, locks string, changes ...change) cluster.Pod {
+	var p cluster.Pod
+	workload, _, _ := strings.Cut(name, "-")
+	p.Metadata = cluster.Metadata{
+		Name: name, Namespace: "shop", UID: "uid-" + name,
+		Labels:          map[string]string{"pod-template-hash": "abc"},
+		Annotations:     map[string]string{cluster.LocksAnnotation: locks},
+		OwnerReferences: []cluster.Owner{{Kind: "ReplicaSet", Name: workload + "-abc", Controller: true}},
+	}
+	p.Spec.NodeName = "node1"
+	p.Spec.InitContainers = []cluster.Container{{Name: cluster.Sidecar, Image: "v1", Env: []cluster.Variable{
+		{Name: "HOLDFAST_LOCKS", Value: "/etc/holdfast-locks"}, {Name: "HOLDFAST_STATE", Value: "/state"},
+	}}}
+	p.Status.InitContainerStatuses = []cluster.ContainerStatus{{
+		Name: cluster.Sidecar, ContainerID: "first", Started: true, State: cluster.State{Running: &cluster.Running{StartedAt: start}},
+	}}
+	p.Status.ContainerStatuses = []cluster.ContainerStatus{{Name: "app", ContainerID: "app"}}
+	ready("True")(&p)
+	for _, lock := range p.Locks() {
+		reports(lock, "Campaigning", "")(&p)
+	}
+	for _, c := range changes {
+		c(&p)
+	}
+	return p
+}
+
+func set(p *cluster.Pod, condition cluster.Condition) {
+	others := slices.DeleteFunc(slices.Clone(p.Status.Conditions), func(c cluster.Condition) bool { return c.Type == condition.Type })
+	p.Status.Conditions = append(others, condition)
+}
+
+func ready(status string) change {
+	return func(p *cluster.Pod) {
+		set(p, cluster.Condition{Type: "Ready", Status: status})
+		set(p, cluster.Condition{Type: "ContainersReady", Status: status})
+	}
+}
+
+func gated(p *cluster.Pod) { set(p, cluster.Condition{Type: "Ready", Status: "False"}) }
+
+func reports(lock, reason, token string) change {
+	return func(p *cluster.Pod) {
+		c := cluster.Condition{Type: "holdfast.dev/" + lock, Status: "False", Reason: reason}
+		c.LastTransitionTime = p.SidecarStatus().State.Running.StartedAt
+		if token != "" {
+			c.Status, c.Message = "True", "holds "+lock+" with fencing token "+token
+		}
+		set(p, c)
+	}
+}
+
+func holds(lock string) change { return reports(lock, "Held", "7") }
+
+func image(name string) change {
+	return func(p *cluster.Pod) {
+		p.Spec.InitContainers = slices.Clone(p.Spec.InitContainers)
+		p.Spec.InitContainers[0].Image = name
+	}
+}
+
+func sidecar(edit func(*cluster.ContainerStatus)) change {
+	return func(p *cluster.Pod) {
+		p.Status.InitContainerStatuses = slices.Clone(p.Status.InitContainerStatuses)
+		edit(&p.Status.InitContainerStatuses[0])
+	}
+}
+
+func sidecarWaits(reason string) change {
+	return sidecar(func(s *cluster.ContainerStatus) {
+		s.Started, s.State = false, cluster.State{Waiting: &cluster.Waiting{Reason: reason}}
+	})
+}
+
+// released leaves out the variable HOLDFAST_STATE.
+func released(p *cluster.Pod) { p.Spec.InitContainers[0].Env = p.Sidecar().Env[:1] }
+
+func whenHeld(p *cluster.Pod) {
+	p.Spec.InitContainers[0].Env = append(p.Sidecar().Env, cluster.Variable{Name: "HOLDFAST_START", Value: "WhenHeld"})
+}
+
+func waiting(p *cluster.Pod) {
+	whenHeld(p)
+	ready("False")(p)
+	p.Status.InitContainerStatuses[0].Started = false
+	p.Status.ContainerStatuses[0].ContainerID = ""
+}
+
+func ofJob(p *cluster.Pod) { p.Metadata.OwnerReferences[0].Kind = "Job" }
+
+func on(machine string) change { return func(p *cluster.Pod) { p.Spec.NodeName = machine } }
+
+// locks returns the locks of all tests. Their names say what is special about them.
+func locks() []cluster.Lock {
+	var all []cluster.Lock
+	for _, name := range []string{"plain", "other", "short", "service", "gate", "keys"} {
+		var lock cluster.Lock
+		lock.Metadata = cluster.Metadata{Name: name, Namespace: "shop"}
+		lock.Spec.Mode, lock.Spec.LeaseDuration = "Leader", "10s"
+		switch name {
+		case "short":
+			lock.Spec.LeaseDuration = "9s"
+		case "service":
+			lock.Spec.Exposure.Service = &struct{}{}
+		case "gate":
+			lock.Spec.Exposure.ReadinessGate = "Holder"
+		case "keys":
+			lock.Spec.Mode = "Mutex"
+		}
+		all = append(all, lock)
+	}
+	return all
+}
+
+func assertLines(t *testing.T, got []string, want ...string) {
+	t.Helper()
+	if !slices.Equal(got, want) {
+		t.Errorf("got\n  %s\nwant\n  %s", strings.Join(got, "\n  "), strings.Join(want, "\n  "))
+	}
+}
+
+func assertError(t *testing.T, err error, parts ...string) {
+	t.Helper()
+	for _, part := range parts {
+		if err == nil || !strings.Contains(err.Error(), part) {
+			t.Errorf("got the error %v, want one with %q", err, part)
+		}
+	}
+}

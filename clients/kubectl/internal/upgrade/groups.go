@@ -1,0 +1,52 @@
+package upgrade
+
+import (
+	"cmp"
+	"slices"
+
+	"holdfast.dev/kubectl-holdfast/internal/cluster"
+)
+
+// groups returns the pods that must change one at a time: those of a workload, and those of all workloads that compete
+// with it for a Leader lock. It leaves out pods that end or have no sidecar.
+func groups(pods []cluster.Pod, locks []cluster.Lock) [][]cluster.Pod {
+	type key struct{ namespace, kind, name string }
+	joined := map[key]key{}
+	root := func(k key) key {
+		for next, ok := joined[k]; ok; next, ok = joined[k] {
+			k = next
+		}
+		return k
+	}
+	rootOf := func(pod cluster.Pod) key {
+		return root(key{pod.Metadata.Namespace, pod.Workload().Kind, pod.Workload().Name})
+	}
+	isMutex := map[key]bool{}
+	for _, lock := range locks {
+		isMutex[key{lock.Metadata.Namespace, "", lock.Metadata.Name}] = lock.IsMutex()
+	}
+
+	pods = slices.DeleteFunc(slices.Clone(pods), func(pod cluster.Pod) bool { return pod.IsOver() || !pod.HasSidecar() })
+	slices.SortFunc(pods, func(a, b cluster.Pod) int { return cmp.Compare(a.String(), b.String()) })
+	for _, pod := range pods {
+		for _, name := range pod.Locks() {
+			lock := key{pod.Metadata.Namespace, "", name}
+			if !isMutex[lock] && rootOf(pod) != root(lock) {
+				joined[rootOf(pod)] = root(lock)
+			}
+		}
+	}
+
+	var all [][]cluster.Pod
+	places := map[key]int{}
+	for _, pod := range pods {
+		place, ok := places[rootOf(pod)]
+		if !ok {
+			place = len(all)
+			places[rootOf(pod)] = place
+			all = append(all, nil)
+		}
+		all[place] = append(all[place], pod)
+	}
+	return all
+}

@@ -1,0 +1,303 @@
+package upgrade
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"holdfast.dev/kubectl-holdfast/internal/cluster"
+)
+
+// shortestLease outlasts the restart of a sidecar, also on a busy machine.
+const shortestLease = 10 * time.Second
+
+// firstKubelet is the first minor version whose kubelet restarts a sidecar when its image changes.
+const firstKubelet = 32
+
+// A harm is a reason to skip a pod that the user can accept.
+type harm string
+
+const (
+	gap       harm = "gap"
+	lostKeys  harm = "keys"
+	unguarded harm = "unguarded"
+)
+
+type action int
+
+const (
+	// restart changes the sidecar's image, after the step's hand-overs.
+	restart action = iota
+	// replace deletes a pod in which nothing has started, so that its controller creates one with the new sidecar.
+	replace
+	// await waits for a sidecar that has the image but does not work, as after a run that was killed.
+	await
+	skip
+)
+
+// A step is what happens to one pod.
+type step struct {
+	pod       cluster.Pod
+	action    action
+	handOvers []handOver
+	// keeps has the locks that the pod must hold afterwards with the same token, and loses those that it gives up.
+	keeps, loses []string
+	// notes say what users will notice. For a skipped pod, they say why, and what to do.
+	notes []string
+}
+
+type handOver struct{ lock, successor string }
+
+// rules are all that a plan depends on, apart from pods and locks.
+type rules struct {
+	image string
+	// injected is the image that new pods get, or "" if that is unknown.
+	injected string
+	// cannotResume has the images that are known to ignore a saved state.
+	cannotResume map[string]bool
+	kubelets     map[string]string
+	keepHolders  bool
+	accepted     []harm
+}
+
+// A member is a pod, as it will be after the steps that are planned so far.
+type member struct {
+	cluster.Pod
+	hasImage         bool
+	holds, campaigns map[string]bool
+}
+
+// plan returns the steps for the pods of a group that are due, in their order. The other pods may take over locks.
+func (r rules) plan(pods []cluster.Pod, locks []cluster.Lock, isDue func(cluster.Pod) bool) []step {
+	var members, due []*member
+	for _, pod := range pods {
+		m := &member{pod, pod.Sidecar().Image == r.image, map[string]bool{}, map[string]bool{}}
+		for _, lock := range pod.Locks() {
+			m.campaigns[lock] = pod.Campaigns(lock)
+			if pod.Token(lock) != "" {
+				m.holds[lock] = true
+			}
+		}
+		members = append(members, m)
+		if isDue(pod) && (!m.hasImage || isUnwell(pod)) {
+			due = append(due, m)
+		}
+	}
+	var steps []step
+	for len(due) > 0 {
+		next := slices.MinFunc(due, inTurn)
+		due = slices.DeleteFunc(due, func(m *member) bool { return m == next })
+		s := r.decide(next, members, locks)
+		s.applyTo(next, members)
+		steps = append(steps, s)
+	}
+	return steps
+}
+
+// inTurn puts broken sidecars first, so that two are never down at once, and holders last.
+func inTurn(a, b *member) int {
+	return cmp.Or(
+		trueFirst(isUnwell(a.Pod), isUnwell(b.Pod)),
+		cmp.Compare(len(a.holds), len(b.holds)),
+		cmp.Compare(a.Metadata.Name, b.Metadata.Name))
+}
+
+func trueFirst(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case a:
+		return -1
+	}
+	return 1
+}
+
+// isUnwell reports whether the sidecar has failed or restarted, and does not work yet. A new pod is not unwell.
+func isUnwell(pod cluster.Pod) bool {
+	status := pod.SidecarStatus()
+	works := pod.SidecarRuns() && (status.Started || pod.StartsWhenHeld())
+	return !works && (status.RestartCount > 0 || status.State.Terminated != nil || status.State.CannotStart())
+}
+
+func (s step) applyTo(changed *member, members []*member) {
+	if s.action == skip {
+		return
+	}
+	changed.hasImage = true
+	for _, each := range s.handOvers {
+		successor := members[slices.IndexFunc(members, func(m *member) bool { return m.Metadata.Name == each.successor })]
+		delete(changed.holds, each.lock)
+		successor.holds[each.lock] = true
+		changed.campaigns[each.lock], successor.campaigns[each.lock] = true, false
+	}
+}
+
+func (r rules) decide(m *member, members []*member, locks []cluster.Lock) step {
+	switch {
+	case m.hasImage:
+		return step{pod: m.Pod, action: await}
+	case m.SidecarVariable("HOLDFAST_LOCKS") == "":
+		return skipped(m, "a later sidecar cannot read the configuration of this pod; "+recreate(m.Pod))
+	case isUnwell(m.Pod) && !m.SidecarRuns():
+		return step{pod: m.Pod, action: restart, notes: []string{"its sidecar does not run now"}}
+	case m.StartsWhenHeld() && m.SidecarRuns() && !m.SidecarStatus().Started && !m.ApplicationHasStarted() && !holdsAll(m):
+		return r.decideForWaiting(m)
+	case m.StartsWhenHeld() && m.SidecarRuns() && m.ApplicationHasStarted() && !holdsAll(m):
+		return skipped(m, "its application runs without its lock; "+recreate(m.Pod))
+	case !m.SidecarRuns() || !m.SidecarStatus().Started:
+		return skipped(m, "it is starting; run this again when it runs")
+	case isBefore(r.kubelets[m.Spec.NodeName], firstKubelet):
+		return skipped(m, fmt.Sprintf("its machine has Kubernetes %s, and this needs 1.%d; %s",
+			r.kubelets[m.Spec.NodeName], firstKubelet, recreate(m.Pod)))
+	}
+	return r.decideForRunning(m, members, locks)
+}
+
+// decideForWaiting never patches. The kubelet ignores a new image until the startup probe has passed, so it would end
+// the sidecar at the moment when the application starts.
+func (r rules) decideForWaiting(m *member) step {
+	const why = "it waits for its lock, and Kubernetes does not restart such a sidecar; "
+	switch {
+	case !slices.Contains([]string{"Deployment", "ReplicaSet", "StatefulSet", "DaemonSet"}, m.Workload().Kind):
+		// A Job would count the deletion as a failure.
+		return skipped(m, why+"let it run with the sidecar that it has, or create it again")
+	case r.injected != r.image:
+		return skipped(m, why+"set the chart's sidecar.image to this image, and run this again")
+	}
+	return step{pod: m.Pod, action: replace}
+}
+
+func (r rules) decideForRunning(m *member, members []*member, locks []cluster.Lock) step {
+	s := step{pod: m.Pod, action: restart}
+	var refusals []string
+	risk := func(h harm, what string) {
+		if slices.Contains(r.accepted, h) {
+			s.notes = append(s.notes, what)
+		} else {
+			refusals = append(refusals, fmt.Sprintf("%s; %s, or use --accept %s", what, recreate(m.Pod), h))
+		}
+	}
+	for _, name := range m.Locks() {
+		index := slices.IndexFunc(locks, func(lock cluster.Lock) bool {
+			return lock.Metadata.Name == name && lock.Metadata.Namespace == m.Metadata.Namespace
+		})
+		if index < 0 {
+			return skipped(m, "its lock "+name+" does not exist; apply the lock, or delete the pod")
+		}
+		lock := locks[index]
+		obstacle := r.obstacleToResuming(m.Pod, lock)
+		successor := successorOf(m, name, members)
+		switch {
+		case lock.IsMutex():
+			if obstacle != "" {
+				risk(lostKeys, fmt.Sprintf("it loses any keys of %s, because %s", name, obstacle))
+			}
+		case m.Report(name).Status == "":
+			return skipped(m, "its sidecar has not said whether it holds "+name+"; run this again, or read the sidecar's log")
+		case !m.holds[name]:
+		case successor != nil && (obstacle != "" || lock.IsExposed() && !r.keepHolders):
+			s.handOvers = append(s.handOvers, handOver{name, successor.Metadata.Name})
+		case obstacle == "":
+			s.keeps = append(s.keeps, name)
+			if lock.IsExposed() {
+				s.notes = append(s.notes, "no Service reaches this holder of "+name+" for some seconds")
+			}
+		case m.StartsWhenHeld():
+			s.loses = append(s.loses, name)
+			risk(unguarded, fmt.Sprintf("its application runs on without %s, because %s", name, obstacle))
+		default:
+			s.loses = append(s.loses, name)
+			risk(gap, fmt.Sprintf("%s has no holder for some seconds, because %s and no pod can take over", name, obstacle))
+		}
+	}
+	if len(refusals) > 0 {
+		return skipped(m, refusals...)
+	}
+	return s
+}
+
+// obstacleToResuming says why the pod's next sidecar cannot go on with a lease. It is empty if it can.
+func (r rules) obstacleToResuming(pod cluster.Pod, lock cluster.Lock) string {
+	switch {
+	case !savesState(pod):
+		return "the pod has no volume holdfast-state"
+	case r.cannotResume[pod.Sidecar().Image]:
+		return "its sidecar saves no leases"
+	case r.cannotResume[r.image]:
+		return "the new image resumes no leases"
+	case lock.Lease() < shortestLease:
+		return fmt.Sprintf("a restart may outlast a lease below %v", shortestLease)
+	}
+	return ""
+}
+
+func savesState(pod cluster.Pod) bool {
+	return pod.SidecarVariable("HOLDFAST_STATE") != ""
+}
+
+// successorOf returns the pod that can best take a lock over, or nil. With WhenHeld, a holder's application would run on
+// without the lock, and a successor's would start.
+func successorOf(holder *member, lock string, members []*member) *member {
+	able := slices.DeleteFunc(slices.Clone(members), func(m *member) bool {
+		return !m.campaigns[lock] || !m.Is("ContainersReady") || m.StartsWhenHeld()
+	})
+	if len(able) == 0 || holder.StartsWhenHeld() {
+		return nil
+	}
+	// The lock need not move again from a pod that has the image. Nor must a rollout move it, from the same workload.
+	return slices.MinFunc(able, func(a, b *member) int {
+		return cmp.Or(
+			trueFirst(a.hasImage, b.hasImage),
+			trueFirst(a.Workload() == holder.Workload(), b.Workload() == holder.Workload()),
+			cmp.Compare(a.Metadata.Name, b.Metadata.Name))
+	})
+}
+
+func holdsAll(m *member) bool {
+	return len(m.holds) == len(m.Locks())
+}
+
+// isBefore is false for a version that is unknown.
+func isBefore(version string, minor int) bool {
+	var found int
+	_, err := fmt.Sscanf(version, "v1.%d", &found)
+	return err == nil && found < minor
+}
+
+func skipped(m *member, reasons ...string) step {
+	return step{pod: m.Pod, action: skip, notes: reasons}
+}
+
+// recreate says how the pod gets the new sidecar in the usual way.
+func recreate(pod cluster.Pod) string {
+	switch workload := pod.Workload(); workload.Kind {
+	case "Deployment", "StatefulSet", "DaemonSet":
+		return fmt.Sprintf("run kubectl -n %s rollout restart %s/%s", pod.Metadata.Namespace, strings.ToLower(workload.Kind), workload.Name)
+	case "Job":
+		return "let its Job end"
+	}
+	return "create the pod again"
+}
+
+// String describes the step in one line.
+func (s step) String() string {
+	var parts []string
+	for _, each := range s.handOvers {
+		parts = append(parts, "hand "+each.lock+" over to "+each.successor)
+	}
+	switch s.action {
+	case restart:
+		parts = append(parts, "restart its sidecar")
+	case replace:
+		parts = append(parts, "replace the pod, which waits for its lock and runs no application")
+	case await:
+		parts = append(parts, "wait for its sidecar, which has the image but does not work")
+	case skip:
+	}
+	if len(s.keeps) > 0 {
+		parts = append(parts, "it keeps "+strings.Join(s.keeps, ", "))
+	}
+	return s.pod.String() + ": " + strings.Join(append(parts, s.notes...), "; ")
+}

@@ -1,0 +1,202 @@
+package upgrade
+
+import (
+	"encoding/json"
+	"os"
+	"strings"
+	"testing"
+
+	"holdfast.dev/kubectl-holdfast/internal/cluster"
+)
+
+type pods = []cluster.Pod
+
+func planned(r rules, group pods, locks []cluster.Lock) []string {
+	r.image = "v2"
+	var lines []string
+	for _, s := range r.plan(group, locks, func(p cluster.Pod) bool { return !strings.HasSuffix(p.Metadata.Name, "unselected") }) {
+		line := strings.TrimPrefix(s.String(), "shop/")
+		if s.action == skip {
+			line = "SKIP " + line
+		}
+		lines = append(lines, line)
+	}
+	return lines
+}
+
+func TestPlan(t *testing.T) {
+	const (
+		noVolume = "because the pod has no volume holdfast-state"
+		rollOut  = "run kubectl -n shop rollout restart deployment/a"
+		waits    = "it waits for its lock, and Kubernetes does not restart such a sidecar; "
+	)
+	for name, test := range map[string]struct {
+		rules rules
+		pods  pods
+		want  []string
+	}{
+		"the holder comes last, and keeps its lock": {
+			pods: pods{pod("a-1", "plain", holds("plain")), pod("a-2", "plain"), pod("a-3", "plain", image("v2"))},
+			want: []string{"a-2: restart its sidecar", "a-1: restart its sidecar; it keeps plain"},
+		},
+		"an exposed lock moves first": {
+			pods: pods{pod("a-1", "gate,service", holds("gate"), holds("service")), pod("a-2", "gate,service", gated)},
+			want: []string{"a-2: restart its sidecar", "a-1: hand gate over to a-2; hand service over to a-2; restart its sidecar"},
+		},
+		"an exposed lock stays with --keep-holders": {
+			rules: rules{keepHolders: true},
+			pods:  pods{pod("a-1", "service", holds("service")), pod("a-2", "service", image("v2"))},
+			want:  []string{"a-1: restart its sidecar; it keeps service; no Service reaches this holder of service for some seconds"},
+		},
+		"no lock goes to a pod that is not ready, does not campaign or would start": {
+			pods: pods{
+				pod("a-1", "gate", holds("gate")), pod("a-2", "gate", image("v2"), ready("False")),
+				pod("a-3", "gate", image("v2"), reports("gate", "NotHeld", "")), pod("b-1", "gate", image("v2"), whenHeld),
+			},
+			want: []string{"a-1: restart its sidecar; it keeps gate; no Service reaches this holder of gate for some seconds"},
+		},
+		"a released holder hands over to a pod that has the image": {
+			pods: pods{pod("a-1", "plain", released, holds("plain")), pod("a-2unselected", "plain"), pod("a-3", "plain", released)},
+			want: []string{"a-3: restart its sidecar", "a-1: hand plain over to a-3; restart its sidecar"},
+		},
+		"two released holders of different locks take turns": {
+			pods: pods{pod("a-1", "plain,other", released, holds("plain")), pod("a-2", "plain,other", released, holds("other"))},
+			want: []string{
+				"a-1: hand plain over to a-2; restart its sidecar",
+				"a-2: hand plain over to a-1; hand other over to a-1; restart its sidecar",
+			},
+		},
+		"a released holder without a successor is skipped": {
+			rules: rules{accepted: []harm{lostKeys, unguarded}},
+			pods:  pods{pod("a-1", "plain", released, holds("plain"))},
+			want: []string{"SKIP a-1: plain has no holder for some seconds, " + noVolume + " and no pod can take over; " +
+				rollOut + ", or use --accept gap"},
+		},
+		"a gap can be accepted": {
+			rules: rules{accepted: []harm{gap}},
+			pods:  pods{pod("a-1", "short", holds("short"))},
+			want: []string{"a-1: restart its sidecar; short has no holder for some seconds, " +
+				"because a restart may outlast a lease below 10s and no pod can take over"},
+		},
+		"a rollback to an image that cannot resume hands over": {
+			rules: rules{cannotResume: map[string]bool{"v2": true}},
+			pods:  pods{pod("a-1", "plain", holds("plain")), pod("a-2", "plain", image("v2"))},
+			want:  []string{"a-1: hand plain over to a-2; restart its sidecar"},
+		},
+		"so does the upgrade after it": {
+			rules: rules{cannotResume: map[string]bool{"v1": true}},
+			pods:  pods{pod("a-1", "plain", holds("plain")), pod("a-2", "plain", image("v2"))},
+			want:  []string{"a-1: hand plain over to a-2; restart its sidecar"},
+		},
+		"only a released pod loses its keys": {
+			rules: rules{accepted: []harm{gap, unguarded}},
+			pods:  pods{pod("a-1", "keys", released), pod("a-2", "keys")},
+			want: []string{
+				"SKIP a-1: it loses any keys of keys, " + noVolume + "; " + rollOut + ", or use --accept keys",
+				"a-2: restart its sidecar",
+			},
+		},
+		"a running WhenHeld pod never hands over": {
+			pods: pods{pod("a-1", "service", whenHeld, holds("service")), pod("b-1", "service", image("v2"))},
+			want: []string{"a-1: restart its sidecar; it keeps service; no Service reaches this holder of service for some seconds"},
+		},
+		"a released one is skipped": {
+			rules: rules{accepted: []harm{gap, lostKeys}},
+			pods:  pods{pod("a-1", "plain", released, whenHeld, ofJob, holds("plain")), pod("b-1", "plain", image("v2"))},
+			want:  []string{"SKIP a-1: its application runs on without plain, " + noVolume + "; let its Job end, or use --accept unguarded"},
+		},
+		"one that has lost its lock is skipped": {
+			pods: pods{pod("a-1", "plain", whenHeld)},
+			want: []string{"SKIP a-1: its application runs without its lock; " + rollOut},
+		},
+		"a waiting pod is replaced, unless a Job would count that": {
+			rules: rules{injected: "v2"},
+			pods:  pods{pod("a-1", "plain", waiting), pod("b-1", "plain", waiting, ofJob)},
+			want: []string{
+				"a-1: replace the pod, which waits for its lock and runs no application",
+				"SKIP b-1: " + waits + "let it run with the sidecar that it has, or create it again",
+			},
+		},
+		"a waiting pod stays if a new one would not get the image": {
+			rules: rules{injected: "v1"},
+			pods:  pods{pod("a-1", "plain", waiting)},
+			want:  []string{"SKIP a-1: " + waits + "set the chart's sidecar.image to this image, and run this again"},
+		},
+		"a pod that has just got its lock is not replaced": {
+			rules: rules{injected: "v2"},
+			pods:  pods{pod("a-1", "plain", waiting, holds("plain"))},
+			want:  []string{"SKIP a-1: it is starting; run this again when it runs"},
+		},
+		"broken sidecars come first": {
+			pods: pods{
+				pod("a-1", "plain"), pod("a-2", "plain", sidecarWaits("ErrImagePull")),
+				pod("a-3", "plain", image("v2"), sidecarWaits("CrashLoopBackOff")), pod("a-4", "plain", image("v2"), sidecarWaits("PodInitializing")),
+			},
+			want: []string{
+				"a-2: restart its sidecar; its sidecar does not run now",
+				"a-3: wait for its sidecar, which has the image but does not work",
+				"a-1: restart its sidecar",
+			},
+		},
+		"an old kubelet would ignore the patch": {
+			rules: rules{kubelets: map[string]string{"node1": "v1.31.9-eks-1", "node2": "v1.32.0"}},
+			pods:  pods{pod("a-1", "plain"), pod("a-2", "plain", on("node2"))},
+			want:  []string{"SKIP a-1: its machine has Kubernetes v1.31.9-eks-1, and this needs 1.32; " + rollOut, "a-2: restart its sidecar"},
+		},
+		"a pod whose state is unknown is skipped": {
+			pods: pods{pod("a-1", "deleted"), pod("a-2", "plain", func(p *cluster.Pod) { p.Status.Conditions = nil })},
+			want: []string{
+				"SKIP a-1: its lock deleted does not exist; apply the lock, or delete the pod",
+				"SKIP a-2: its sidecar has not said whether it holds plain; run this again, or read the sidecar's log",
+			},
+		},
+	} {
+		t.Run(name, func(t *testing.T) { assertLines(t, planned(test.rules, test.pods, locks()), test.want...) })
+	}
+}
+
+func TestPlanForPodsThatReleasedVersionsInjected(t *testing.T) {
+	read := func(file string, into any) {
+		text, err := os.ReadFile("../../../../compatibility/" + file)
+		if err == nil {
+			err = json.Unmarshal(text, into)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	var format0, format1 cluster.Pod
+	read("8c2a253/pods/injected-holder.payments.json", &format0)
+	read("6b8e1d52/pods/injected-holder.json", &format1)
+	locks := make([]cluster.Lock, len(format1.Locks()))
+	for i, name := range format1.Locks() {
+		read("6b8e1d52/resources/DistributedLock."+name+".json", &locks[i])
+	}
+	r := rules{image: "v2", accepted: []harm{gap, lostKeys}}
+	all := func(cluster.Pod) bool { return true }
+
+	if s := r.plan(pods{format0}, locks, all)[0]; s.action != skip || !strings.Contains(s.String(), "cannot read the configuration") {
+		t.Errorf("a pod of 8c2a253 gets: %v", s)
+	}
+	assertLines(t, r.plan(pods{format1}, locks, all)[0].loses, "reports", "workers")
+	assertLines(t, []string{format1.Token("reports"), format1.Workload().Name}, "1798014644275448", "keeper")
+}
+
+func TestGroupsJoinWorkloadsThatShareALeaderLock(t *testing.T) {
+	elsewhere := func(p *cluster.Pod) { p.Metadata.Namespace = "zoo" }
+	ends := func(p *cluster.Pod) { p.Metadata.DeletionTimestamp = &start }
+	bare := func(p *cluster.Pod) { p.Spec.InitContainers = nil }
+	var got []string
+	for _, group := range groups(pods{
+		pod("a-1", "plain"), pod("b-1", "other"), pod("c-1", "other,plain"), pod("a-2", "gate"),
+		pod("d-1", "keys"), pod("d-2", "keys"), pod("e-1", "keys"),
+		pod("a-3", "plain", elsewhere), pod("f-1", "short", ends), pod("g-1", "short", bare),
+	}, locks()) {
+		var names []string
+		for _, p := range group {
+			names = append(names, p.Metadata.Name)
+		}
+		got = append(got, strings.Join(names, " "))
+	}
+	assertLines(t, got, "a-1 a-2 b-1 c-1", "d-1 d-2", "e-1", "a-3")
+}

@@ -1,0 +1,333 @@
+package upgrade
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"sync"
+
+	"holdfast.dev/kubectl-holdfast/internal/cluster"
+)
+
+// mostTries bounds how often a pod is planned again, because it has changed or a lock has returned to it.
+const mostTries = 10
+
+// api has the calls of cluster.API that an upgrade makes.
+type api interface {
+	Pods(scope cluster.Scope, selector string) ([]cluster.Pod, error)
+	Locks(scope cluster.Scope) ([]cluster.Lock, error)
+	Kubelets() (map[string]string, error)
+	Reread(pod cluster.Pod) (cluster.Pod, error)
+	SidecarWarnings(pod cluster.Pod) ([]cluster.Event, error)
+	SetSidecarImage(pod cluster.Pod, image string, dryRun bool) error
+	RestoreSidecarImage(pod cluster.Pod) error
+	RequestHandOver(holder cluster.Pod, lock, successor string) error
+	Create(namespace string, manifest cluster.Object, dryRun bool) (cluster.Pod, error)
+	Delete(pod cluster.Pod) error
+	DeleteByName(namespace, name string) error
+}
+
+// An upgrade is one run of the command. It stores nothing, so the next run goes on wherever this one ends.
+type upgrade struct {
+	options
+	api   api
+	clock clock
+	// rules and locks do not change once the first pod does.
+	rules rules
+	locks []cluster.Lock
+
+	mutex             sync.Mutex
+	out               io.Writer
+	upgraded, skipped int
+}
+
+func newUpgrade(o options, api api, clock clock, out io.Writer) *upgrade {
+	r := rules{image: o.image, cannotResume: map[string]bool{}, keepHolders: o.keepHolders, accepted: o.accepted}
+	return &upgrade{options: o, api: api, clock: clock, rules: r, out: out}
+}
+
+func (u *upgrade) run(ctx context.Context) error {
+	plans, err := u.prepare(ctx)
+	switch {
+	case ctx.Err() != nil:
+		return errors.New("interrupted; no pod was changed")
+	case err != nil:
+		return fmt.Errorf("%w\nNo pod was changed", err)
+	case u.dryRun:
+		u.print(plans)
+	case len(plans) > 0:
+		defer context.AfterFunc(ctx, func() { u.say("!!", "interrupted; finishing the pods that have begun") })()
+		err = inParallel(ctx, u.parallel, plans, u.carryOut)
+		u.say("", "%s upgraded", count(u.upgraded, "pod"))
+	}
+	switch {
+	case errors.Is(err, context.Canceled):
+		return errors.New("interrupted; run the command again to go on")
+	case err != nil:
+		return fmt.Errorf("%w\nThe upgrade has stopped. Run the command again to go on", err)
+	case u.skipped > 0:
+		return skippedPods(u.skipped)
+	}
+	return nil
+}
+
+// prepare returns a plan for each group that needs one, once nothing is known to stand in its way.
+func (u *upgrade) prepare(ctx context.Context) ([][]step, error) {
+	all, isSelected, err := u.read()
+	if err != nil {
+		return nil, err
+	}
+	if len(all) == 0 {
+		u.say("--", "no pod with a sidecar is selected; choose pods with -n, -A and -l")
+		return nil, nil
+	}
+	// With --image, the webhook's answer only decides about pods that wait.
+	if u.rules.injected, err = u.injectedImage(all); u.image == "" {
+		if err != nil {
+			return nil, fmt.Errorf("the webhook did not say which image new pods get: %w\nCheck that the operator runs, or use --image", err)
+		}
+		u.rules.image = u.rules.injected
+	}
+	u.say("", "image: %s", u.rules.image)
+
+	var plans [][]step
+	var restarted, samples []cluster.Pod
+	for _, group := range all {
+		steps := u.rules.plan(group, u.locks, isSelected)
+		if len(steps) > 0 {
+			plans = append(plans, steps)
+		}
+		for _, s := range steps {
+			if s.action == restart {
+				restarted = append(restarted, s.pod)
+			}
+		}
+		if i := slices.IndexFunc(steps, func(s step) bool { return s.action == restart }); i >= 0 {
+			samples = append(samples, steps[i].pod)
+		}
+	}
+	if len(plans) == 0 {
+		u.say("ok", "all selected pods have this image")
+	}
+	err = first(inParallel(ctx, checksAtOnce, samples, u.checkPatch))
+	if err == nil && len(restarted) > 0 && !u.dryRun && !u.skipImageCheck {
+		err = u.checkImages(ctx, restarted)
+	}
+	return plans, err
+}
+
+// read returns the groups that have a selected pod.
+func (u *upgrade) read() (all [][]cluster.Pod, isSelected func(cluster.Pod) bool, err error) {
+	pods, err := u.api.Pods(u.scope, u.selector)
+	if err != nil || len(pods) == 0 {
+		return nil, nil, err
+	}
+	selected := map[string]bool{}
+	for _, pod := range pods {
+		selected[pod.Metadata.UID] = true
+	}
+	isSelected = func(pod cluster.Pod) bool { return selected[pod.Metadata.UID] }
+	if u.selector != "" {
+		if pods, err = u.api.Pods(u.scope, ""); err != nil {
+			return nil, nil, err
+		}
+	}
+	if u.locks, err = u.api.Locks(u.scope); err != nil {
+		return nil, nil, err
+	}
+	if u.rules.kubelets, err = u.api.Kubelets(); err != nil {
+		return nil, nil, err
+	}
+	all = slices.DeleteFunc(groups(pods, u.locks), func(group []cluster.Pod) bool { return !slices.ContainsFunc(group, isSelected) })
+	return all, isSelected, nil
+}
+
+// checkPatch lets the API server judge the patch, before a lock is handed over for nothing.
+func (u *upgrade) checkPatch(_ context.Context, pod cluster.Pod) error {
+	if err := u.api.SetSidecarImage(pod, u.rules.image, true); err != nil && !errors.Is(err, cluster.ErrGone) {
+		return fmt.Errorf("%v cannot be patched: %w\nYou need the right to patch pods, and the cluster's policies must allow the image", pod, err)
+	}
+	return nil
+}
+
+func (u *upgrade) print(plans [][]step) {
+	for _, steps := range plans {
+		fmt.Fprintln(u.out)
+		for _, s := range steps {
+			if s.action == skip {
+				u.skip(s)
+			} else {
+				u.say("", "%v", s)
+			}
+		}
+	}
+	if len(plans) > 0 {
+		fmt.Fprint(u.out, "\nA pod is not Ready for some seconds while its sidecar restarts.\n",
+			"This dry run has started no image, and assumes that all images resume leases.\n")
+	}
+}
+
+// carryOut upgrades one group. It plans again before each step, because locks move and pods end.
+func (u *upgrade) carryOut(ctx context.Context, planned []step) error {
+	scope := cluster.Scope{Namespace: planned[0].pod.Metadata.Namespace}
+	// Only for these pods has the image been checked.
+	due := map[string]bool{}
+	for _, s := range planned {
+		if s.action == skip {
+			u.skip(s)
+		} else {
+			due[s.pod.Metadata.UID] = true
+		}
+	}
+	isDue := func(pod cluster.Pod) bool { return due[pod.Metadata.UID] }
+	tries := map[string]int{}
+	for len(due) > 0 && ctx.Err() == nil {
+		var pods []cluster.Pod
+		if err := u.until(ctx, func() (err error) { pods, err = u.api.Pods(scope, ""); return err }); err != nil {
+			return err
+		}
+		var steps []step
+		for _, group := range groups(pods, u.locks) {
+			steps = append(steps, u.rules.plan(group, u.locks, isDue)...)
+		}
+		if len(steps) == 0 || ctx.Err() != nil {
+			break
+		}
+		s := steps[0]
+		uid := s.pod.Metadata.UID
+		if tries[uid]++; tries[uid] > mostTries {
+			return fmt.Errorf("%v changes all the time, or its lock returns to it; wait for the end of its rollout", s.pod)
+		}
+		isDone, err := u.take(ctx, s, pods)
+		if err != nil {
+			return err
+		}
+		if isDone {
+			delete(due, uid)
+		}
+	}
+	return ctx.Err()
+}
+
+// take does the next thing that a step asks for, and reports whether the pod needs no more.
+func (u *upgrade) take(ctx context.Context, s step, pods []cluster.Pod) (isDone bool, err error) {
+	began := u.clock.Now()
+	switch {
+	case s.action == skip:
+		u.skip(s)
+		return true, nil
+	case len(s.handOvers) > 0:
+		if err = u.handOver(ctx, s, pods); err == nil {
+			return false, nil
+		}
+	case s.action == restart:
+		err = u.restart(s)
+	case s.action == replace:
+		err = u.replace(ctx, s, pods)
+	case s.action == await:
+		err = u.await(ctx, s)
+	}
+	switch {
+	case errors.Is(err, cluster.ErrChanged):
+		return false, nil
+	case errors.Is(err, cluster.ErrGone):
+		u.say("--", "%v has ended", s.pod)
+		return true, nil
+	case err != nil:
+		return false, err
+	}
+	kept := ""
+	for _, lock := range s.keeps {
+		kept += fmt.Sprintf("; it still holds %s with token %s", lock, s.pod.Token(lock))
+	}
+	u.say("ok", "%v: upgraded in %.0f s%s", s.pod, u.clock.Now().Sub(began).Seconds(), kept)
+	u.mutex.Lock()
+	defer u.mutex.Unlock()
+	u.upgraded++
+	return true, nil
+}
+
+// handOver returns when each of the step's locks has a new token. Another pod than the successor may have taken it.
+func (u *upgrade) handOver(ctx context.Context, s step, before []cluster.Pod) error {
+	for _, each := range s.handOvers {
+		u.say("", "%v: hand %s over to %s", s.pod, each.lock, each.successor)
+		if err := u.api.RequestHandOver(s.pod, each.lock, each.successor); err != nil {
+			return fmt.Errorf("%v cannot be asked to hand %s over: %w", s.pod, each.lock, err)
+		}
+	}
+	err := u.until(ctx, func() error {
+		pods, err := u.api.Pods(cluster.Scope{Namespace: s.pod.Metadata.Namespace}, "")
+		if err != nil {
+			return err
+		}
+		for _, each := range s.handOvers {
+			old, now := tokens(before, each.lock), tokens(pods, each.lock)
+			hasNew := slices.ContainsFunc(now, func(token string) bool { return !slices.Contains(old, token) })
+			if !hasNew || slices.Contains(now, s.pod.Token(each.lock)) {
+				return fmt.Errorf("%s has no new holder", each.lock)
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return fmt.Errorf("%v keeps its sidecar: %w\nSee kubectl -n %s describe distributedlocks", s.pod, err, s.pod.Metadata.Namespace)
+	}
+	return nil
+}
+
+func tokens(pods []cluster.Pod, lock string) []string {
+	var all []string
+	for _, pod := range pods {
+		if token := pod.Token(lock); token != "" {
+			all = append(all, token)
+		}
+	}
+	return all
+}
+
+// replace returns when a new pod of the workload runs its sidecar.
+func (u *upgrade) replace(ctx context.Context, s step, before []cluster.Pod) error {
+	if err := u.api.Delete(s.pod); err != nil {
+		return fmt.Errorf("%v cannot be deleted: %w", s.pod, err)
+	}
+	u.say("", "%v", s)
+	isReplacement := func(pod cluster.Pod) bool {
+		return pod.Workload() == s.pod.Workload() && pod.SidecarRuns() &&
+			!slices.ContainsFunc(before, func(old cluster.Pod) bool { return old.Metadata.UID == pod.Metadata.UID })
+	}
+	err := u.until(ctx, func() error {
+		pods, err := u.api.Pods(cluster.Scope{Namespace: s.pod.Metadata.Namespace}, "")
+		if err == nil && !slices.ContainsFunc(pods, isReplacement) {
+			return errors.New("no new pod runs its sidecar")
+		}
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("%v was deleted, but %w\nSee kubectl -n %s events", s.pod, err, s.pod.Metadata.Namespace)
+	}
+	return nil
+}
+
+func (u *upgrade) await(ctx context.Context, s step) error {
+	u.say("", "%v", s)
+	if err := u.watch(ctx, s.pod, sidecarMissing); err != nil {
+		return fmt.Errorf("%v has the image, but %w\nDelete the pod, or go back with --image", s.pod, err)
+	}
+	return nil
+}
+
+func (u *upgrade) skip(s step) {
+	u.say("!!", "skipped %v", s)
+	u.mutex.Lock()
+	defer u.mutex.Unlock()
+	u.skipped++
+}
+
+// say prints a line. The mark !! means that it needs a person.
+func (u *upgrade) say(mark, format string, arguments ...any) {
+	u.mutex.Lock()
+	defer u.mutex.Unlock()
+	fmt.Fprintf(u.out, "%-2s  %s\n", mark, fmt.Sprintf(format, arguments...))
+}

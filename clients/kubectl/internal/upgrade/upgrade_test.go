@@ -1,0 +1,237 @@
+package upgrade
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"holdfast.dev/kubectl-holdfast/internal/cluster"
+)
+
+var background = context.Background()
+
+func holderAndFollower(changes ...change) *fake {
+	return newFake(pod("a-1", "plain", append(changes, holds("plain"))...), pod("a-2", "plain", changes...))
+}
+
+// once lets the first call with this beginning have an effect and an answer.
+func (f *fake) once(call string, effect func() error) {
+	f.before = func(made string) error {
+		if !strings.HasPrefix(made, call) {
+			return nil
+		}
+		f.before = func(string) error { return nil }
+		return effect()
+	}
+}
+
+func (f *fake) mustUpgrade(t *testing.T, o options) string {
+	t.Helper()
+	out, err := f.upgrade(background, o)
+	if err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	return out
+}
+
+func TestEachPodRecoversBeforeTheNextAndASecondRunDoesNothing(t *testing.T) {
+	f := holderAndFollower()
+
+	out := f.mustUpgrade(t, options{})
+	again := f.mustUpgrade(t, options{})
+
+	assertLines(t, f.calls, "patch a-2 v2", "patch a-1 v2")
+	if !strings.Contains(out, "it still holds plain with token 7") || !strings.Contains(again, "all selected pods have this image") {
+		t.Error(out, again)
+	}
+	if len(f.checks) > 0 || !f.pods[0].Is("Ready") {
+		t.Errorf("checks left: %v; last pod: %+v", f.checks, f.pods[0].Status)
+	}
+}
+
+func TestFollowerBehindAGateNeedNotBecomeReady(t *testing.T) {
+	f := newFake(pod("a-1", "gate", holds("gate")), pod("a-2", "gate", gated))
+	f.mustUpgrade(t, options{})
+	assertLines(t, f.calls, "patch a-2 v2", "hand gate from a-1 to a-2", "patch a-1 v2")
+}
+
+func TestImageThatCannotResumeIsRecognized(t *testing.T) {
+	f := holderAndFollower()
+	f.mustUpgrade(t, options{image: "forgetful"})
+	f.mustUpgrade(t, options{})
+	assertLines(t, f.calls,
+		"patch a-2 forgetful", "hand plain from a-1 to a-2", "patch a-1 forgetful",
+		"patch a-1 v2", "hand plain from a-2 to a-1", "patch a-2 v2")
+}
+
+func TestWaitingPodIsReplacedBeforeTheHolderRestarts(t *testing.T) {
+	f := newFake(pod("a-1", "plain", whenHeld, holds("plain")), pod("a-2", "plain", waiting))
+	f.mustUpgrade(t, options{})
+	assertLines(t, f.calls, "delete a-2", "patch a-1 v2")
+}
+
+func TestFollowerThatHasJustGotTheLockIsPlannedAgain(t *testing.T) {
+	f := holderAndFollower(released)
+	f.once("patch a-2", func() error {
+		reports("plain", "Campaigning", "")(f.find("a-1"))
+		reports("plain", "Held", "8")(f.find("a-2"))
+		return cluster.ErrChanged
+	})
+	f.mustUpgrade(t, options{})
+	assertLines(t, f.calls, "patch a-1 v2", "hand plain from a-2 to a-1", "patch a-2 v2")
+}
+
+func TestPodThatEndsMeanwhileIsNoFailure(t *testing.T) {
+	f := holderAndFollower()
+	f.once("patch a-2", func() error { f.find("a-2").Metadata.DeletionTimestamp = &start; return cluster.ErrGone })
+	f.mustUpgrade(t, options{})
+	assertLines(t, f.calls, "patch a-1 v2")
+}
+
+func TestImageThatDoesNotStartChangesNoPod(t *testing.T) {
+	for name, reason := range map[string]string{
+		"missing": "ErrImagePull: not found", "crashing": "exit code 2 unknown option", "deaf": "does not answer as a sidecar",
+	} {
+		f := holderAndFollower()
+		_, err := f.upgrade(background, options{image: name})
+		assertError(t, err, name+" does not start in namespace shop on machine node1", reason, "No pod was changed")
+		assertLines(t, f.calls)
+		if len(f.checks) > 0 {
+			t.Errorf("checks left: %v", f.checks)
+		}
+	}
+}
+
+func TestPodThatDoesNotRecoverGetsItsImageBack(t *testing.T) {
+	for name, after := range map[string]string{"missing": "1s", "unpullable": "500ms", "crashing": "1s", "deaf": "1m0s"} {
+		f := holderAndFollower()
+		_, err := f.upgrade(background, options{image: name, skipImageCheck: true})
+		assertError(t, err, "shop/a-2 did not recover", "Its old sidecar runs again", "has stopped")
+		assertLines(t, f.calls, "patch a-2 "+name, "restore a-2 after "+after)
+	}
+}
+
+func TestWarningFromAnEarlierRunIsNoFailure(t *testing.T) {
+	f := holderAndFollower()
+	f.warnings = []cluster.Event{{Message: `Failed to pull image "v2"`}}
+	f.mustUpgrade(t, options{})
+}
+
+func TestPatchWhoseAnswerIsLostIsStillWatched(t *testing.T) {
+	f := holderAndFollower()
+	f.afterPatch = errors.New("connection reset")
+	_, err := f.upgrade(background, options{image: "missing", skipImageCheck: true})
+	assertError(t, err, "Its old sidecar runs again")
+}
+
+func TestFailedRestoreSaysHowToDoIt(t *testing.T) {
+	f := holderAndFollower()
+	f.before = func(call string) error {
+		if strings.HasPrefix(call, "restore") {
+			return errors.New("connection refused")
+		}
+		return nil
+	}
+	_, err := f.upgrade(background, options{image: "missing", skipImageCheck: true})
+	assertError(t, err, "connection refused", "kubectl -n shop set image pod/a-2 holdfast=v1")
+}
+
+// The condition of the old sidecar still shows the old token when the new one has started.
+func TestNewTokenStopsTheUpgrade(t *testing.T) {
+	f := newFake(pod("a-1", "plain", whenHeld, holds("plain")), pod("b-1", "other"))
+	_, err := f.upgrade(background, options{image: "forgetful", skipImageCheck: true})
+	assertError(t, err, "no longer holds plain with token 7", "WITHOUT THE LOCK")
+	assertLines(t, f.calls, "patch a-1 forgetful")
+}
+
+func TestRefusalsComeBeforeAnyChange(t *testing.T) {
+	for call, advice := range map[string]string{
+		"ask the webhook": "use --image", "try to patch": "the right to patch pods", "create a check": "--skip-image-check",
+	} {
+		f := holderAndFollower()
+		f.once(call, func() error { return errors.New("denied") })
+		_, err := f.upgrade(background, options{})
+		assertError(t, err, "denied", advice, "No pod was changed")
+		assertLines(t, f.calls)
+	}
+}
+
+func TestCheckWaitsForRoomInAQuota(t *testing.T) {
+	f := holderAndFollower()
+	f.once("create a check", func() error { return errors.New("exceeded quota: pods") })
+	f.mustUpgrade(t, options{})
+}
+
+func TestInterruptDeletesTheChecks(t *testing.T) {
+	f := holderAndFollower()
+	ctx, interrupt := context.WithCancel(background)
+	f.once("create a check", func() error { interrupt(); return errors.New("signal: interrupt") })
+	_, err := f.upgrade(ctx, options{})
+	assertError(t, err, "interrupted; no pod was changed")
+	if len(f.checks) > 0 {
+		t.Errorf("checks left: %v", f.checks)
+	}
+}
+
+func TestInterruptFinishesThePodThatHasBegun(t *testing.T) {
+	for name, want := range map[string][]string{"v2": {"patch a-2 v2"}, "deaf": {"patch a-2 deaf", "restore a-2 after 1m0s"}} {
+		f := holderAndFollower()
+		ctx, interrupt := context.WithCancel(background)
+		f.once("patch a-2", func() error { interrupt(); return nil })
+		_, err := f.upgrade(ctx, options{image: name, skipImageCheck: true})
+		assertError(t, err, "command again to go on")
+		assertLines(t, f.calls, want...)
+	}
+}
+
+func TestDryRunAndSkippedPods(t *testing.T) {
+	f := newFake(pod("a-1", "plain", released, holds("plain")), pod("b-1", "other"))
+	f.once("create a check", func() error { return errors.New("a dry run creates nothing") })
+
+	out, err := f.upgrade(background, options{dryRun: true})
+
+	assertLines(t, f.calls)
+	if err != skippedPods(1) || !strings.Contains(out, "!!  skipped shop/a-1") || !strings.Contains(out, "shop/b-1: restart its sidecar") {
+		t.Error(out, err)
+	}
+	f.before = func(string) error { return nil }
+	if _, err = f.upgrade(background, options{}); err != skippedPods(1) {
+		t.Error(err)
+	}
+	assertLines(t, f.calls, "patch b-1 v2")
+}
+
+func TestImageIsTriedOnEachMachineWithEachPullSecret(t *testing.T) {
+	secret := func(namespace string) change {
+		return func(p *cluster.Pod) {
+			p.Metadata.Namespace, p.Spec.ImagePullSecrets = namespace, json.RawMessage(`[{"name":"registry"}]`)
+		}
+	}
+	var got []string
+	for _, c := range checksFor(pods{
+		pod("a-1", "", released, image("v0")), pod("a-2", ""), pod("a-3", "", on("node2")),
+		pod("b-1", "", secret("x")), pod("b-2", "", secret("x")), pod("c-1", "", secret("y")),
+	}, "v2") {
+		got = append(got, c.image+" beside "+c.beside.Metadata.Name)
+	}
+	assertLines(t, got, "v2 beside a-1", "v1 beside a-2", "v2 beside a-3", "v2 beside b-1", "v2 beside c-1")
+}
+
+func TestFailureEndsTheOtherWorkAndBeginsNoMore(t *testing.T) {
+	var begun atomic.Int32
+	err := inParallel(background, 2, []int{1, 2, 3}, func(ctx context.Context, item int) error {
+		begun.Add(1)
+		if item == 2 {
+			return fmt.Errorf("item %d", item)
+		}
+		<-ctx.Done()
+		return ctx.Err()
+	})
+	if err == nil || err.Error() != "item 2" || begun.Load() != 2 {
+		t.Errorf("got %v after %d items", err, begun.Load())
+	}
+}

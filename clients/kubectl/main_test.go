@@ -1,0 +1,69 @@
+package main
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// withKubectl puts a shell script on the PATH, as the only program.
+func withKubectl(t *testing.T, script string) {
+	folder := t.TempDir()
+	if err := os.WriteFile(filepath.Join(folder, "kubectl"), []byte("#!/bin/sh\n"+script), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("PATH", folder)
+}
+
+func assertRun(t *testing.T, line string, wantCode int, want string) {
+	t.Helper()
+	var out strings.Builder
+	if code := run(context.Background(), strings.Fields(line), &out, &out); code != wantCode || !strings.Contains(out.String(), want) {
+		t.Errorf("%q gives %d and %q, want %d and %q", line, code, out.String(), wantCode, want)
+	}
+}
+
+func TestHelpAndMistakesNeedNoCluster(t *testing.T) {
+	t.Setenv("PATH", t.TempDir())
+	for _, line := range []string{"", "help", "--help", "-h"} {
+		assertRun(t, line, 0, "  upgrade ")
+	}
+	for _, line := range []string{"help upgrade", "upgrade -A --help"} {
+		assertRun(t, line, 0, "--skip-image-check")
+	}
+	for line, want := range map[string]string{
+		"upgarde":                   `there is no command "upgarde"`,
+		"upgrade --imag x":          "see kubectl holdfast help upgrade",
+		"upgrade payments -A":       "select pods with -n, -A and -l",
+		"upgrade --parallel 0":      "1 or more",
+		"upgrade --timeout 0s":      "longer than 0s",
+		"upgrade --accept gap,all":  "write gap, keys or unguarded",
+		"upgrade --dry-run=perhaps": "dry-run",
+		"upgrade":                   "kubectl is not on the PATH",
+	} {
+		assertRun(t, line, 1, want)
+	}
+}
+
+func TestOptionsReachKubectlFromBothSidesOfTheCommand(t *testing.T) {
+	withKubectl(t, `echo "$@" >&2; exit 7`)
+	assertRun(t, "--context prod -n shop upgrade --as=ann -l app=pay", 1,
+		"get pods --namespace=shop --selector=holdfast.dev/inject=true,app=pay --output=json --context=prod --as=ann\n")
+	assertRun(t, "upgrade -A", 1, "get pods --all-namespaces ")
+}
+
+func TestSkippedPodGivesExitCode3(t *testing.T) {
+	withKubectl(t, `case $2 in
+		pods) echo '{"items": [{"metadata": {"name": "old"}, "spec": {"initContainers": [{"name": "holdfast"}]}}]}' ;;
+		nodes) echo 'Error from server (Forbidden): nodes is forbidden' >&2; exit 1 ;;
+		*) echo '{}' ;;
+	esac`)
+	assertRun(t, "upgrade --image v2", 3, "1 pod skipped")
+}
+
+func TestControlCharactersDoNotReachTheTerminal(t *testing.T) {
+	withKubectl(t, `printf 'a\033[2Jb' >&2; exit 1`)
+	assertRun(t, "upgrade", 1, "error: a[2Jb\n")
+}
