@@ -15,8 +15,8 @@ const checksAtOnce = 10
 
 // A check starts an image in a pod of its own, beside a pod that will get or has that image.
 type check struct {
-	beside            cluster.Pod
-	image, pullPolicy string
+	beside cluster.Pod
+	image  string
 }
 
 // checksFor returns a check of the new image for each machine and each way to pull it there, because the kubelet ends
@@ -36,10 +36,9 @@ func checksFor(pods []cluster.Pod, image string) []check {
 		if secrets != "" {
 			secrets += pod.Metadata.Namespace
 		}
-		add(way{image, pod.Spec.NodeName, sidecar.ImagePullPolicy, secrets}, check{pod, image, sidecar.ImagePullPolicy})
+		add(way{image, pod.Spec.NodeName, sidecar.ImagePullPolicy, secrets}, check{pod, image})
 		if savesState(pod) && pod.SidecarStatus().Started {
-			// The old image is on this machine, and may be gone from its registry.
-			add(way{image: sidecar.Image}, check{pod, sidecar.Image, "Never"})
+			add(way{image: sidecar.Image}, check{pod, sidecar.Image})
 		}
 	}
 	return checks
@@ -74,7 +73,7 @@ func (c check) manifest(name string, seconds int) cluster.Object {
 			"containers": []cluster.Object{{
 				"name":            "check",
 				"image":           c.image,
-				"imagePullPolicy": c.pullPolicy,
+				"imagePullPolicy": sidecar.ImagePullPolicy,
 				"resources":       sidecar.Resources,
 				"securityContext": sidecar.SecurityContext,
 				"env": []cluster.Object{
@@ -181,7 +180,7 @@ func (u *upgrade) injectedImage(groups [][]cluster.Pod) (string, error) {
 	var err error
 	for _, group := range groups[:min(len(groups), 5)] {
 		like := group[0]
-		manifest := check{like, like.Sidecar().Image, "Never"}.manifest(checkName(), 1)
+		manifest := check{like, like.Sidecar().Image}.manifest(checkName(), 1)
 		metadata := manifest["metadata"].(cluster.Object)
 		metadata["labels"].(cluster.Object)[cluster.InjectLabel] = "true"
 		metadata["annotations"].(cluster.Object)[cluster.LocksAnnotation] = like.Metadata.Annotations[cluster.LocksAnnotation]

@@ -2,6 +2,7 @@ package dev.holdfast.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
 import dev.holdfast.e2e.Leaders.Leader;
 import io.fabric8.kubernetes.api.model.ContainerStatus;
@@ -20,6 +21,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer.OrderAnnotation;
 import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestInstance.Lifecycle;
@@ -230,6 +232,40 @@ class UpgradesE2eTest {
         assertThat(workloads.getFirst().awaitWork("orders").since(began).longestGap())
                 .as(Leaders.BROKEN)
                 .isGreaterThan(Workers.LEASE);
+    }
+
+    @Test
+    @Order(8)
+    @Tag("nightly")
+    @EnabledIf(value = "dev.holdfast.e2e.Plugin#canBeBuilt", disabledReason = "needs Go 1.22 or later on the PATH")
+    void pluginUpgradesTheReleasedSidecarsAndRollsAllBack(@TempDir Path scratch) {
+        assumeFalse(isFormat0, "its pods cannot run a later sidecar");
+        Plugin plugin = Plugin.build(scratch, installation, kube);
+        Workers withKeys = workloads.getFirst();
+        handOverTo(older);
+
+        assertWorkGoesOn("kubectl holdfast upgrade", () -> {
+            ProgramRun run = plugin.run("upgrade");
+            assertThat(run.code()).isEqualTo(3);
+            assertThat(run.output()).contains("4 pods upgraded", "2 pods skipped", "--accept keys");
+            assertThat(withKeys.pods()).filteredOn(older.runsIn()).hasSize(2);
+            plugin.run("upgrade", "--accept=keys").orThrow();
+        });
+        assertThat(workloads).flatMap(Workers::pods).allMatch(newer.runsIn());
+
+        assertWorkGoesOn(
+                "kubectl holdfast upgrade to the release",
+                () -> plugin.run(
+                                "upgrade",
+                                "--accept=keys",
+                                "--image=" + older.sidecar().name())
+                        .orThrow());
+        assertThat(workloads)
+                .flatMap(Workers::pods)
+                .allMatch(older.runsIn())
+                .flatMap(pod -> pod.getStatus().getContainerStatuses())
+                .map(ContainerStatus::getRestartCount)
+                .containsOnly(0);
     }
 
     private void assertHoldersStay(String description, Runnable action) {
