@@ -117,8 +117,17 @@ func imagePatch(pod Pod, image string) Object {
 
 // RequestHandOver asks a holder to hand a lock over. If the holder has another token by then, nothing happens.
 func (a API) RequestHandOver(holder Pod, lock, successor string) error {
-	request := Object{"resign.holdfast.dev/" + lock: holder.Token(lock) + " " + successor}
-	return a.patch(holder, "merge", Object{"metadata": Object{"annotations": request}}, false)
+	return a.setRequest(holder, lock, holder.Token(lock)+" "+successor)
+}
+
+// RemoveRequest removes what RequestHandOver has written. In a rollout, the operator passes over a pod whose name an old
+// request has, and a StatefulSet uses its names again.
+func (a API) RemoveRequest(pod Pod, lock string) error {
+	return a.setRequest(pod, lock, nil)
+}
+
+func (a API) setRequest(pod Pod, lock string, value any) error {
+	return a.patch(pod, "merge", Object{"metadata": Object{"annotations": Object{"resign.holdfast.dev/" + lock: value}}}, false)
 }
 
 func (a API) patch(pod Pod, kind string, patch any, dryRun bool) error {

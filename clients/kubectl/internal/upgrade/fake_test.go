@@ -188,6 +188,11 @@ func (f *fake) RequestHandOver(holder cluster.Pod, lock, successor string) error
 	return f.call("hand %s from %s to %s", lock, holder.Metadata.Name, successor)
 }
 
+func (f *fake) RemoveRequest(cluster.Pod, string) error {
+	defer f.locked()()
+	return f.call("remove the request")
+}
+
 func (f *fake) Create(_ string, manifest cluster.Object, dryRun bool) (cluster.Pod, error) {
 	defer f.locked()()
 	if dryRun {

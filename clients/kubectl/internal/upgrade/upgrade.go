@@ -24,6 +24,7 @@ type api interface {
 	SetSidecarImage(pod cluster.Pod, image string, dryRun bool) error
 	RestoreSidecarImage(pod cluster.Pod) error
 	RequestHandOver(holder cluster.Pod, lock, successor string) error
+	RemoveRequest(pod cluster.Pod, lock string) error
 	Create(namespace string, manifest cluster.Object, dryRun bool) (cluster.Pod, error)
 	Delete(pod cluster.Pod) error
 	DeleteByName(namespace, name string) error
@@ -256,6 +257,7 @@ func (u *upgrade) handOver(ctx context.Context, s step, before []cluster.Pod) er
 		if err := u.api.RequestHandOver(s.pod, each.lock, each.successor); err != nil {
 			return fmt.Errorf("%v cannot be asked to hand %s over: %w", s.pod, each.lock, err)
 		}
+		defer u.removeRequest(s.pod, each.lock)
 	}
 	err := u.until(ctx, func() error {
 		pods, err := u.api.Pods(cluster.Scope{Namespace: s.pod.Metadata.Namespace}, "")
@@ -275,6 +277,12 @@ func (u *upgrade) handOver(ctx context.Context, s step, before []cluster.Pod) er
 		return fmt.Errorf("%v keeps its sidecar: %w\nSee kubectl -n %s describe distributedlocks", s.pod, err, s.pod.Metadata.Namespace)
 	}
 	return nil
+}
+
+func (u *upgrade) removeRequest(pod cluster.Pod, lock string) {
+	if err := u.api.RemoveRequest(pod, lock); err != nil && !errors.Is(err, cluster.ErrGone) {
+		u.say("!!", "%v; run kubectl -n %s annotate pod %s resign.holdfast.dev/%s-", err, pod.Metadata.Namespace, pod.Metadata.Name, lock)
+	}
 }
 
 func tokens(pods []cluster.Pod, lock string) []string {

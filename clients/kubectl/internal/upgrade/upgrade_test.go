@@ -56,7 +56,7 @@ func TestEachPodRecoversBeforeTheNextAndASecondRunDoesNothing(t *testing.T) {
 func TestFollowerBehindAGateNeedNotBecomeReady(t *testing.T) {
 	f := newFake(pod("a-1", "gate", holds("gate")), pod("a-2", "gate", gated))
 	f.mustUpgrade(t, options{})
-	assertLines(t, f.calls, "patch a-2 v2", "hand gate from a-1 to a-2", "patch a-1 v2")
+	assertLines(t, f.calls, "patch a-2 v2", "hand gate from a-1 to a-2", "remove the request", "patch a-1 v2")
 }
 
 func TestImageThatCannotResumeIsRecognized(t *testing.T) {
@@ -64,8 +64,16 @@ func TestImageThatCannotResumeIsRecognized(t *testing.T) {
 	f.mustUpgrade(t, options{image: "forgetful"})
 	f.mustUpgrade(t, options{})
 	assertLines(t, f.calls,
-		"patch a-2 forgetful", "hand plain from a-1 to a-2", "patch a-1 forgetful",
-		"patch a-1 v2", "hand plain from a-2 to a-1", "patch a-2 v2")
+		"patch a-2 forgetful", "hand plain from a-1 to a-2", "remove the request", "patch a-1 forgetful",
+		"patch a-1 v2", "hand plain from a-2 to a-1", "remove the request", "patch a-2 v2")
+}
+
+func TestHandOverThatDoesNotHappenLeavesTheHolderAlone(t *testing.T) {
+	f := holderAndFollower(released)
+	f.once("hand", func() error { clear(f.kubelet); return nil })
+	_, err := f.upgrade(background, options{})
+	assertError(t, err, "shop/a-1 keeps its sidecar: after 1m0s, plain has no new holder")
+	assertLines(t, f.calls, "patch a-2 v2", "hand plain from a-1 to a-2", "remove the request")
 }
 
 func TestWaitingPodIsReplacedBeforeTheHolderRestarts(t *testing.T) {
@@ -82,7 +90,7 @@ func TestFollowerThatHasJustGotTheLockIsPlannedAgain(t *testing.T) {
 		return cluster.ErrChanged
 	})
 	f.mustUpgrade(t, options{})
-	assertLines(t, f.calls, "patch a-1 v2", "hand plain from a-2 to a-1", "patch a-2 v2")
+	assertLines(t, f.calls, "patch a-1 v2", "hand plain from a-2 to a-1", "remove the request", "patch a-2 v2")
 }
 
 func TestPodThatEndsMeanwhileIsNoFailure(t *testing.T) {
