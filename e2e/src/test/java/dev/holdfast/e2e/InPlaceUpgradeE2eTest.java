@@ -108,7 +108,8 @@ class InPlaceUpgradeE2eTest {
 
         assertImage(renamed);
         assertThat(sidecars()).doesNotContainAnyElementsOf(sidecars);
-        assertThat(workers.pods()).allMatch(pod -> Payments.condition(pod, "Ready").equals("True"));
+        assertThat(workers.pods())
+                .allMatch(pod -> Payments.condition(pod, "Ready").equals("True"));
         assertThat(output.lines().filter(line -> line.startsWith("ok")))
                 .hasSize(2)
                 .last()
