@@ -22,12 +22,15 @@ import org.slf4j.LoggerFactory;
 /**
  * Runs the reconcile loops of this replica. The operator SDK elects the replica whose loops run. When that replica
  * loses its lease, the SDK would end the process, and the webhook with it. This class starts new loops instead.
- * Thread-safe.
+ * Between two leaders, a {@link StandIn} shows the holders. Thread-safe.
  *
  * <p>As with every lease, two replicas may reconcile at the same time for a moment. That is safe, because they write
  * the same content or write conditionally.
  */
 final class Leadership implements AutoCloseable {
+
+    /** The length of a lease whose leader has left. */
+    static final int RELEASED_SECONDS = 1;
 
     private static final String LEASE = "holdfast-operator";
 
@@ -143,8 +146,10 @@ final class Leadership implements AutoCloseable {
     private void campaign() {
         AtomicBoolean won = new AtomicBoolean();
         AtomicBoolean lost = new AtomicBoolean();
-        try (Reconciliation started = loops.apply(client, election(won, lost))) {
+        try (Reconciliation started = loops.apply(client, election(won, lost));
+                StandIn standIn = new StandIn(() -> lease().get(), identity, started::newSweep)) {
             started.start();
+            standIn.start();
             hasReadLocks = true;
             while (!lost.get() && !closed && !started.isOutdated()) {
                 if (won.get() && !leading) {
@@ -207,7 +212,7 @@ final class Leadership implements AutoCloseable {
             if (lease != null && identity.equals(lease.getSpec().getHolderIdentity())) {
                 client.resource(new LeaseBuilder(lease)
                                 .editSpec()
-                                .withLeaseDurationSeconds(1)
+                                .withLeaseDurationSeconds(RELEASED_SECONDS)
                                 .endSpec()
                                 .build())
                         .lockResourceVersion(lease.getMetadata().getResourceVersion())

@@ -1,5 +1,6 @@
 package dev.holdfast.operator;
 
+import dev.holdfast.operator.lock.HolderSweep;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.lock.LockReconciler;
@@ -153,6 +154,11 @@ final class Reconciliation implements AutoCloseable {
     /** Answers from the cache of pods, which every replica has. */
     boolean hasPodsOnClusterRedis(String namespace, String lock) {
         return lockReconciler.hasPodsOnClusterRedis(namespace, lock);
+    }
+
+    /** Shows holders without these loops. Call it after {@link #start}. */
+    HolderSweep newSweep() {
+        return new HolderSweep(locks, lockReconciler);
     }
 
     /** Applies the cluster's node set. Only the leader does this. */

@@ -193,6 +193,14 @@ final class OperatorProcess implements AutoCloseable {
         process.onExit().join();
     }
 
+    /** Sends a signal, such as STOP or CONT. */
+    void signal(String name) throws IOException, InterruptedException {
+        int code = new ProcessBuilder("kill", "-" + name, Long.toString(pid())).start().waitFor();
+        if (code != 0) {
+            throw new IllegalStateException("kill -" + name + " ended with " + code);
+        }
+    }
+
     /** Like the kubelet, which first sends SIGTERM. */
     void terminate() {
         process.destroy();

@@ -70,16 +70,56 @@ class ReplicasTest {
         }
     }
 
+    /** As if one machine had the leader and the holder. The lock's lease is shorter than the operator's. */
     @Test
-    void theOtherTakesOverFromAKilledReplica() {
+    void theOtherMovesTheServiceAtOnceAndThenTakesOverFromAKilledReplica() {
         String before = identity(server.client());
+        TestNamespace namespace = lockThatAppOneHolds();
         one.kill();
+
+        assertThatTheServiceMovesWhileThisLeads(namespace, before);
 
         await().atMost(TAKE_OVER)
                 .untilAsserted(() -> assertThat(two.leads()).as(two.log()).isTrue());
 
         assertThatLocksAreReconciled();
         assertThat(identity(server.client())).isNotEqualTo(before).startsWith("holdfast-operator-2_");
+    }
+
+    /** As if its machine were busy, or the API server slow. */
+    @Test
+    void aLeaderThatPausesKeepsItsLeaseWhileTheOtherMovesTheService() throws Exception {
+        String before = identity(server.client());
+        TestNamespace namespace = lockThatAppOneHolds();
+        one.signal("STOP");
+
+        assertThatTheServiceMovesWhileThisLeads(namespace, before);
+        one.signal("CONT");
+
+        namespace.awaitHolder("payments", "app-2:200"); // Only a leader writes the status.
+        await().atMost(SOON).until(() -> namespace.endpoints("payments"), List.of("10.1.1.2")::equals);
+        assertThat(identity(server.client())).isEqualTo(before);
+        assertThat(one.log()).doesNotContain("stopped reconciling");
+    }
+
+    private TestNamespace lockThatAppOneHolds() {
+        TestNamespace namespace = TestNamespace.create(server.client());
+        namespace.createLock("payments", "{nodeSet: absent, exposure: {service: {ports: [{port: 80}]}}}");
+        namespace.pods().create("app-1", "10.1.1.1", "payments");
+        namespace.pods().create("app-2", "10.1.1.2", "payments");
+        namespace.pods().hold("app-1", "payments", 100);
+        namespace.awaitHolder("payments", "app-1:100");
+        await().atMost(SOON).until(() -> namespace.endpoints("payments"), List.of("10.1.1.1")::equals);
+        return namespace;
+    }
+
+    private void assertThatTheServiceMovesWhileThisLeads(TestNamespace namespace, String leader) {
+        namespace.pods().hold("app-2", "payments", 200);
+
+        await().atMost(SOON).until(() -> namespace.endpoints("payments"), List.of("10.1.1.2")::equals);
+        await().atMost(SOON).until(() -> namespace.pods().labelled("payments"), List.of("app-2")::equals);
+        assertThat(namespace.pods().condition("app-1", "payments").getReason()).isEqualTo("Superseded");
+        assertThat(identity(server.client())).as("the lease has not expired yet").isEqualTo(leader);
     }
 
     /** The replica releases its lease. It ends after a second, or the other replica already has it. */

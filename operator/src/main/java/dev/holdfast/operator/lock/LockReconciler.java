@@ -118,19 +118,13 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
 
     @Override
     public UpdateControl<DistributedLock> reconcile(DistributedLock lock, Context<DistributedLock> context) {
+        LockNodes nodes = nodes(lock, context);
+        // Read after the nodes, which may take seconds. An older holder would undo the work of a sweep.
         Set<Pod> pods = context.getSecondaryResources(Pod.class);
         LockHolders holders = LockHolders.of(lock.getMetadata().getName(), pods);
-        LockNodes nodes = nodes(lock, holders, context);
         ApplyErrors errors = apply(lock, nodes, holders, context);
-        holders.claims().forEach(pod -> errors.applyOrThrow("Pod", () -> patches.withdraw(holders.lock(), pod)));
         boolean isChangingHands = holders.isChangingHands(lock, wallClock.instant());
-        if (!isChangingHands) {
-            errors.applyOrThrow(
-                    "EndpointSlice", () -> endpoints.apply(lock, endpoints(lock, holders, context), context));
-            List<Pod> leaders = holders.pods();
-            pods.forEach(
-                    pod -> errors.applyOrThrow("Pod", () -> patches.label(holders.lock(), pod, leaders.contains(pod))));
-        }
+        showHolders(lock, pods, holders, isChangingHands, errors, context);
         errors.applyOrThrow("Pod", () -> handover.request(lock, holders));
         LockNodes shown = errors.isEmpty() ? nodes : refused(nodes, errors);
         UpdateControl<DistributedLock> done = UpdateControl.noUpdate();
@@ -146,6 +140,33 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
         return isWell ? done : done.rescheduleAfter(LOOK_AGAIN);
     }
 
+    /**
+     * Does only that part of a reconciliation which leads traffic to the holders. A lock without a holder keeps the last
+     * one, because only the status says for how long it has had none.
+     */
+    void showHolders(DistributedLock lock, Context<DistributedLock> context) {
+        Set<Pod> pods = context.getSecondaryResources(Pod.class);
+        LockHolders holders = LockHolders.of(lock.getMetadata().getName(), pods);
+        showHolders(lock, pods, holders, holders.holds().isEmpty(), new ApplyErrors(), context);
+    }
+
+    private void showHolders(
+            DistributedLock lock,
+            Set<Pod> pods,
+            LockHolders holders,
+            boolean isChangingHands,
+            ApplyErrors errors,
+            Context<DistributedLock> context) {
+        holders.claims().forEach(pod -> errors.applyOrThrow("Pod", () -> patches.withdraw(holders.lock(), pod)));
+        if (!isChangingHands) {
+            errors.applyOrThrow(
+                    "EndpointSlice", () -> endpoints.apply(lock, endpoints(lock, holders, context), context));
+            List<Pod> leaders = holders.pods();
+            pods.forEach(
+                    pod -> errors.applyOrThrow("Pod", () -> patches.label(holders.lock(), pod, leaders.contains(pod))));
+        }
+    }
+
     private static LockNodes refused(LockNodes nodes, ApplyErrors errors) {
         return nodes instanceof LockNodes.Waiting(var reason, var message) && reason.equals(NodeSetMigration.REPLACED)
                 ? new LockNodes.Waiting(reason, message + "; " + errors.text())
@@ -153,7 +174,8 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
     }
 
     /** The nodes that the lock's sidecars may use, or why there are none. */
-    private LockNodes nodes(DistributedLock lock, LockHolders holders, Context<DistributedLock> context) {
+    private LockNodes nodes(DistributedLock lock, Context<DistributedLock> context) {
+        LockHolders holders = LockHolders.of(lock.getMetadata().getName(), context.getSecondaryResources(Pod.class));
         Optional<RedisNodeSet> set = context.getSecondaryResource(RedisNodeSet.class);
         Instant made = set.map(it -> Instant.parse(it.getMetadata().getCreationTimestamp()))
                 .orElse(Instant.MAX);

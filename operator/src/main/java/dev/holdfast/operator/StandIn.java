@@ -1,0 +1,97 @@
+package dev.holdfast.operator;
+
+import dev.holdfast.operator.lock.HolderSweep;
+import io.fabric8.kubernetes.api.model.coordination.v1.Lease;
+import io.fabric8.kubernetes.client.KubernetesClientException;
+import java.time.Duration;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Lets Services and labels follow the holders while no leader does. A machine can take a holder and the operator's
+ * leader with it, and the lock has its next holder long before the operator's Lease expires.
+ *
+ * <p>A shorter Lease would change the leader whenever the API server is slow, and the old one would list all objects
+ * again. A stand-in that errs only writes what the leader writes too.
+ */
+final class StandIn implements AutoCloseable {
+
+    private static final Logger log = LoggerFactory.getLogger(StandIn.class);
+
+    private static final Duration READ = Duration.ofSeconds(1);
+    private static final Duration SWEEP = Duration.ofMillis(100);
+
+    private final Supplier<@Nullable Lease> lease;
+    private final LeaderPulse pulse;
+    private final Supplier<HolderSweep> sweeps;
+    private final Thread thread = Thread.ofVirtual().name("stand-in").unstarted(this::run);
+    private volatile boolean closed;
+    /** Null while a leader does the work. */
+    private @Nullable HolderSweep sweep;
+
+    /**
+     * Starts nothing yet.
+     *
+     * @param lease reads the operator's Lease from the API server
+     * @param sweeps creates a sweep over filled caches
+     */
+    StandIn(Supplier<@Nullable Lease> lease, String identity, Supplier<HolderSweep> sweeps) {
+        this.lease = lease;
+        this.pulse = new LeaderPulse(identity);
+        this.sweeps = sweeps;
+    }
+
+    /** Works until {@link #close}, or until this replica's own loops have taken over. */
+    void start() {
+        thread.start();
+    }
+
+    private void run() {
+        try {
+            while (!closed && !pulse.hasTakenOver(System.nanoTime())) {
+                pulse.observe(read(), System.nanoTime());
+                if (pulse.isMissed()) {
+                    sweepFor(READ);
+                } else {
+                    sweep = null;
+                    Thread.sleep(READ);
+                }
+            }
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
+        } finally {
+            sweep = null;
+        }
+    }
+
+    private @Nullable Lease read() {
+        try {
+            return lease.get();
+        } catch (KubernetesClientException _) {
+            return null; // The election logs that.
+        }
+    }
+
+    private void sweepFor(Duration time) throws InterruptedException {
+        HolderSweep running = sweep;
+        if (running == null) {
+            log.info("no leader shows the holders of locks; this replica does so meanwhile");
+            running = sweeps.get();
+            sweep = running;
+        }
+        long began = System.nanoTime();
+        while (!closed && System.nanoTime() - began < time.toNanos()) {
+            // An API server that fails must not get the same requests ten times a second.
+            Thread.sleep(running.showChanges() ? SWEEP : READ);
+        }
+    }
+
+    /** Does not wait for requests that are under way. */
+    @Override
+    public void close() {
+        closed = true;
+        thread.interrupt();
+    }
+}
