@@ -2,24 +2,16 @@ package dev.holdfast.sidecar.kubernetes;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.holdfast.redlock.Environment;
-import dev.holdfast.redlock.Tick;
+import dev.holdfast.sidecar.FakeTime;
 import dev.holdfast.sidecar.kubernetes.PodStatus.Answer;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
-import java.time.Clock;
 import java.time.Duration;
-import java.time.Instant;
-import java.time.ZoneId;
-import java.time.ZoneOffset;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
-import java.util.Random;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Executor;
-import java.util.random.RandomGenerator;
 import org.junit.jupiter.api.Test;
 
 /** Which conditions are sent, and when. Uses a fake API server and a fake clock. */
@@ -28,8 +20,9 @@ class PodConditionsTest {
     private static final PodCondition NO_HOLDER = PodCondition.campaigning("payments", "no pod holds it");
     private static final PodCondition FOLLOWS = PodCondition.campaigning("payments", "follows pod b");
     private static final PodCondition STOPPING = PodCondition.stopping("payments");
-    private static final Answer PATCHED = new Answer.Patched(new Application(false, false, false));
-    private static final Answer DOWN = new Answer.Patched(new Application(false, true, false));
+    private static final PodView VIEW = PodView.of(new JsonObject(), Optional.empty());
+    private static final Answer PATCHED = patched(new Application(false, false, false));
+    private static final Answer DOWN = patched(new Application(false, true, false));
     private static final Answer UNREACHABLE = new Answer.Failed(Answer.NONE, "Connection refused", false);
     private static final Answer DENIED = new Answer.Failed(
             403,
@@ -42,6 +35,10 @@ class PodConditionsTest {
     private final FakePodStatus pod = new FakePodStatus();
     private final PodConditions conditions = new PodConditions(pod::patch, time, time.clock());
     private PodCondition condition = NO_HOLDER;
+
+    private static Answer patched(Application application) {
+        return new Answer.Patched(application, VIEW);
+    }
 
     private static PodCondition holds(long token) {
         return PodCondition.held("payments", 0, token);
@@ -252,10 +249,10 @@ class PodConditionsTest {
         conditions.watchApplication(() -> false, running::add);
         start();
         become(holds(7));
-        pod.answer(new Answer.Patched(new Application(false, true, true)));
+        pod.answer(patched(new Application(false, true, true)));
         time.pass(Duration.ZERO);
         assertThat(running).containsExactly(false);
-        pod.answer(new Answer.Patched(new Application(false, true, true)));
+        pod.answer(patched(new Application(false, true, true)));
         pod.patches.clear();
         time.pass(PodConditions.SHORTEST_DELAY);
         assertThat(pod.patches).hasSize(1);
@@ -271,7 +268,7 @@ class PodConditionsTest {
         conditions.watchApplication(() -> false, running::add);
         start();
         become(holds(7));
-        pod.answer(new Answer.Patched(new Application(false, true, true)));
+        pod.answer(patched(new Application(false, true, true)));
         time.pass(PodConditions.SHORTEST_DELAY);
         pod.answer(DOWN);
         time.pass(Duration.ZERO);
@@ -285,7 +282,7 @@ class PodConditionsTest {
         conditions.watchApplication(() -> false, running::add);
         start();
         become(holds(7));
-        pod.answer(new Answer.Patched(new Application(false, true, true)));
+        pod.answer(patched(new Application(false, true, true)));
         Answer failed = new Answer.Failed(Answer.NONE, "no answer", false);
         time.pass(PodConditions.REPEAT.plusSeconds(5));
         pod.answer(failed);
@@ -315,10 +312,27 @@ class PodConditionsTest {
         start();
         become(holds(7));
         CompletableFuture<Boolean> stopped = conditions.stop();
-        pod.answer(new Answer.Patched(new Application(false, false, false)));
+        pod.answer(patched(new Application(false, false, false)));
         assertThat(stopped).isNotDone();
-        pod.answer(new Answer.Patched(new Application(true, false, false)));
+        pod.answer(patched(new Application(true, false, false)));
         assertThat(stopped).isCompletedWithValue(true);
+    }
+
+    @Test
+    void readerGetsOnlyTheAnswerToALaterRequestEvenIfTheFirstOneFails() {
+        List<PodView> seen = new ArrayList<>();
+        conditions.observe(seen::add);
+        start();
+        CompletableFuture<PodView> view = conditions.read();
+        pod.answer(PATCHED);
+        assertThat(seen).containsExactly(VIEW);
+        pod.answer(UNREACHABLE);
+        assertThat(view).isNotDone();
+        time.pass(Duration.ofMillis(250));
+        pod.answer(new Answer.PodGone(404, "not found"));
+
+        assertThat(view).isCompletedWithValue(PodView.GONE);
+        assertThat(conditions.read()).isCompletedWithValue(PodView.GONE);
     }
 
     @Test
@@ -489,95 +503,5 @@ class PodConditionsTest {
         String transitionTime() {
             return json.getJsonObject(0).getString("lastTransitionTime");
         }
-    }
-
-    /** Timers and a wall clock that advance only in {@link #pass}. */
-    private static final class FakeTime implements Environment {
-        private static final Instant START = Instant.parse("2026-11-23T12:00:00Z");
-
-        private final List<Task> tasks = new ArrayList<>();
-        private final Random random = new Random(1);
-        private Instant now = START;
-
-        @Override
-        public Tick now() {
-            return Tick.of(Duration.between(START, now).toNanos());
-        }
-
-        @Override
-        public double drift() {
-            return 0.05;
-        }
-
-        @Override
-        public long wallMicros() {
-            return 0;
-        }
-
-        @Override
-        public RandomGenerator random() {
-            return random;
-        }
-
-        @Override
-        public Executor callbacks() {
-            return Runnable::run;
-        }
-
-        @Override
-        public void report(Throwable bug) {
-            throw new AssertionError(bug);
-        }
-
-        @Override
-        public Timer after(long nanos, Runnable action) {
-            Task task = new Task(now.plusNanos(nanos), action);
-            tasks.add(task);
-            return () -> tasks.remove(task);
-        }
-
-        Duration sinceStart() {
-            return Duration.between(START, now);
-        }
-
-        Duration untilNext() {
-            return Duration.between(now, next().at());
-        }
-
-        private Task next() {
-            return tasks.stream().min(Comparator.comparing(Task::at)).orElseThrow();
-        }
-
-        void pass(Duration duration) {
-            Instant until = now.plus(duration);
-            while (!tasks.isEmpty() && !next().at().isAfter(until)) {
-                Task task = next();
-                tasks.remove(task);
-                now = task.at();
-                task.action().run();
-            }
-            now = until;
-        }
-
-        Clock clock() {
-            return new Clock() {
-                @Override
-                public ZoneId getZone() {
-                    return ZoneOffset.UTC;
-                }
-
-                @Override
-                public Clock withZone(ZoneId zone) {
-                    return this;
-                }
-
-                @Override
-                public Instant instant() {
-                    return now;
-                }
-            };
-        }
-
-        private record Task(Instant at, Runnable action) {}
     }
 }
