@@ -1,8 +1,8 @@
 package dev.holdfast.operator;
 
-import dev.holdfast.operator.lock.HolderSweep;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.RedisNodeSet;
+import dev.holdfast.operator.lock.HolderSweep;
 import dev.holdfast.operator.lock.LockReconciler;
 import dev.holdfast.operator.nodeset.ClusterNodeSet;
 import dev.holdfast.operator.nodeset.NamespaceNodeSets;

@@ -195,7 +195,9 @@ final class OperatorProcess implements AutoCloseable {
 
     /** Sends a signal, such as STOP or CONT. */
     void signal(String name) throws IOException, InterruptedException {
-        int code = new ProcessBuilder("kill", "-" + name, Long.toString(pid())).start().waitFor();
+        int code = new ProcessBuilder("kill", "-" + name, Long.toString(pid()))
+                .start()
+                .waitFor();
         if (code != 0) {
             throw new IllegalStateException("kill -" + name + " ended with " + code);
         }

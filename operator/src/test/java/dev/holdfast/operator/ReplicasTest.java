@@ -119,7 +119,9 @@ class ReplicasTest {
         await().atMost(SOON).until(() -> namespace.endpoints("payments"), List.of("10.1.1.2")::equals);
         await().atMost(SOON).until(() -> namespace.pods().labelled("payments"), List.of("app-2")::equals);
         assertThat(namespace.pods().condition("app-1", "payments").getReason()).isEqualTo("Superseded");
-        assertThat(identity(server.client())).as("the lease has not expired yet").isEqualTo(leader);
+        assertThat(identity(server.client()))
+                .as("the lease has not expired yet")
+                .isEqualTo(leader);
     }
 
     /** The replica releases its lease. It ends after a second, or the other replica already has it. */

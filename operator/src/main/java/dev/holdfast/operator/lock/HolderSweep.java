@@ -2,8 +2,6 @@ package dev.holdfast.operator.lock;
 
 import static java.util.stream.Collectors.toUnmodifiableSet;
 
-import java.util.stream.Stream;
-import java.util.Optional;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.PodContract;
 import io.fabric8.kubernetes.api.model.Pod;
@@ -14,11 +12,13 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
