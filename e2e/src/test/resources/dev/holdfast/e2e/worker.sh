@@ -2,24 +2,31 @@
 # An application that works ten times a second, as long as its sidecar's last answer allows: worker.sh LOCK|LOCK/KEY...
 # Each step of work is a line in a file of the machine: <microseconds since 1970> <lock> <fencing token> <pod>.
 # It starts no process for a step, because many of these pods share few cores.
-trap 'exit 0' TERM
+# SIGUSR1 makes it use up its memory. These variables change it, unless they are empty:
+#   DEAF     It ignores SIGTERM.
+#   HEALTH   It answers requests on port 8080.
+#   SIGNS    It also logs each answer: <microseconds> granted|refused|unanswered <microseconds at its start> <pod>.
+started=${EPOCHREALTIME/./}
+if [[ -n ${DEAF:-} ]]; then trap '' TERM; else trap 'exit 0' TERM; fi
+trap 'printf -v _ "%*s" 200000000 ""' USR1
 trap '' PIPE
 exec {silence}<> <(:)
 
 # Calls the sidecar: call METHOD PATH [BODY]. Without an answer, the last promise stays.
 call() {
     local asked=${EPOCHREALTIME/./} body=${3:-}
-    answer=
+    answer='' sign=unanswered
     {
         printf '%s %s HTTP/1.0\r\nHost: localhost\r\nContent-Length: %s\r\n\r\n%s' "$1" "$2" "${#body}" "$body" >&3
         read -r -t 6 -N 9999 -u 3 answer
     } 2>/dev/null 3<>/dev/tcp/127.0.0.1/4040
     if [[ $answer =~ \"validForMs\":([1-9][0-9]*) ]]; then
-        deadline=$((asked + BASH_REMATCH[1] * 1000))
+        deadline=$((asked + BASH_REMATCH[1] * 1000)) sign=granted
         [[ $answer =~ \"fencingToken\":([0-9]+) ]] && token=${BASH_REMATCH[1]}
     elif [[ -n $answer ]]; then
-        deadline=0
+        deadline=0 sign=refused
     fi
+    [[ -z ${SIGNS:-} ]] || echo "${EPOCHREALTIME/./} $sign $started $HOSTNAME" >>"/steps/$HOSTNAME"
 }
 
 step() {
@@ -48,6 +55,16 @@ take_turns() {
     done
 }
 
+answer_health_checks() {
+    perl -MIO::Socket::INET -e '
+        my $server = IO::Socket::INET->new(LocalPort => 8080, Listen => 16, ReuseAddr => 1) or die $!;
+        while (my $caller = $server->accept) {
+            while (<$caller>) { last if /^\r?$/ }
+            print $caller "HTTP/1.0 200 OK\r\nContent-Length: 0\r\n\r\n";
+        }'
+}
+
+[[ -z ${HEALTH:-} ]] || answer_health_checks &
 for lock in "$@"; do
     case $lock in
         */*) take_turns "${lock%/*}" "${lock#*/}" & ;;

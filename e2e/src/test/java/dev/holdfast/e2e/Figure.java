@@ -1,0 +1,50 @@
+package dev.holdfast.e2e;
+
+import java.math.BigDecimal;
+import java.time.Duration;
+import java.util.Locale;
+
+/** A time that each trial measures. docs/rollouts.md explains them. */
+enum Figure {
+    /** The longest time between two steps of work. */
+    GAP("gap"),
+    /** The same without the time that the event itself took. */
+    BEYOND("beyond the event"),
+    /** The sum of all gaps. */
+    TOTAL("all gaps"),
+    /** For how long the first holder's application asked its sidecar in vain. */
+    UNANSWERED("without answers"),
+    /** For how long the last holder worked without being the endpoint of the lock's Service. */
+    SERVICE("Service late");
+
+    private final String words;
+
+    Figure(String words) {
+        this.words = words;
+    }
+
+    String words() {
+        return words;
+    }
+
+    String column() {
+        return name().toLowerCase(Locale.ROOT) + "_ms";
+    }
+
+    Bound atMost(double seconds) {
+        return new Bound(this, Duration.ofMillis(Math.round(seconds * 1000)));
+    }
+
+    record Bound(Figure figure, Duration limit) {
+
+        @Override
+        public String toString() {
+            return "%s ≤ %s s"
+                    .formatted(
+                            figure.words,
+                            BigDecimal.valueOf(limit.toMillis(), 3)
+                                    .stripTrailingZeros()
+                                    .toPlainString());
+        }
+    }
+}

@@ -1,0 +1,43 @@
+package dev.holdfast.e2e;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.List;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.TestInstance.Lifecycle;
+
+/** Three events of the campaign, once each. Busy cores keep these bounds, and a lease that runs out does not. */
+@OnCluster
+@TestInstance(Lifecycle.PER_CLASS)
+class GapsE2eTest {
+
+    private static final double HALF_A_LEASE = Workers.LEASE.toSeconds() / 2.0;
+
+    private final Site site;
+
+    GapsE2eTest(Installation installation) {
+        installation.install();
+        site = new Site(installation, "gaps");
+    }
+
+    @AfterAll
+    void end() {
+        site.close();
+    }
+
+    @Test
+    void workGoesOnAfterABadReleaseADeafApplicationAndAKilledSidecar() {
+        List<Outcome> outcomes = new Campaign(site)
+                .run(List.of(
+                        Incidents.MISSING_IMAGE.within(Figure.GAP.atMost(HALF_A_LEASE)),
+                        Incidents.DEAF.within(Figure.BEYOND.atMost(HALF_A_LEASE)),
+                        Incidents.SIDECAR_KILLED.within(Figure.GAP.atMost(HALF_A_LEASE))));
+
+        CampaignReport report = new CampaignReport("Three events at once, with " + site.describe());
+        report.add(outcomes);
+        System.out.println(report.table());
+        assertThat(outcomes).flatMap(Outcome::complaints).isEmpty();
+    }
+}

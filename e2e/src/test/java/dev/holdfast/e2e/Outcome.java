@@ -1,0 +1,26 @@
+package dev.holdfast.e2e;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+
+/**
+ * The result of one trial.
+ *
+ * @param figures empty if the trial failed before it could measure
+ * @param failures what went wrong besides the bounds
+ */
+record Outcome(Incident incident, Map<Figure, Duration> figures, List<Throwable> failures) {
+
+    /** The failures and the missed bounds, in words. */
+    List<String> complaints() {
+        Stream<String> missed = incident.bounds().stream()
+                .flatMap(bound -> Stream.ofNullable(figures.get(bound.figure()))
+                        .filter(measured -> measured.compareTo(bound.limit()) > 0)
+                        .map(measured -> measured.toMillis() + " ms instead of " + bound));
+        return Stream.concat(failures.stream().map(Throwable::toString), missed)
+                .map(complaint -> incident + ": " + complaint)
+                .toList();
+    }
+}

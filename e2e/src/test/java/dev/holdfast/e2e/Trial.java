@@ -1,0 +1,251 @@
+package dev.holdfast.e2e;
+
+import static dev.holdfast.e2e.Site.soon;
+import static java.util.Objects.requireNonNull;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.holdfast.e2e.Leaders.Leader;
+import dev.holdfast.e2e.TrialApp.Revision;
+import dev.holdfast.e2e.TrialApp.Trait;
+import dev.holdfast.e2e.WorkLog.Step;
+import io.fabric8.kubernetes.api.model.Pod;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One run of one event. It has a lock and three pods of its own, because a kubelet delays the restart of a container that
+ * has crashed in an earlier run. One thread at a time may use it.
+ */
+final class Trial implements AutoCloseable {
+
+    private static final int REPLICAS = 3;
+    /** Each look at the log starts processes on all machines, which takes cores from what is measured. */
+    private static final Duration LOOK = Duration.ofSeconds(2);
+
+    private final Site site;
+    private final Kube kube;
+    private final TrialApp app;
+    private final Optional<String> victim;
+    private final ServiceHistory service;
+    private @Nullable Leader first;
+    private Instant began = Instant.MAX;
+    private Instant ended = Instant.MAX;
+
+    /** @param victim the machine of the first holder, if that matters */
+    Trial(Site site, Set<Trait> traits, Optional<String> victim) {
+        this.site = site;
+        this.kube = site.kube();
+        this.app = new TrialApp("work-" + UUID.randomUUID().toString().substring(0, 8), traits);
+        this.victim = victim;
+        this.service = new ServiceHistory(kube, app.name());
+    }
+
+    Site site() {
+        return site;
+    }
+
+    String name() {
+        return app.name();
+    }
+
+    String victim() {
+        return victim.orElseThrow();
+    }
+
+    /** Returns when one pod works and two wait. */
+    void start() {
+        kube.apply(app.lock());
+        soon("the lock " + name())
+                .until(() -> kube.resource("holdfast.dev/v1alpha1", "DistributedLock", name())
+                        .at("/status/conditions")
+                        .findValuesAsText("reason")
+                        .contains("Ready"));
+        if (victim.isPresent()) {
+            kube.apply(app.deployment(Revision.FIRST, 1, victim));
+            soon("the first holder of " + name()).until(() -> pods().stream().anyMatch(this::holds));
+        }
+        release(Revision.FIRST);
+        awaitCandidates(REPLICAS);
+        Instant now = Instant.now();
+        first = awaitLog("work", log -> log.work().goesOnAfter(now), Duration.ZERO)
+                .work()
+                .steps()
+                .getLast()
+                .by();
+    }
+
+    void release(Revision revision) {
+        kube.apply(app.deployment(revision, REPLICAS, victim));
+    }
+
+    /** Begins a rollout that gets stuck, and replaces the pods that wait. So the new pod has waited longest. */
+    void releaseBadly(Revision revision) {
+        release(revision);
+        awaitCandidates(REPLICAS + 1);
+        pods(Revision.FIRST).stream()
+                .map(pod -> pod.getMetadata().getName())
+                .filter(pod -> !pod.equals(first().pod()))
+                .forEach(kube::deleteWithGrace);
+        awaitCandidates(REPLICAS + 1);
+    }
+
+    /** Waits until there are this many pods, all take part, and the applications that can start have asked. */
+    void awaitCandidates(int count) {
+        soon(count + " candidates for " + name())
+                .until(
+                        this::pods,
+                        pods -> pods.size() == count
+                                && pods.stream().allMatch(this::takesPart)
+                                && pods.stream().anyMatch(this::holds));
+        if (!app.traits().contains(Trait.WHEN_HELD)) {
+            List<String> good = pods().stream()
+                    .filter(pod -> revision(pod).canStart())
+                    .map(pod -> pod.getMetadata().getName())
+                    .toList();
+            awaitLog(
+                    "signs of " + good,
+                    log -> good.stream().noneMatch(pod -> log.signsOf(pod).isEmpty()),
+                    Duration.ZERO);
+        }
+    }
+
+    private boolean holds(Pod pod) {
+        return Payments.condition(pod, "holdfast.dev/" + name()).equals("True");
+    }
+
+    private boolean takesPart(Pod pod) {
+        return pod.getMetadata().getDeletionTimestamp() == null
+                && pod.getStatus().getConditions().stream()
+                        .filter(condition -> condition.getType().equals("holdfast.dev/" + name()))
+                        .anyMatch(condition -> Set.of("Held", "Campaigning").contains(condition.getReason()));
+    }
+
+    List<Pod> pods() {
+        return kube.pods(TrialApp.LABEL, name());
+    }
+
+    List<Pod> pods(Revision revision) {
+        return pods().stream().filter(pod -> revision(pod) == revision).toList();
+    }
+
+    private static Revision revision(Pod pod) {
+        return Revision.valueOf(requireNonNull(pod.getMetadata().getLabels().get(TrialApp.RELEASE_LABEL)));
+    }
+
+    /** The holder before the event. */
+    Leader first() {
+        return requireNonNull(first);
+    }
+
+    Pod firstPod() {
+        return kube.client()
+                .pods()
+                .inNamespace(kube.namespace())
+                .withName(first().pod())
+                .require();
+    }
+
+    /** Starts the measurement. */
+    void begin() {
+        soon("the Service of " + name() + " before the event").until(() -> service.names(first().pod()));
+        victim.ifPresent(machine -> assertThat(Site.machineOf(firstPod())).isEqualTo(machine));
+        began = Instant.now();
+    }
+
+    Instant began() {
+        return began;
+    }
+
+    /** Waits until work goes on with another token. */
+    void awaitNextHolder() {
+        awaitLog(
+                "the next holder",
+                log -> log.work().steps().stream().anyMatch(step -> step.by().token() > first().token()));
+    }
+
+    /** Waits until the first holder's application has started again, and work goes on. */
+    void awaitRestart() {
+        awaitLog(
+                "work after a restart",
+                log -> log.signsOf(first().pod()).stream()
+                        .anyMatch(sign ->
+                                sign.started().isAfter(began) && log.work().goesOnAfter(sign.at())));
+    }
+
+    /** Lets time pass, in which something could go wrong, and waits for work after it. */
+    void watch(Duration time) {
+        Instant until = Instant.now().plus(time);
+        awaitLog("work after " + time, log -> log.work().goesOnAfter(until), time.plusMillis(300));
+    }
+
+    Timeline awaitLog(String what, Predicate<Timeline> isReached) {
+        return awaitLog(what, isReached, LOOK);
+    }
+
+    private Timeline awaitLog(String what, Predicate<Timeline> isReached, Duration firstLook) {
+        return soon(what + " of " + name())
+                .atMost(Duration.ofMinutes(1))
+                .ignoreExceptionsInstanceOf(IllegalStateException.class) // A shell restarts after its machine.
+                .pollDelay(firstLook)
+                .pollInterval(firstLook.isZero() ? Duration.ofMillis(500) : LOOK)
+                .until(() -> Timeline.parse(site.lines(app.folder()), name()), isReached);
+    }
+
+    /** Ends the measurement, when work goes on and the Service leads to it. */
+    void end() {
+        Instant now = Instant.now();
+        ended = awaitLog(
+                        "the Service after the event",
+                        log -> log.work().goesOnAfter(now)
+                                && service.names(
+                                        log.work().steps().getLast().by().pod()),
+                        Duration.ofMillis(500))
+                .work()
+                .steps()
+                .getLast()
+                .at();
+    }
+
+    /** Reads the logs, when all machines are back. Fails if two pods have ever worked at once. */
+    Timeline timeline() {
+        Timeline all = awaitLog("the log", _ -> true, Duration.ZERO);
+        assertThat(all.work().leaders().violations())
+                .as("%s of %s", Leaders.BROKEN, name())
+                .isEmpty();
+        return all.during(began, ended);
+    }
+
+    Map<Figure, Duration> figures(Timeline timeline) {
+        Leader last = timeline.work().steps().getLast().by();
+        Step since = timeline.work().steps().stream()
+                .filter(step -> step.by().equals(last))
+                .findFirst()
+                .orElseThrow();
+        return Map.of(
+                Figure.GAP, timeline.work().longestGap(),
+                Figure.BEYOND, timeline.longestGapBeyondTheEvent(),
+                Figure.TOTAL, timeline.withoutWork(),
+                Figure.UNANSWERED, timeline.longestWithoutAnswers(first().pod(), began, ended),
+                Figure.SERVICE, service.timeWithout(last.pod(), since.at(), ended));
+    }
+
+    /** Does not wait until the pods are gone. */
+    @Override
+    public void close() {
+        service.close();
+        kube.client()
+                .apps()
+                .deployments()
+                .inNamespace(kube.namespace())
+                .withName(name())
+                .delete();
+        kube.delete("DistributedLock", name());
+    }
+}
