@@ -1,0 +1,115 @@
+package dev.holdfast.benchmarks.gaps;
+
+import static java.util.stream.Collectors.groupingBy;
+import static java.util.stream.Collectors.joining;
+import static java.util.stream.Collectors.toList;
+
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/**
+ * The result file of a campaign: a comment with its setting, the names of the columns, and a line for each run.
+ *
+ * @param events the runs by the ids of their events, in the order of the file
+ */
+record Gaps(String setting, Map<String, List<Run>> events) {
+
+    /** The cells of one line, by the names of their columns. */
+    record Run(Map<String, String> cells) {
+
+        String cell(String column) {
+            String cell = cells.get(column);
+            if (cell == null) {
+                throw new IllegalArgumentException("the result has no column " + column);
+            }
+            return cell;
+        }
+
+        /** Empty if the run failed before it could measure. */
+        Optional<Double> seconds(String column) {
+            String cell = cell(column);
+            if (!cell.matches("-|\\d{1,12}")) {
+                throw new IllegalArgumentException("\"" + cell + "\" in column " + column + " is no number of ms");
+            }
+            return cell.equals("-") ? Optional.empty() : Optional.of(Long.parseLong(cell) / 1000.0);
+        }
+    }
+
+    /** Of the runs of one event, in seconds. */
+    record Spread(double median, double worst) {
+
+        /** Empty if there is no run, or if one failed before it could measure. That may have been the worst. */
+        static Optional<Spread> of(List<Run> runs, String column) {
+            List<Double> sorted = runs.stream()
+                    .flatMap(run -> run.seconds(column).stream())
+                    .sorted()
+                    .toList();
+            int count = sorted.size();
+            return count == 0 || count < runs.size()
+                    ? Optional.empty()
+                    : Optional.of(
+                            new Spread((sorted.get((count - 1) / 2) + sorted.get(count / 2)) / 2, sorted.getLast()));
+        }
+    }
+
+    /** @throws IllegalArgumentException if the text is no result of a campaign */
+    static Gaps parse(String text) {
+        List<String> lines = text.lines().toList();
+        if (lines.size() < 2 || !lines.getFirst().startsWith("# ")) {
+            throw new IllegalArgumentException("this is no result of e2e/campaign; it must begin with \"# \"");
+        }
+        String[] columns = lines.get(1).split("\t", -1);
+        return new Gaps(
+                lines.getFirst().substring(2),
+                lines.stream()
+                        .skip(2)
+                        .map(line -> run(columns, line))
+                        .collect(groupingBy(run -> run.cell("event"), LinkedHashMap::new, toList())));
+    }
+
+    private static Run run(String[] columns, String line) {
+        String[] values = line.split("\t", -1);
+        if (values.length != columns.length) {
+            throw new IllegalArgumentException("this line does not have " + columns.length + " cells: " + line);
+        }
+        Map<String, String> cells = new HashMap<>();
+        for (int i = 0; i < columns.length; i++) {
+            cells.put(columns[i], values[i]);
+        }
+        return new Run(cells);
+    }
+
+    /** Markdown, with a line for each event. */
+    String table() {
+        return """
+                %s. Each cell has the median and the worst run, in seconds.
+
+                | event | gap | beyond the event | without answers | Service late | bound | runs that kept it |
+                |---|---|---|---|---|---|---|
+                """.formatted(setting) + events.values().stream().map(Gaps::line).collect(joining());
+    }
+
+    private static String line(List<Run> runs) {
+        return "| %s | %s | %s | %d of %d |\n"
+                .formatted(
+                        runs.getFirst().cell("description"),
+                        Stream.of("gap_ms", "beyond_ms", "unanswered_ms", "service_ms")
+                                .map(column ->
+                                        Spread.of(runs, column).map(Gaps::cell).orElse("a run failed"))
+                                .collect(joining(" | ")),
+                        runs.getFirst().cell("bound"),
+                        runs.stream()
+                                .filter(run -> run.cell("kept").equals("yes"))
+                                .count(),
+                        runs.size());
+    }
+
+    private static String cell(Spread spread) {
+        return spread.worst == 0 ? "0" : String.format(Locale.ROOT, "%.1f · %.1f", spread.median, spread.worst);
+    }
+}

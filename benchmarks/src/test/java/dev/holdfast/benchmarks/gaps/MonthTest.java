@@ -1,0 +1,81 @@
+package dev.holdfast.benchmarks.gaps;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+class MonthTest {
+
+    private static final String RESULT = """
+            # Made up
+            event,description,bound,kept,gap_ms,beyond_ms,total_ms,unanswered_ms,service_ms
+            rollout,a rollout,b,yes,200,100,200,0,100
+            rollout,a rollout,b,no,600,600,1000,0,300
+            rollout,a rollout,b,yes,400,200,400,0,200
+            drain,a drain,b,yes,700,700,700,0,0
+            missing-image,no image,b,yes,1000,1000,1000,0,0
+            crashing,a crash,b,no,3000,3000,3000,0,0
+            machine-lost,a loss,b,yes,9000,9000,9000,0,0
+            """.replace(',', '\t');
+
+    @TempDir
+    private Path home;
+
+    private Month month(String result, String... options) throws IOException {
+        Files.writeString(Files.createDirectories(home.resolve("reports")).resolve("gaps.tsv"), result);
+        return MonthMain.month(List.of(options), home);
+    }
+
+    /** 12 + 3 + 2 + 3 and 30 + 3 + 3 + 3 of 2,592,000 seconds leave 99.99923 and 99.998495 %. */
+    @Test
+    void ordinaryMonthAddsAllGapsOfEachOperationAndRoundsTheShareDown() throws IOException {
+        assertThat(month(RESULT).table())
+                .contains("| a rollout | 30.00 | 12.0 s | 30.0 s |")
+                .contains("| all | | 20.0 s | 39.0 s |")
+                .contains("**99.9992 %** | **99.9984 %**");
+    }
+
+    @Test
+    void optionsChangeTheRates() throws IOException {
+        assertThat(month(RESULT, "--rollouts", "0", "--drains", "10", "--bad-releases", "0.5", "--lost-machines", "2")
+                        .table())
+                .contains("| all | | 26.0 s | 26.5 s |");
+    }
+
+    @Test
+    void runThatFailedIsNotLeftOut() throws IOException {
+        String result = RESULT + "drain,a drain,b,no,-,-,-,-,-\n".replace(',', '\t');
+
+        assertThatIllegalArgumentException().isThrownBy(month(result)::table).withMessageContaining("--drains 0");
+        assertThat(month(result, "--drains", "0").table()).contains("| all | | 17.0 s | 36.0 s |");
+        assertThat(Gaps.parse(result).table())
+                .contains("| a drain | a run failed |")
+                .contains("| 1 of 2 |");
+    }
+
+    @Test
+    void tableOfGapsHasTheMedianAndTheWorstRun() {
+        assertThat(Gaps.parse(RESULT).table())
+                .contains("| a rollout | 0.4 · 0.6 | 0.2 · 0.6 | 0 | 0.2 · 0.3 | b | 2 of 3 |");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"--drains", "--drains -1", "--drains NaN", "--floods 1", "--result absent"})
+    void wrongOptionsAreRefused(String options) {
+        assertThatIllegalArgumentException().isThrownBy(() -> month(RESULT, options.split(" ", -1)));
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"", "event\nrollout", "# x\nevent\ttotal_ms\nrollout", "# x\nevent\ttotal_ms\nrollout\t-5"})
+    void damagedResultIsRefused(String result) {
+        assertThatIllegalArgumentException().isThrownBy(() -> month(result).table());
+    }
+}
