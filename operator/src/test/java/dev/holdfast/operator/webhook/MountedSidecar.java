@@ -56,8 +56,7 @@ record MountedSidecar(Map<String, String> environment) {
         environment.put("HOLDFAST_CONFIG", folder.toString());
         environment.put("HOLDFAST_LOCKS", folder.toString());
         environment.replace(
-                "HOLDFAST_STATE",
-                Files.createDirectories(folder.resolve("state")).toString());
+                "HOLDFAST_STATE", Files.createDirectories(folder.resolve("state")).toString());
         return new MountedSidecar(Map.copyOf(environment));
     }
 
