@@ -3,6 +3,7 @@ package dev.holdfast.sidecar;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Election.Condition;
 import dev.holdfast.redlock.election.ElectionEvent;
+import dev.holdfast.redlock.election.Leadership;
 import dev.holdfast.sidecar.config.ConfigWatch.ResignRequest;
 import dev.holdfast.sidecar.config.LockConfig;
 import dev.holdfast.sidecar.config.LockConfig.AppHealth;
@@ -13,6 +14,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -41,16 +43,20 @@ final class LockSettings implements AutoCloseable {
     /**
      * Applies the settings before the elections start. If a lock has a health check, this pod campaigns only after the
      * first success. With {@link Start#WHEN_HELD} it campaigns at once.
+     *
+     * @param resumed the locks that this pod leads already. It keeps them until a health check has failed as often as
+     *     at any other time
      */
-    synchronized void begin(List<LockConfig> locks) {
+    synchronized void begin(List<LockConfig> locks, Set<String> resumed) {
         if (startsWhenHeld) {
             takeInOrder(List.copyOf(elections.values()));
         }
         for (LockConfig lock : locks) {
             Election election = elections.get(lock.lock().name());
             if (election != null && lock.appHealth().isPresent()) {
-                election.allow(Condition.HEALTHY, startsWhenHeld);
-                probe(election, lock.appHealth().orElseThrow(), startsWhenHeld);
+                boolean presumedHealthy = startsWhenHeld || resumed.contains(election.lock());
+                election.allow(Condition.HEALTHY, presumedHealthy);
+                probe(election, lock.appHealth().orElseThrow(), presumedHealthy);
             }
         }
     }
@@ -64,7 +70,8 @@ final class LockSettings implements AutoCloseable {
                 elections.stream().sorted(Comparator.comparing(Election::lock)).toList();
         for (int i = 0; i + 1 < ordered.size(); i++) {
             Election next = ordered.get(i + 1);
-            next.allow(Condition.IN_ORDER, false);
+            // An earlier lock that was resumed is held already, although its event is still to come.
+            next.allow(Condition.IN_ORDER, ordered.get(i).leadership() instanceof Leadership.Leading);
             // The next election hands over as well, and its own event then stops the one after it.
             ordered.get(i).observe(event -> {
                 switch (event) {

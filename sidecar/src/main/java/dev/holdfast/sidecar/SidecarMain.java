@@ -1,7 +1,6 @@
 package dev.holdfast.sidecar;
 
 import dev.holdfast.redlock.Environment;
-import dev.holdfast.redlock.LeaseTiming;
 import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.RedlockObserver;
 import dev.holdfast.redlock.SystemEnvironment;
@@ -33,10 +32,9 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import org.slf4j.Logger;
@@ -53,12 +51,6 @@ public final class SidecarMain {
     private static final int BAD_CONFIGURATION = 2;
     private static final int PORT_TAKEN = 3;
     private static final int BUG = 4;
-
-    /** How long a shutdown waits for the API server, counted from the signal. */
-    private static final Duration CONDITION_PATIENCE = Duration.ofSeconds(1);
-
-    /** How long a shutdown waits for the Redis nodes after the releases. */
-    private static final Duration NODES_PATIENCE = Duration.ofSeconds(2);
 
     /** How long after the end of the grace period this process waits for its signal. */
     private static final Duration KUBELET_PATIENCE = Duration.ofSeconds(2);
@@ -82,6 +74,7 @@ public final class SidecarMain {
     private final List<Election> elections = new ArrayList<>();
     private final List<Mutex> mutexes = new ArrayList<>();
     private final Leases leases;
+    private final SavedState state;
 
     /** CPU is scarce at startup: open the API first, connect to Redis afterwards. */
     private final CompletableFuture<Void> serving = new CompletableFuture<>();
@@ -96,6 +89,7 @@ public final class SidecarMain {
 
     private SidecarMain(SidecarConfig config) {
         this.config = config;
+        this.state = new SavedState(config.state());
         this.conditions = conditions(config.cluster());
         this.leases = new Leases(environment, Clock.systemUTC(), metrics::ended);
         for (LockConfig lock : config.locks()) {
@@ -203,6 +197,7 @@ public final class SidecarMain {
         return nodeSets.computeIfAbsent(set.uid(), _ -> {
             RedlockObserver observer = metrics.observer(set.name(), set.nodes().size());
             Redlock opened = set.open(config.pod(), environment, observer);
+            state.keep(opened, set.uid());
             serving.thenRun(opened::start);
             metrics.add(set.name(), opened);
             return opened;
@@ -210,6 +205,7 @@ public final class SidecarMain {
     }
 
     private void serve() throws InterruptedException {
+        Set<String> resumed = state.resume(elections, mutexes, metrics);
         Future<?> api = apiServer().onCall(onSignOfLife).listen(config.port());
         Future<?> health = healthServer().onEnding(end::onHook).listen(config.healthAddress(), config.healthPort());
         try {
@@ -228,7 +224,7 @@ public final class SidecarMain {
             return;
         }
         serving.complete(null);
-        settings.begin(config.locks());
+        settings.begin(config.locks(), resumed);
         elections.forEach(Election::start);
         // Last, because TLS takes the event loop's time from the first callers.
         conditions.ifPresent(PodConditions::start);
@@ -274,42 +270,12 @@ public final class SidecarMain {
         }
     }
 
-    /**
-     * Begins to hand over, and reads from the API server whether the application has ended. If it has, this process
-     * releases all locks at once. Otherwise it serves the application until the last promise expires, and the
-     * kubelet has killed the application. If the kubelet kills this process earlier, the leases expire.
-     */
     private void stop() {
         Tick signal = environment.now();
         watch.close();
         settings.close();
-        CompletableFuture<Void> killed = new CompletableFuture<>();
-        elections.forEach(election -> election.stop(killed));
-        CompletableFuture<Void> keysEnded = leases.stop();
-        boolean hasEnded = conditions
-                .map(PodConditions::stop)
-                .orElseGet(() -> CompletableFuture.completedFuture(false))
-                .completeOnTimeout(false, CONDITION_PATIENCE.toMillis(), TimeUnit.MILLISECONDS)
-                .join();
-        if (hasEnded) {
-            leases.close();
-            // Each close blocks until the lock is released, so they run in parallel.
-            try (ExecutorService closing = Executors.newVirtualThreadPerTaskExecutor()) {
-                elections.forEach(election -> closing.execute(election::close));
-            }
-        } else {
-            long left = end.untilKilled(startsWhenHeld()).toNanos()
-                    - environment.now().leastSince(signal);
-            environment.after(Math.max(left, 0), () -> killed.complete(null));
-            elections.forEach(election -> election.await(LeaseTiming.LONGEST));
-            keysEnded.join();
-        }
-        // Also releases a lock that the nodes granted just as the signal arrived. Otherwise the next holder would wait
-        // for that lease to expire.
-        CompletableFuture.allOf(nodeSets.values().stream().map(Redlock::drain).toArray(CompletableFuture[]::new))
-                .completeOnTimeout(null, NODES_PATIENCE.toMillis(), TimeUnit.MILLISECONDS)
-                .join();
-        nodeSets.values().forEach(Redlock::close);
+        new Shutdown(environment, elections, leases, nodeSets.values(), conditions, end, state, startsWhenHeld())
+                .run(signal);
         Runtime.getRuntime().halt(0);
     }
 

@@ -6,6 +6,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
@@ -23,6 +24,7 @@ import java.util.stream.Stream;
  * @param directory the directory of the mounted files
  * @param lockFolder the directory with the files of the locks
  * @param cluster the cluster in which this process maintains the pod's conditions
+ * @param state the directory in which leases outlive this process; empty if there is none
  */
 public record SidecarConfig(
         String pod,
@@ -34,7 +36,8 @@ public record SidecarConfig(
         boolean isCopy,
         Cluster cluster,
         Path directory,
-        Path lockFolder) {
+        Path lockFolder,
+        Optional<Path> state) {
 
     /** When {@code /startupz} succeeds and the application may start. */
     public enum Start {
@@ -69,7 +72,10 @@ public record SidecarConfig(
                 isCopy,
                 isCopy ? new Cluster.None("this pod takes no lock") : cluster(environment, pod, directory),
                 directory,
-                lockFolder);
+                lockFolder,
+                Optional.ofNullable(environment.get("HOLDFAST_STATE"))
+                        .filter(path -> !path.isEmpty())
+                        .map(Path::of));
     }
 
     private static Cluster cluster(Map<String, String> environment, String pod, Path directory) {

@@ -1,6 +1,7 @@
 package dev.holdfast.sidecar.http;
 
 import dev.holdfast.redlock.election.Election;
+import dev.holdfast.sidecar.mutex.KeyLease;
 import dev.holdfast.sidecar.mutex.Leases;
 import dev.holdfast.sidecar.mutex.Mutex;
 import io.vertx.core.Future;
@@ -41,6 +42,7 @@ public final class ApiServer {
 
     /**
      * Creates a server that does not listen yet. Call it before the elections start, or the server misses events.
+     * Call it after the keys are resumed, or it does not recognize their callers.
      *
      * @param pod this pod's name
      */
@@ -64,9 +66,15 @@ public final class ApiServer {
         this.routes = new Routes(vertx, connections, guard);
         Locks locks = Locks.of(elections, mutexes);
         new LeaderRoutes(locks).addTo(routes);
-        new MutexRoutes(locks).addTo(routes);
+        MutexRoutes keys = new MutexRoutes(locks);
+        keys.addTo(routes);
         new LeaseRoutes(leases).addTo(routes);
-        new DaprRoutes(pod, locks).addTo(routes);
+        DaprRoutes dapr = new DaprRoutes(pod, locks);
+        dapr.addTo(routes);
+        for (KeyLease resumed : leases.held()) {
+            keys.resume(resumed);
+            dapr.resume(resumed);
+        }
         new ElectorRoutes(elections.stream()
                         .findFirst()
                         .map(first -> locks.leaders().get(first.lock())))

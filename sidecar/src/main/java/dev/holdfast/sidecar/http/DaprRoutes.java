@@ -4,6 +4,7 @@ import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.Contender;
 import dev.holdfast.redlock.LeaseTiming;
 import dev.holdfast.redlock.Redlock.Inspection;
+import dev.holdfast.sidecar.mutex.Caller;
 import dev.holdfast.sidecar.mutex.Key;
 import dev.holdfast.sidecar.mutex.KeyLease;
 import dev.holdfast.sidecar.mutex.KeyLease.Release;
@@ -38,7 +39,7 @@ final class DaprRoutes {
 
     private final String pod;
     private final Map<String, Mutex> stores;
-    private final Map<Owned, KeyLease> owned = new ConcurrentHashMap<>();
+    private final Map<Digest, KeyLease> owned = new ConcurrentHashMap<>();
 
     DaprRoutes(String pod, Locks locks) {
         this.pod = pod;
@@ -75,9 +76,9 @@ final class DaprRoutes {
                     mutex,
                     wanted.key(),
                     terms,
+                    new Caller(Caller.Kind.OWNER, wanted.owner().text()),
                     lease -> {
-                        owned.put(wanted, lease);
-                        lease.ended().thenRun(() -> owned.remove(wanted, lease));
+                        remember(wanted.owner(), lease);
                         call.answer(200, new JsonObject().put("success", lease.promiseAll()))
                                 .onFailure(_ -> lease.giveBack());
                     },
@@ -92,9 +93,21 @@ final class DaprRoutes {
         }
     }
 
+    /** Recognizes the owner of a key that an earlier process acquired. */
+    void resume(KeyLease lease) {
+        if (lease.caller().kind() == Caller.Kind.OWNER) {
+            remember(Digest.parse(lease.caller().digest()), lease);
+        }
+    }
+
+    private void remember(Digest owner, KeyLease lease) {
+        owned.put(owner, lease);
+        lease.ended().thenRun(() -> owned.remove(owner, lease));
+    }
+
     private void unlock(Call call, Mutex mutex, JsonObject body) {
         Owned wanted = owned(mutex, body);
-        KeyLease mine = owned.get(wanted);
+        KeyLease mine = owned.get(wanted.owner());
         CompletableFuture<Integer> status = mine == null
                 ? mutex.inspect(wanted.key()).thenApply(DaprRoutes::ofAnother)
                 : mine.release(Optional.empty())
@@ -147,7 +160,8 @@ final class DaprRoutes {
     }
 
     private static Owned owned(Mutex mutex, JsonObject body) {
-        return new Owned(mutex.lock(), new Key(text(body, "resourceId")), text(body, "lockOwner"));
+        Key key = new Key(text(body, "resourceId"));
+        return new Owned(key, Digest.of(mutex.lock(), key, text(body, "lockOwner")));
     }
 
     private static String text(JsonObject body, String field) {
@@ -168,7 +182,7 @@ final class DaprRoutes {
     }
 
     /** A key, and the owner that holds it. */
-    private record Owned(String lock, Key key, String owner) {}
+    private record Owned(Key key, Digest owner) {}
 
     /** Answers a call on an existing store. */
     @FunctionalInterface

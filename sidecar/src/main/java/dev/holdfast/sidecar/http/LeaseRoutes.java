@@ -41,6 +41,7 @@ final class LeaseRoutes {
             String id = call.parameter("leaseId");
             Optional<KeyLease> lease = leases.find(id);
             if (lease.isPresent()) {
+                lease.get().confirm();
                 action.accept(call, lease.get());
             } else if (Leases.isId(id)) {
                 call.refuse(gone(leases.ending(id)));
@@ -116,6 +117,8 @@ final class LeaseRoutes {
                     case FEWER_HOLDERS -> "the lock allows fewer holders now";
                     case ABANDONED -> "no container of its application runs";
                     case STOPPED -> "the sidecar stops";
+                    case RESTARTED ->
+                        "the sidecar restarted, and its stream had ended or no caller asked for it in time";
                 })
                 .orElse("it has ended, or it belonged to an earlier sidecar process");
         JsonObject more = new JsonObject();

@@ -7,7 +7,7 @@ import dev.holdfast.redlock.LeaseTiming;
 import dev.holdfast.redlock.Redlock.Inspection;
 import dev.holdfast.redlock.Tick;
 import dev.holdfast.sidecar.http.Requests.Request;
-import dev.holdfast.sidecar.http.Requests.RequestId;
+import dev.holdfast.sidecar.mutex.Caller;
 import dev.holdfast.sidecar.mutex.Key;
 import dev.holdfast.sidecar.mutex.KeyLease;
 import dev.holdfast.sidecar.mutex.Mutex;
@@ -30,6 +30,18 @@ final class MutexRoutes {
 
     MutexRoutes(Locks locks) {
         this.locks = locks;
+    }
+
+    /** Recognizes the request of a key that an earlier process acquired. */
+    void resume(KeyLease lease) {
+        Mutex mutex = locks.mutexes().get(lease.lock());
+        if (mutex != null && lease.caller().kind() == Caller.Kind.REQUEST) {
+            requests.remember(
+                    Digest.parse(lease.caller().digest()),
+                    lease.terms(),
+                    CompletableFuture.completedFuture(new Outcome.Acquired(lease)),
+                    mutex::now);
+        }
     }
 
     void addTo(Routes routes) {
@@ -102,7 +114,7 @@ final class MutexRoutes {
                         .orElse(mutex.leaseDuration()),
                 wait(body),
                 body.flag("autoRenew"));
-        Optional<RequestId> id = body.text("requestId").map(text -> RequestId.of(mutex.lock(), key, text));
+        Optional<Digest> id = body.text("requestId").map(text -> Requests.id(mutex.lock(), key, text));
         if (call.mayWait()) {
             acquire(call, mutex, key, terms, id, mutex.now());
         }
@@ -123,7 +135,7 @@ final class MutexRoutes {
         return Contender.WHILE_VANISHED;
     }
 
-    private void acquire(Call call, Mutex mutex, Key key, Terms terms, Optional<RequestId> id, Tick asked) {
+    private void acquire(Call call, Mutex mutex, Key key, Terms terms, Optional<Digest> id, Tick asked) {
         Request earlier = id.flatMap(known -> requests.find(known, mutex.now())).orElse(null);
         if (earlier != null) {
             repeat(call, mutex, key, terms, id.orElseThrow(), earlier, asked);
@@ -134,13 +146,14 @@ final class MutexRoutes {
                 mutex,
                 key,
                 terms,
+                id.map(known -> new Caller(Caller.Kind.REQUEST, known.text())).orElse(Caller.PLAIN),
                 lease -> answer(call, 201, lease, mutex, asked),
                 refused -> call.refuse(refusal(refused)));
         id.ifPresent(known -> requests.remember(known, terms, outcome, mutex::now));
     }
 
     /** Answers a request whose id was sent before. */
-    private void repeat(Call call, Mutex mutex, Key key, Terms terms, RequestId id, Request earlier, Tick asked) {
+    private void repeat(Call call, Mutex mutex, Key key, Terms terms, Digest id, Request earlier, Tick asked) {
         CompletableFuture<Outcome> outcome = earlier.outcome();
         if (!earlier.terms().equals(terms)) {
             call.refuse(new Problem(409, "Conflict", "this requestId was sent with other terms; use another one"));
@@ -197,6 +210,7 @@ final class MutexRoutes {
                     mutex,
                     key,
                     terms,
+                    Caller.STREAM,
                     lease -> LeaseRoutes.hold(call, lease),
                     refused -> call.refuse(refusal(refused)));
         }
@@ -207,8 +221,14 @@ final class MutexRoutes {
      * too late.
      */
     static CompletableFuture<Outcome> acquire(
-            Call call, Mutex mutex, Key key, Terms terms, Consumer<KeyLease> onAcquired, Consumer<Outcome> onRefused) {
-        CompletableFuture<Outcome> outcome = mutex.acquire(key, terms);
+            Call call,
+            Mutex mutex,
+            Key key,
+            Terms terms,
+            Caller caller,
+            Consumer<KeyLease> onAcquired,
+            Consumer<Outcome> onRefused) {
+        CompletableFuture<Outcome> outcome = mutex.acquire(key, terms, caller);
         call.atEnd(() -> outcome.cancel(false));
         call.when(
                 outcome,

@@ -4,10 +4,6 @@ import dev.holdfast.redlock.Tick;
 import dev.holdfast.sidecar.mutex.Key;
 import dev.holdfast.sidecar.mutex.Mutex.Outcome;
 import dev.holdfast.sidecar.mutex.Mutex.Terms;
-import java.nio.ByteBuffer;
-import java.nio.charset.StandardCharsets;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -27,14 +23,25 @@ final class Requests {
     /** How many requests are remembered after their leases have ended. Each takes about 200 bytes. */
     static final int MOST_ENDED = 10_000;
 
+    private static final Pattern ID = Pattern.compile("[A-Za-z0-9_-]{1,64}");
+
     /** The limit of keys bounds these. */
-    private final Map<RequestId, Request> current = new HashMap<>();
+    private final Map<Digest, Request> current = new HashMap<>();
 
     /** The oldest first. */
-    private final SequencedMap<RequestId, Ended> ended = new LinkedHashMap<>();
+    private final SequencedMap<Digest, Ended> ended = new LinkedHashMap<>();
+
+    /** @throws IllegalArgumentException if the text is no id. The message says what is allowed */
+    static Digest id(String lock, Key key, String text) {
+        if (!ID.matcher(text).matches()) {
+            throw new IllegalArgumentException(
+                    "requestId is \"" + text + "\"; use 1 to 64 letters, digits, '-' and '_'");
+        }
+        return Digest.of(lock, key, text);
+    }
 
     /** The earlier request with this id, if it is still remembered. */
-    synchronized Optional<Request> find(RequestId id, Tick now) {
+    synchronized Optional<Request> find(Digest id, Tick now) {
         Request request = current.get(id);
         if (request != null) {
             return Optional.of(request);
@@ -44,7 +51,7 @@ final class Requests {
                 .map(it -> new Request(it.terms(), null));
     }
 
-    void remember(RequestId id, Terms terms, CompletableFuture<Outcome> outcome, Supplier<Tick> clock) {
+    void remember(Digest id, Terms terms, CompletableFuture<Outcome> outcome, Supplier<Tick> clock) {
         Request request = new Request(terms, outcome);
         synchronized (this) {
             ended.remove(id);
@@ -66,7 +73,7 @@ final class Requests {
     }
 
     /** Returns false if the request has been forgotten. */
-    private synchronized boolean end(RequestId id, Request request, Ended end) {
+    private synchronized boolean end(Digest id, Request request, Ended end) {
         if (!current.remove(id, request)) {
             return false;
         }
@@ -79,11 +86,11 @@ final class Requests {
     }
 
     /** Forgets a request of whose outcome no caller knows, so that it can be sent again. */
-    synchronized void forget(RequestId id, Request request) {
+    synchronized void forget(Digest id, Request request) {
         current.remove(id, request);
     }
 
-    private synchronized void forget(RequestId id, Ended end) {
+    private synchronized void forget(Digest id, Ended end) {
         ended.remove(id, end);
     }
 
@@ -94,28 +101,6 @@ final class Requests {
 
         boolean isOver(Tick now) {
             return now.leastSince(at) > terms.leaseDuration().toNanos();
-        }
-    }
-
-    /** 128 bits of a digest of the lock, the key and the caller's id, which would take up to 500 bytes. */
-    record RequestId(long high, long low) {
-        private static final Pattern TEXT = Pattern.compile("[A-Za-z0-9_-]{1,64}");
-
-        /** @throws IllegalArgumentException if the text is no id. The message says what is allowed */
-        static RequestId of(String lock, Key key, String text) {
-            if (!TEXT.matcher(text).matches()) {
-                throw new IllegalArgumentException(
-                        "requestId is \"" + text + "\"; use 1 to 64 letters, digits, '-' and '_'");
-            }
-            // Only the key can contain a slash.
-            byte[] all = (lock + '/' + text + '/' + key.text()).getBytes(StandardCharsets.UTF_8);
-            try {
-                ByteBuffer digest =
-                        ByteBuffer.wrap(MessageDigest.getInstance("SHA-256").digest(all));
-                return new RequestId(digest.getLong(), digest.getLong());
-            } catch (NoSuchAlgorithmException e) {
-                throw new IllegalStateException("every Java has SHA-256", e);
-            }
         }
     }
 }

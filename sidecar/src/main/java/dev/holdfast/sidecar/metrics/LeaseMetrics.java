@@ -41,6 +41,7 @@ final class LeaseMetrics {
     private final Counter renewals;
     private final Histogram renewalLatencies;
     private final Counter endings;
+    private final Counter resumptions;
     private final Histogram holds;
     private final Counter answers;
     private final Histogram roundTrips;
@@ -67,6 +68,8 @@ final class LeaseMetrics {
                 ROUND_TRIPS,
                 "lock");
         endings = registry.counter("holdfast_lock_leases_ended_total", "Ended leases, by reason", "lock", "reason");
+        resumptions = registry.counter(
+                "holdfast_lock_leases_resumed_total", "Leases of an earlier process that this one resumed", "lock");
         holds = registry.histogram(
                 "holdfast_lock_hold_duration_seconds", "How long ended leases were held", HOLDS, "lock");
         answers = registry.counter(
@@ -86,6 +89,7 @@ final class LeaseMetrics {
     /** Creates a lock's series with the value 0, so that they exist before the first event. */
     void add(String lock) {
         waiters.initLabelValues(lock);
+        resumptions.initLabelValues(lock);
         List.of(waits, handovers, renewalLatencies, holds).forEach(times -> times.initLabelValues(lock));
         List.of("acquired", "held", "contended", "no-quorum", "cancelled")
                 .forEach(outcome -> acquisitions.initLabelValues(lock, outcome));
@@ -100,6 +104,10 @@ final class LeaseMetrics {
 
     void ended(KeyLease key, KeyLease.Ending why) {
         endings.labelValues(key.lock(), why.reason()).inc();
+    }
+
+    void resumed(String lock, long leases) {
+        resumptions.labelValues(lock).inc(leases);
     }
 
     /** The observer for the engine of a node set with {@code size} nodes. */

@@ -111,6 +111,11 @@ public final class SidecarMetrics {
         leases.ended(key, why);
     }
 
+    /** Counts the leases of a lock, or of its keys, that this process resumed at its start. */
+    public void resumed(String lock, long count) {
+        leases.resumed(lock, count);
+    }
+
     /** The observer for the engine of a node set with {@code size} nodes. */
     public RedlockObserver observer(String nodeSet, int size) {
         return leases.observer(nodeSet, size);

@@ -1,5 +1,6 @@
 package dev.holdfast.sidecar.mutex;
 
+import java.net.URLDecoder;
 import java.nio.charset.StandardCharsets;
 import java.util.HexFormat;
 
@@ -29,6 +30,12 @@ public record Key(String text) {
             throw new IllegalArgumentException("the key has " + length + " characters, counted as a URL writes them;"
                     + " allowed: 1 to " + LONGEST);
         }
+    }
+
+    /** The key whose percent-encoded form this is. */
+    static Key ofStored(String stored) {
+        // The decoder is meant for forms, in which a plus sign stands for a space.
+        return new Key(URLDecoder.decode(stored.replace("+", "%2B"), StandardCharsets.UTF_8));
     }
 
     /** The percent-encoded key, as names on the nodes contain it. */

@@ -27,6 +27,9 @@ import org.jspecify.annotations.Nullable;
  * <p>The engine always renews the lease on the nodes. If the application must renew the key itself, the key also has a
  * deadline. When the deadline passes, this process releases the key, so that the next waiter does not wait for the
  * lease to expire.
+ *
+ * <p>Each change is saved in a {@link KeyNote} before an answer reports it, so that the next process can resume the
+ * key.
  */
 public final class KeyLease {
 
@@ -36,11 +39,15 @@ public final class KeyLease {
      */
     private static final Duration OBSERVER_PATIENCE = Duration.ofSeconds(2);
 
+    /** A caller that has not hung up by this time after its answer counts as having read it. */
+    private static final Duration READ_WITHIN = Duration.ofSeconds(5);
+
     private final String id;
     private final String lock;
     private final boolean isOneOfSeveral;
     private final Key key;
     private final Terms terms;
+    private final Caller caller;
     private final Lease lease;
     private final Instant since;
     private final Environment environment;
@@ -54,21 +61,28 @@ public final class KeyLease {
     private Duration leaseDuration;
     private Tick renewedAt;
     private Environment.@Nullable Timer deadline;
+    private Environment.@Nullable Timer receipt;
     private boolean atRisk;
+    private boolean isKnown;
+    private Optional<Ending> leaving;
     private @Nullable Ending ending;
 
-    KeyLease(Lock lock, Key key, Terms terms, Lease lease, Leases leases) {
-        this.id = leases.newId();
+    /** @param note of a new key, or as an earlier process saved it */
+    KeyLease(Lock lock, Key key, KeyNote note, Lease lease, Leases leases) {
+        this.id = note.id();
         this.lock = lock.name();
         this.isOneOfSeveral = lock.holders() > 1;
         this.key = key;
-        this.terms = terms;
+        this.terms = note.terms();
+        this.caller = note.caller();
         this.lease = lease;
-        this.since = leases.wallClock().instant();
+        this.since = note.since();
         this.leases = leases;
-        this.leaseDuration = terms.leaseDuration();
+        this.leaseDuration = note.leaseDuration();
         this.environment = leases.environment();
-        this.renewedAt = environment.now();
+        this.renewedAt = note.renewedAt();
+        this.isKnown = note.isKnown();
+        this.leaving = note.leaving();
     }
 
     /** The id of the lease. Any caller that knows it can renew and release the key, so do not log it. */
@@ -87,6 +101,15 @@ public final class KeyLease {
 
     public boolean autoRenew() {
         return terms.autoRenew();
+    }
+
+    /** The terms of the request that acquired the key. */
+    public Terms terms() {
+        return terms;
+    }
+
+    public Caller caller() {
+        return caller;
     }
 
     /** Whether the application has neither acquired nor renewed the key for this time. */
@@ -175,6 +198,7 @@ public final class KeyLease {
         CompletableFuture<Renewal> renewal = lease.renew(longer.orElse(leaseDuration));
         leaseDuration = longer.orElse(leaseDuration);
         renewedAt = environment.now();
+        save();
         watch();
         return renewal;
     }
@@ -186,7 +210,10 @@ public final class KeyLease {
      * @return completes when a quorum of nodes has confirmed the release, or cannot
      */
     public CompletableFuture<Release> release(Optional<Duration> keepFor) {
-        return end(Ending.RELEASED, () -> keepFor.map(lease::releaseAndKeep).orElseGet(lease::release));
+        return end(
+                Ending.RELEASED,
+                keepFor.isPresent(),
+                () -> keepFor.map(lease::releaseAndKeep).orElseGet(lease::release));
     }
 
     /**
@@ -198,6 +225,7 @@ public final class KeyLease {
     public Runnable report() {
         reports.incrementAndGet();
         AtomicBoolean isUnread = new AtomicBoolean();
+        confirmLaterUnless(isUnread);
         return () -> {
             if (!isUnread.getAndSet(true) && reports.decrementAndGet() == 0) {
                 giveBack();
@@ -205,10 +233,67 @@ public final class KeyLease {
         };
     }
 
+    private synchronized void confirmLaterUnless(AtomicBoolean isUnread) {
+        if (!isKnown && ending == null) {
+            cancel(receipt);
+            receipt = environment.after(READ_WITHIN.toNanos(), () -> {
+                if (!isUnread.get()) {
+                    confirm();
+                }
+            });
+        }
+    }
+
+    /** Records that the application knows of the key, so that the next process keeps it without waiting for a call. */
+    public synchronized void confirm() {
+        if (!isKnown) {
+            isKnown = true;
+            cancel(receipt);
+            save();
+        }
+    }
+
+    synchronized void save() {
+        if (ending == null) {
+            lease.save(new KeyNote(id, terms, caller, since, leaseDuration, renewedAt, isKnown, leaving).text());
+        }
+    }
+
+    /** Continues where an earlier process stopped. */
+    void resume() {
+        reports.incrementAndGet(); // The application may have read an answer of that process.
+        Optional<Ending> why;
+        synchronized (this) {
+            why = caller.kind() == Caller.Kind.STREAM ? Optional.of(Ending.RESTARTED) : leaving;
+        }
+        why.ifPresentOrElse(this::handOver, this::awaitCaller);
+    }
+
+    /**
+     * The earlier process could not see whether the caller read its answer. If it did not, this process would renew the
+     * key for ever. A caller that relies on the key asks again within a lease, because no answer promises more.
+     */
+    private synchronized void awaitCaller() {
+        if (!isKnown && ending == null) {
+            environment.after(leaseDuration.toNanos(), () -> {
+                if (reports.get() > 1) { // The request came again, but that answer may stay unread too.
+                    awaitCaller();
+                } else if (!isKnown()) {
+                    givenBack.complete(null);
+                    handOver(Ending.RESTARTED);
+                }
+            });
+        }
+    }
+
+    private synchronized boolean isKnown() {
+        return isKnown;
+    }
+
     /** Releases a key that no application knows of. */
     public void giveBack() {
         givenBack.complete(null);
-        end(Ending.RELEASED, () -> lease.release("", Departure.UNREPORTED));
+        end(Ending.RELEASED, false, () -> lease.release("", Departure.UNREPORTED));
     }
 
     /** Completes when this process releases the key because no application knows of it. */
@@ -220,15 +305,20 @@ public final class KeyLease {
     void handOver(Ending why) {
         // This may run late. If the application's deadline has passed by then, the application counts as vanished.
         Ending truly = validFor().isPositive() ? why : lateEnding();
+        synchronized (this) {
+            leaving = Optional.of(truly);
+            save();
+        }
         lease.stopPromising().thenRun(() -> end(truly));
     }
 
     CompletableFuture<Release> end(Ending why) {
-        boolean isVanished = why == Ending.EXPIRED || why == Ending.ABANDONED;
-        return end(why, () -> lease.release("", isVanished ? Departure.VANISHED : Departure.IN_ORDER));
+        boolean isVanished = why == Ending.EXPIRED || why == Ending.ABANDONED || why == Ending.RESTARTED;
+        return end(why, false, () -> lease.release("", isVanished ? Departure.VANISHED : Departure.IN_ORDER));
     }
 
-    private CompletableFuture<Release> end(Ending why, Supplier<CompletableFuture<Boolean>> release) {
+    /** @param isKept whether the release has a {@code keepFor} */
+    private CompletableFuture<Release> end(Ending why, boolean isKept, Supplier<CompletableFuture<Boolean>> release) {
         boolean held;
         Ending truly;
         synchronized (this) {
@@ -238,10 +328,14 @@ public final class KeyLease {
             held = validFor().isPositive();
             boolean late = !held && (why == Ending.RELEASED || why == Ending.STOPPED);
             truly = late ? lateEnding() : why;
-            ending = truly;
-            if (deadline != null) {
-                deadline.cancel();
+            // The next process must not resume a key whose end was reported. But it must not lose a keepFor either,
+            // which the engine saves in place of the lease.
+            if (!isKept) {
+                lease.stopSaving();
             }
+            ending = truly;
+            cancel(deadline);
+            cancel(receipt);
         }
         leases.ended(this, truly);
         ended.complete(null);
@@ -262,10 +356,14 @@ public final class KeyLease {
     /** Sets the timer for the application's deadline. */
     synchronized void watch() {
         if (!terms.autoRenew() && ending == null) {
-            if (deadline != null) {
-                deadline.cancel();
-            }
+            cancel(deadline);
             deadline = environment.after(Math.max(1, untilDeadline().toNanos()), this::onDeadline);
+        }
+    }
+
+    private static void cancel(Environment.@Nullable Timer timer) {
+        if (timer != null) {
+            timer.cancel();
         }
     }
 
@@ -343,7 +441,9 @@ public final class KeyLease {
         /** No container of the application runs. */
         ABANDONED,
         /** This process stops. */
-        STOPPED;
+        STOPPED,
+        /** An earlier process acquired it for a stream, or for a caller that has not asked since. */
+        RESTARTED;
 
         /** The word for it in answers and metrics, such as {@code max-hold}. */
         public String reason() {

@@ -3,6 +3,7 @@ package dev.holdfast.sidecar.mutex;
 import dev.holdfast.redlock.Environment;
 import dev.holdfast.sidecar.mutex.KeyLease.Ending;
 import dev.holdfast.sidecar.mutex.Mutex.Outcome;
+import dev.holdfast.sidecar.mutex.Mutex.Terms;
 import java.time.Clock;
 import java.time.Duration;
 import java.util.Base64;
@@ -43,6 +44,10 @@ public final class Leases implements AutoCloseable {
     private final Semaphore places;
 
     private final Map<String, KeyLease> held = new ConcurrentHashMap<>();
+
+    /** The ids of held keys whose streams ended with an earlier process. They wait only for their last promise. */
+    private final Set<String> orphans = ConcurrentHashMap.newKeySet();
+
     private final Set<Runnable> refusals = ConcurrentHashMap.newKeySet();
     private final CompletableFuture<Void> allEnded = new CompletableFuture<>();
     private volatile boolean stopping;
@@ -70,7 +75,7 @@ public final class Leases implements AutoCloseable {
 
     /** The lease with this id; empty if it has ended or never existed. */
     public Optional<KeyLease> find(String id) {
-        return Optional.ofNullable(held.get(id));
+        return Optional.ofNullable(held.get(id)).filter(lease -> !orphans.contains(lease.id()));
     }
 
     /** Whether the text has the form of a lease's id. The lease may have been in an earlier process. */
@@ -80,6 +85,9 @@ public final class Leases implements AutoCloseable {
 
     /** Why the lease with this id ended; empty if this process does not remember it. */
     public Optional<Ending> ending(String id) {
+        if (orphans.contains(id)) {
+            return Optional.of(Ending.RESTARTED);
+        }
         synchronized (ended) {
             return Optional.ofNullable(ended.get(id));
         }
@@ -124,7 +132,8 @@ public final class Leases implements AutoCloseable {
         held.values().forEach(lease -> lease.end(Ending.STOPPED));
     }
 
-    private void refuseAll() {
+    /** Acquires no more keys, and refuses the callers that wait. The held keys stay. */
+    public void refuseAll() {
         stopping = true;
         refusals.forEach(Runnable::run);
     }
@@ -139,10 +148,6 @@ public final class Leases implements AutoCloseable {
 
     Environment environment() {
         return environment;
-    }
-
-    Clock wallClock() {
-        return wallClock;
     }
 
     /**
@@ -167,7 +172,20 @@ public final class Leases implements AutoCloseable {
         }
     }
 
-    String newId() {
+    /** The note of a key that is acquired now. Only a key without a deadline depends on whether its caller knows it. */
+    KeyNote newNote(Terms terms, Caller caller) {
+        return new KeyNote(
+                newId(),
+                terms,
+                caller,
+                wallClock.instant(),
+                terms.leaseDuration(),
+                environment.now(),
+                !terms.autoRenew(),
+                Optional.empty());
+    }
+
+    private String newId() {
         byte[] bits = new byte[ID_BYTES];
         environment.random().nextBytes(bits);
         return Base64.getUrlEncoder().withoutPadding().encodeToString(bits);
@@ -182,6 +200,19 @@ public final class Leases implements AutoCloseable {
                 .log("key acquired");
     }
 
+    /** Adds a key that an earlier process acquired. */
+    void addResumed(KeyLease lease) {
+        if (lease.caller().kind() == Caller.Kind.STREAM) {
+            orphans.add(lease.id());
+        }
+        held.put(lease.id(), lease);
+        log.atDebug()
+                .addKeyValue("lock", lease.lock())
+                .addKeyValue("key", lease.key().text())
+                .addKeyValue("fencingToken", lease.fencingToken())
+                .log("key resumed");
+    }
+
     void ended(KeyLease lease, Ending why) {
         synchronized (ended) {
             ended.put(lease.id(), why);
@@ -192,6 +223,7 @@ public final class Leases implements AutoCloseable {
         if (held.remove(lease.id()) != null) {
             giveUp();
         }
+        orphans.remove(lease.id());
         if (stopping && held.isEmpty()) {
             allEnded.complete(null);
         }

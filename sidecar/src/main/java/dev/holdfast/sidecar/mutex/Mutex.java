@@ -2,26 +2,31 @@ package dev.holdfast.sidecar.mutex;
 
 import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.Contender;
-import dev.holdfast.redlock.Lease;
 import dev.holdfast.redlock.LeaseEvent;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.NodeStatus;
 import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.Redlock.Inspection;
+import dev.holdfast.redlock.SavedLeases;
 import dev.holdfast.redlock.Tick;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Function;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * A lock of mode Mutex. Applications acquire keys of it, and each key can have as many holders at a time as the lock
  * allows. Thread-safe, and never blocks.
  */
 public final class Mutex {
+
+    private static final Logger log = LoggerFactory.getLogger("mutex");
 
     private final Redlock redlock;
     private volatile Lock lock;
@@ -102,12 +107,17 @@ public final class Mutex {
                 .thenApply(_ -> slots.stream().map(CompletableFuture::join).toList());
     }
 
+    /** {@link #acquire(Key, Terms, Caller)} for a caller that uses only the id of the lease. */
+    public CompletableFuture<Outcome> acquire(Key key, Terms terms) {
+        return acquire(key, terms, Caller.PLAIN);
+    }
+
     /**
      * Acquires a key. If the caller cancels the future, the wait ends. A key that was acquired just then is released.
      *
      * @throws IllegalArgumentException if the lease is too short or too long. The message says what is allowed
      */
-    public CompletableFuture<Outcome> acquire(Key key, Terms terms) {
+    public CompletableFuture<Outcome> acquire(Key key, Terms terms, Caller caller) {
         Lock asked = lock;
         Lock of = lockOf(key, terms.leaseDuration());
         redlock.check(of);
@@ -119,27 +129,17 @@ public final class Mutex {
         }
         CompletableFuture<Outcome> result = new CompletableFuture<>();
         AtomicBoolean decided = new AtomicBoolean();
-        Contender contender = redlock.contend(of, terms.patience(), new Contender.Listener() {
-            private @Nullable KeyLease held;
-
-            @Override
-            public void onResult(Acquisition acquisition) {
-                decided.set(true);
-                if (acquisition instanceof Acquisition.Acquired(var lease)) {
-                    held = keep(asked, key, terms, lease, result);
-                } else {
-                    leases.giveUp();
-                    result.complete(new Outcome.Refused(acquisition));
-                }
+        Contender contender = redlock.contend(of, terms.patience(), new Listener(acquisition -> {
+            decided.set(true);
+            if (acquisition instanceof Acquisition.Acquired(var lease)) {
+                KeyLease held = new KeyLease(asked, key, leases.newNote(terms, caller), lease, leases);
+                keep(asked, held, result);
+                return held;
             }
-
-            @Override
-            public void onLease(LeaseEvent event) {
-                if (held != null) {
-                    held.on(event);
-                }
-            }
-        });
+            leases.giveUp();
+            result.complete(new Outcome.Refused(acquisition));
+            return null;
+        }));
         result.whenComplete((_, _) -> {
             if (!decided.get()) { // The caller gave up, or this process stops.
                 contender.withdraw();
@@ -151,8 +151,8 @@ public final class Mutex {
     }
 
     /** @param asked the lock's settings when the caller asked */
-    private KeyLease keep(Lock asked, Key key, Terms terms, Lease lease, CompletableFuture<Outcome> result) {
-        KeyLease held = new KeyLease(asked, key, terms, lease, leases);
+    private void keep(Lock asked, KeyLease held, CompletableFuture<Outcome> result) {
+        held.save();
         leases.add(held);
         held.watch();
         if (!lock.equals(asked)) { // It has changed while the caller waited.
@@ -164,13 +164,84 @@ public final class Mutex {
         } else if (!result.complete(new Outcome.Acquired(held))) {
             held.giveBack();
         }
-        return held;
+    }
+
+    /**
+     * Resumes the keys of this lock that an earlier process saved. Call it before the first {@link #acquire}. It does
+     * not wait for a node.
+     *
+     * @return for each saved key, whether this process holds it now
+     */
+    public List<CompletableFuture<Boolean>> resume() {
+        String prefix = lock.name() + '/';
+        return redlock.saved().stream()
+                .filter(saved -> saved.lock().startsWith(prefix))
+                .map(saved -> resume(saved, saved.lock().substring(prefix.length())))
+                .toList();
+    }
+
+    private CompletableFuture<Boolean> resume(SavedLeases.Entry saved, String stored) {
+        Lock now = lock;
+        CompletableFuture<Boolean> resumed = new CompletableFuture<>();
+        try {
+            Key key = Key.ofStored(stored);
+            KeyNote note = KeyNote.parse(saved.note());
+            Contender contender =
+                    redlock.resume(lockOf(key, saved.leaseDuration()), saved.slot(), new Listener(result -> {
+                        if (!(result instanceof Acquisition.Acquired(var lease))) {
+                            leases.giveUp();
+                            resumed.complete(false);
+                            return null;
+                        }
+                        KeyLease held = new KeyLease(now, key, note, lease, leases);
+                        leases.addResumed(held);
+                        held.watch();
+                        held.resume();
+                        held.change(now);
+                        resumed.complete(true);
+                        return held;
+                    }));
+            if (!leases.reserve()) {
+                throw new IllegalArgumentException("more than " + leases.most() + " keys are saved");
+            }
+            contender.start();
+        } catch (IllegalArgumentException e) {
+            log.atWarn()
+                    .addKeyValue("lock", now.name())
+                    .addKeyValue("key", stored)
+                    .addKeyValue("reason", e.getMessage())
+                    .log("a saved key cannot be resumed; it is free when its lease expires");
+            resumed.complete(false);
+        }
+        return resumed;
     }
 
     private Lock lockOf(Key key, Duration leaseDuration) {
         Lock now = lock;
         return new Lock(
                 now.name() + '/' + key.stored(), leaseDuration, now.lockDelay(), now.maxHold(), now.holders(), false);
+    }
+
+    /** Passes the events of a lease to the key that the result has created. */
+    private static final class Listener implements Contender.Listener {
+        private final Function<Acquisition, @Nullable KeyLease> onResult;
+        private @Nullable KeyLease held;
+
+        Listener(Function<Acquisition, @Nullable KeyLease> onResult) {
+            this.onResult = onResult;
+        }
+
+        @Override
+        public void onResult(Acquisition acquisition) {
+            held = onResult.apply(acquisition);
+        }
+
+        @Override
+        public void onLease(LeaseEvent event) {
+            if (held != null) {
+                held.on(event);
+            }
+        }
     }
 
     /**

@@ -19,6 +19,16 @@ info:
     and beyond that the oldest gives way. In both cases the sidecar closes the connection. If it was waiting for the body, it first
     answers with a problem of status 408 or 503. That call has not run, so you can send it again.
 
+    If only the sidecar restarts, after a crash or for an upgrade, your connections end and new ones are refused for a moment. Every
+    `validForMs` still holds, so work on until it has passed, and repeat your call. The new process resumes before its first answer:
+
+    - Locks and keys keep their `fencingToken`. Keys also keep their `leaseId`, deadline, `requestId` and Dapr's `lockOwner`.
+    - A lease that has expired meanwhile is never resumed. Neither is one of a pod whose sidecar lacks the variable `HOLDFAST_STATE`.
+    - A key of `hold` ends with its stream. The new process releases it when the last `validForMs` has certainly passed.
+    - A key with `autoRenew` that is less than 5 seconds old, and whose `leaseId` you have not used yet, may be unknown to you. Use its
+      `leaseId` or repeat its `requestId` within one `leaseDuration` after the restart, or the key is released.
+    - Calls that waited are forgotten, and so is each `requestId` whose lease had ended.
+
     A copy of a pod by `kubectl debug` takes no lock. Its sidecar answers each call about a lock, a key or a lease with status 503 and a
     problem that says so.
 servers:
@@ -828,8 +838,10 @@ components:
         renewed: {type: boolean}
     Ending:
       type: string
-      enum: [released, expired, lost, max-hold, fewer-holders, abandoned, stopped]
-      description: "Why you do not hold the key any more. `expired`: the application did not renew it in time. `lost`: too few nodes did."
+      enum: [released, expired, lost, max-hold, fewer-holders, abandoned, stopped, restarted]
+      description: |
+        Why you do not hold the key any more. `expired`: the application did not renew it in time. `lost`: too few nodes did.
+        `restarted`: the sidecar restarted, and the key belonged to a stream, or you did not ask for it in time.
     LeaderName:
       type: object
       additionalProperties: false

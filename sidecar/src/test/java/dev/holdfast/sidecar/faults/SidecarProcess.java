@@ -45,9 +45,10 @@ public final class SidecarProcess implements AutoCloseable {
     private final Path directory;
     private final boolean ownDirectory;
     private final int port;
-    private final Process process;
+    private final ProcessBuilder builder;
     private final Path log;
     private final HttpClient client = HttpClient.newHttpClient();
+    private volatile Process process;
     private @Nullable Process starving;
 
     SidecarProcess(String pod, String lock, Duration lease, NodeSet set, List<Endpoint> nodes) throws IOException {
@@ -96,16 +97,25 @@ public final class SidecarProcess implements AutoCloseable {
                 "-Djava.io.tmpdir=/proc/nowhere"));
         command.addAll(options);
         command.addAll(List.of("-cp", classPath, SidecarMain.class.getName()));
-        ProcessBuilder builder =
-                new ProcessBuilder(command).redirectErrorStream(true).redirectOutput(log.toFile());
+        builder = new ProcessBuilder(command).redirectErrorStream(true).redirectOutput(log.toFile());
         builder.environment()
                 .putAll(Map.of(
                         "HOLDFAST_CONFIG", directory.toString(),
                         "HOLDFAST_POD", pod,
                         "HOLDFAST_PORT", Integer.toString(port)));
         builder.environment().putAll(environment);
-        process = builder.start();
-        Runtime.getRuntime().addShutdownHook(new Thread(process::destroyForcibly));
+        process = launch(builder);
+    }
+
+    private static Process launch(ProcessBuilder builder) throws IOException {
+        Process started = builder.start();
+        Runtime.getRuntime().addShutdownHook(new Thread(started::destroyForcibly));
+        return started;
+    }
+
+    /** Starts a process in place of one that has ended, with the same ports and a new log, as a kubelet does. */
+    public void startAgain() throws IOException {
+        process = launch(builder);
     }
 
     /** Sets the pod's annotation {@code resign.holdfast.dev/<lock>}, as the kubelet writes it. */
@@ -166,8 +176,16 @@ public final class SidecarProcess implements AutoCloseable {
     }
 
     /** Sends a GET request to the API. */
-    HttpResponse<String> ask(String path) throws IOException, InterruptedException {
+    public HttpResponse<String> ask(String path) throws IOException, InterruptedException {
         return client.send(HttpRequest.newBuilder(api(path)).build(), HttpResponse.BodyHandlers.ofString());
+    }
+
+    /** Sends a request with a body to the API. */
+    CompletableFuture<HttpResponse<String>> send(String method, String path, String body) {
+        HttpRequest request = HttpRequest.newBuilder(api(path))
+                .method(method, HttpRequest.BodyPublishers.ofString(body))
+                .build();
+        return client.sendAsync(request, HttpResponse.BodyHandlers.ofString());
     }
 
     /** Sends a probe, as the kubelet does. */

@@ -1,0 +1,91 @@
+package dev.holdfast.sidecar;
+
+import dev.holdfast.redlock.Redlock;
+import dev.holdfast.redlock.SavedLeases;
+import dev.holdfast.redlock.election.Election;
+import dev.holdfast.sidecar.metrics.SidecarMetrics;
+import dev.holdfast.sidecar.mutex.Mutex;
+import java.nio.file.Path;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** The leases that outlive this process, so that the next sidecar in this pod resumes them. Thread-safe. */
+final class SavedState {
+
+    private static final Logger log = LoggerFactory.getLogger("state");
+
+    private final Optional<SavedLeases> saved;
+    private final List<Redlock> engines = new CopyOnWriteArrayList<>();
+
+    /** Without a directory, or if it cannot be used, this logs why and saves nothing. */
+    SavedState(Optional<Path> directory) {
+        if (directory.isEmpty()) {
+            log.info("leases are not saved, because HOLDFAST_STATE is not set");
+        }
+        this.saved = directory.flatMap(path -> SavedLeases.open(path, log::warn));
+    }
+
+    boolean isInUse() {
+        return saved.isPresent();
+    }
+
+    /** Saves the leases of a node set. Call it before the engine starts. */
+    void keep(Redlock engine, String uid) {
+        saved.ifPresent(leases -> engines.add(engine.keepIn(leases, uid)));
+    }
+
+    /**
+     * Resumes what the last process left, and forgets the rest. Call it before the API listens, or the first answers
+     * would say that nothing is held. It waits for no node.
+     *
+     * @return the names of the locks that this pod leads
+     */
+    Set<String> resume(List<Election> elections, List<Mutex> mutexes, SidecarMetrics metrics) {
+        int found = 0;
+        for (Redlock engine : engines) {
+            found += engine.saved().size();
+        }
+        Set<String> led = new HashSet<>();
+        if (found > 0) {
+            for (Election election : elections) {
+                if (election.resume().join()) {
+                    led.add(election.lock());
+                    metrics.resumed(election.lock(), 1);
+                }
+            }
+            long keys = 0;
+            for (Mutex mutex : mutexes) {
+                long resumed =
+                        mutex.resume().stream().filter(CompletableFuture::join).count();
+                metrics.resumed(mutex.lock(), resumed);
+                keys += resumed;
+            }
+            log(led, keys, found - led.size() - keys);
+        }
+        engines.forEach(Redlock::dropSaved);
+        return led;
+    }
+
+    private static void log(Set<String> led, long keys, long lapsed) {
+        if (!led.isEmpty() || keys > 0) {
+            log.atInfo()
+                    .addKeyValue("locks", String.join(",", led))
+                    .addKeyValue("keys", keys)
+                    .log("leases resumed");
+        }
+        if (lapsed > 0) {
+            log.atWarn().addKeyValue("leases", lapsed).log("leases ended while no sidecar ran");
+        }
+    }
+
+    /** Renews each lease once more, so that the next process has a whole lease to start. Blocks for half a second at most. */
+    void renew() {
+        engines.stream().map(Redlock::renewAll).toList().forEach(CompletableFuture::join);
+    }
+}

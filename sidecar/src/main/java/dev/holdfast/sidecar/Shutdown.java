@@ -1,0 +1,117 @@
+package dev.holdfast.sidecar;
+
+import dev.holdfast.redlock.Environment;
+import dev.holdfast.redlock.LeaseTiming;
+import dev.holdfast.redlock.Redlock;
+import dev.holdfast.redlock.Tick;
+import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.election.Leadership;
+import dev.holdfast.sidecar.kubernetes.PodConditions;
+import dev.holdfast.sidecar.mutex.Leases;
+import java.time.Duration;
+import java.util.Collection;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * What becomes of the locks and keys after SIGTERM. They stay in this pod if only the sidecar is replaced, and are handed
+ * over otherwise.
+ */
+record Shutdown(
+        Environment environment,
+        List<Election> elections,
+        Leases leases,
+        Collection<Redlock> engines,
+        Optional<PodConditions> conditions,
+        PodEnd end,
+        SavedState state,
+        boolean startsWhenHeld) {
+
+    private static final Logger log = LoggerFactory.getLogger("holdfast");
+
+    /** How long a shutdown waits for the API server, counted from the signal. */
+    private static final Duration CONDITION_PATIENCE = Duration.ofSeconds(1);
+
+    /** How long a shutdown waits for the Redis nodes after the releases. */
+    private static final Duration NODES_PATIENCE = Duration.ofSeconds(2);
+
+    /** How long a restart waits for an election to leave its queue. */
+    private static final Duration QUEUE_PATIENCE = Duration.ofMillis(100);
+
+    /**
+     * Blocks until the process may exit.
+     *
+     * @param signal when SIGTERM arrived
+     */
+    void run(Tick signal) {
+        boolean holds =
+                elections.stream().anyMatch(Shutdown::leads) || !leases.held().isEmpty();
+        if (holds && state.isInUse() && conditions.isPresent() && isTrueInTime(end.isOnlySidecarReplaced(), signal)) {
+            leaveToNextProcess();
+        } else {
+            handOver(signal);
+        }
+    }
+
+    private static boolean leads(Election election) {
+        return election.leadership() instanceof Leadership.Leading;
+    }
+
+    private boolean isTrueInTime(CompletableFuture<Boolean> ofApiServer, Tick signal) {
+        long left = CONDITION_PATIENCE.toNanos() - environment.now().leastSince(signal);
+        return ofApiServer.completeOnTimeout(false, left, TimeUnit.NANOSECONDS).join();
+    }
+
+    /**
+     * Releases nothing, and leaves the conditions of held locks as they are. It closes no engine, because that would end
+     * the saved leases.
+     */
+    private void leaveToNextProcess() {
+        // What this process acquired in its last moment would be without a sidecar, while other pods could work.
+        leases.refuseAll();
+        List<Election> following =
+                elections.stream().filter(election -> !leads(election)).toList();
+        following.forEach(Election::stop);
+        following.forEach(election -> election.await(QUEUE_PATIENCE));
+        state.renew();
+        log.info("only the sidecar is replaced; the next process resumes the leases");
+    }
+
+    /**
+     * Begins to hand over, and reads from the API server whether the application has ended. If it has, this process
+     * releases all locks at once. Otherwise it serves the application until the last promise expires, and the
+     * kubelet has killed the application. If the kubelet kills this process earlier, the leases expire.
+     */
+    private void handOver(Tick signal) {
+        CompletableFuture<Void> killed = new CompletableFuture<>();
+        elections.forEach(election -> election.stop(killed));
+        CompletableFuture<Void> keysEnded = leases.stop();
+        boolean hasEnded =
+                conditions.isPresent() && isTrueInTime(conditions.get().stop(), signal);
+        if (hasEnded) {
+            leases.close();
+            // Each close blocks until the lock is released, so they run in parallel.
+            try (ExecutorService closing = Executors.newVirtualThreadPerTaskExecutor()) {
+                elections.forEach(election -> closing.execute(election::close));
+            }
+        } else {
+            long left = end.untilKilled(startsWhenHeld).toNanos()
+                    - environment.now().leastSince(signal);
+            environment.after(Math.max(left, 0), () -> killed.complete(null));
+            elections.forEach(election -> election.await(LeaseTiming.LONGEST));
+            keysEnded.join();
+        }
+        // Also releases a lock that the nodes granted just as the signal arrived. Otherwise the next holder would wait
+        // for that lease to expire.
+        CompletableFuture.allOf(engines.stream().map(Redlock::drain).toArray(CompletableFuture[]::new))
+                .completeOnTimeout(null, NODES_PATIENCE.toMillis(), TimeUnit.MILLISECONDS)
+                .join();
+        engines.forEach(Redlock::close);
+    }
+}

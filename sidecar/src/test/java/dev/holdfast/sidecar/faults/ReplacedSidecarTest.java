@@ -1,0 +1,152 @@
+package dev.holdfast.sidecar.faults;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import org.junit.jupiter.api.BeforeEach;
+import java.util.ArrayList;
+import dev.holdfast.redlock.redis.RedisCluster;
+import dev.holdfast.sidecar.kubernetes.NeedsApiServer;
+import dev.holdfast.sidecar.kubernetes.TestApiServer;
+import dev.holdfast.sidecar.kubernetes.TestPod;
+import io.fabric8.kubernetes.api.model.Pod;
+import io.fabric8.kubernetes.api.model.PodBuilder;
+import io.vertx.core.json.JsonObject;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** A real sidecar receives SIGTERM, and a real API server tells it whether only its container ends. */
+@Tag("thorough")
+@NeedsApiServer
+@Timeout(120)
+class ReplacedSidecarTest {
+
+    private static final Duration PATIENCE = Duration.ofSeconds(40);
+
+    private RedisCluster cluster;
+    private TestPod pod;
+    private final List<SidecarProcess> sidecars = new ArrayList<>();
+
+    @TempDir
+    private Path state;
+
+    @BeforeEach
+    void startNodesAndPod() throws Exception {
+        cluster = new RedisCluster(3, PATIENCE);
+        pod = new TestPod(TestApiServer.running());
+    }
+
+    /** Returns when the pod's condition shows the lock as held. */
+    private SidecarProcess start(Duration lease, Path directory) throws Exception {
+        TestApiServer server = TestApiServer.running();
+        Map<String, String> environment = new HashMap<>(pod.environment(server.host(), server.port()));
+        environment.put("HOLDFAST_POD_UID", recreateWithSidecar(server));
+        environment.put("HOLDFAST_STATE", directory.toString());
+        SidecarProcess sidecar = new SidecarProcess(
+                "shop-0", "payments", lease, cluster.set(), cluster.set().nodes(), environment, List.of());
+        sidecars.add(sidecar);
+        await().atMost(PATIENCE).until(() -> pod.condition("payments").startsWith("True/"));
+        return sidecar;
+    }
+
+    /** Returns the new uid. The pod also gets a machine, or a deletion would have no grace period. */
+    private String recreateWithSidecar(TestApiServer server) throws IOException {
+        Pod injected = new PodBuilder(pod.resource().get())
+                .editMetadata()
+                .withUid(null)
+                .withResourceVersion(null)
+                .endMetadata()
+                .editSpec()
+                .withNodeName("machine")
+                .addNewInitContainer()
+                .withName("holdfast")
+                .withImage("sidecar")
+                .withRestartPolicy("Always")
+                .endInitContainer()
+                .endSpec()
+                .build();
+        pod.resource().withGracePeriod(0).delete();
+        String token = server.client()
+                .serviceAccounts()
+                .inNamespace(injected.getMetadata().getNamespace())
+                .withName(injected.getSpec().getServiceAccountName())
+                .tokenRequest()
+                .getStatus()
+                .getToken();
+        Files.writeString(pod.directory().resolve("kubernetes/token"), token);
+        return server.client().resource(injected).create().getMetadata().getUid();
+    }
+
+    @AfterEach
+    void stop() {
+        sidecars.forEach(SidecarProcess::close);
+        cluster.close();
+    }
+
+    private void patchImage() {
+        pod.resource().edit(now -> {
+            now.getSpec().getInitContainers().getFirst().setImage("sidecar:next");
+            return now;
+        });
+    }
+
+    @Test
+    void leasesAndConditionOutlastANewImage() throws Exception {
+        SidecarProcess sidecar = start(PATIENCE, state);
+        String held = pod.condition("payments");
+        long token = sidecar.state().orElseThrow().getLong("fencingToken");
+        String key = new JsonObject(sidecar.acquireLater("key", "{}").get().body()).getString("leaseId");
+        try (TestPod.History history = pod.history("payments")) {
+            patchImage();
+
+            assertThat(sidecar.terminate()).isZero();
+
+            assertThat(sidecar.log()).contains("only the sidecar is replaced").doesNotContain("handing over");
+            sidecar.startAgain();
+            JsonObject first = sidecar.await(PATIENCE, _ -> true);
+            assertThat(first.getLong("fencingToken")).isEqualTo(token);
+            assertThat(first.containsKey("handingOver")).isFalse();
+            assertThat(sidecar.leaseLater(key).get().statusCode()).isEqualTo(200);
+
+            // Only the new process can report the end of the term, so it has reached the API server by then.
+            await().during(Duration.ofSeconds(1))
+                    .until(() -> history.entries().stream().allMatch(held::equals));
+            sidecar.resign(new JsonObject().put("fencingToken", token).put("standDown", "1h"));
+            await().atMost(PATIENCE).until(() -> history.entries().getLast().startsWith("False/"));
+            assertThat(history.entries().stream().dropWhile(held::equals))
+                    .allMatch(entry -> entry.startsWith("False/Campaigning"));
+        }
+    }
+
+    /** The pod of a finished Job is not deleted, and has the same image. */
+    @ParameterizedTest
+    @ValueSource(strings = {"same image", "deleted", "unusable state"})
+    void sidecarHandsOverIfNoProcessMayResume(String why) throws Exception {
+        SidecarProcess sidecar = start(Duration.ofSeconds(5), why.equals("unusable state") ? state.resolve("missing") : state);
+        if (!why.equals("same image")) {
+            patchImage();
+        }
+        if (why.equals("deleted")) {
+            pod.resource().withGracePeriod(30).delete();
+        }
+
+        assertThat(sidecar.terminate()).isZero();
+
+        assertThat(sidecar.log()).contains("stopped leading").doesNotContain("only the sidecar is replaced");
+        for (int slot = 0; slot < 3; slot++) {
+            assertThat(cluster.server(slot).heldBy("shop-0")).isEmpty();
+        }
+    }
+}

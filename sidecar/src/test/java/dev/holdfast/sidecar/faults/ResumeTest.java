@@ -1,0 +1,275 @@
+package dev.holdfast.sidecar.faults;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import com.sun.net.httpserver.HttpServer;
+import dev.holdfast.redlock.Acquisition;
+import dev.holdfast.redlock.Lock;
+import dev.holdfast.redlock.Redlock;
+import dev.holdfast.redlock.redis.CutProxy;
+import dev.holdfast.redlock.redis.NodeSet.Endpoint;
+import dev.holdfast.redlock.redis.RedisCluster;
+import dev.holdfast.sidecar.http.EventReader;
+import io.vertx.core.json.JsonObject;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.http.HttpResponse;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** A real sidecar is killed, and the next process finds its state. */
+@Tag("thorough")
+@Timeout(120)
+class ResumeTest {
+
+    /** Longer than a start on a busy machine. */
+    private static final Duration LEASE = Duration.ofSeconds(40);
+
+    private static final Duration PATIENCE = Duration.ofSeconds(40);
+
+    private final List<CutProxy> proxies = new ArrayList<>();
+    private final List<SidecarProcess> sidecars = new ArrayList<>();
+    private RedisCluster cluster;
+
+    @TempDir
+    private Path state;
+
+    @TempDir
+    private Path config;
+
+    @BeforeEach
+    void startNodes() throws Exception {
+        cluster = new RedisCluster(3, LEASE);
+        for (Endpoint node : cluster.set().nodes()) {
+            proxies.add(new CutProxy(node));
+        }
+    }
+
+    @AfterEach
+    void stop() throws Exception {
+        sidecars.forEach(SidecarProcess::close);
+        for (CutProxy proxy : proxies) {
+            proxy.close();
+        }
+        cluster.close();
+    }
+
+    private List<Endpoint> nodes() {
+        return proxies.stream().map(CutProxy::endpoint).toList();
+    }
+
+    private JsonObject leader(String lock) {
+        return SidecarProcess.config(lock, "Leader", LEASE, cluster.set(), nodes());
+    }
+
+    private void write(JsonObject lock) throws IOException {
+        Path locks = Files.createDirectories(config.resolve("locks"));
+        Files.writeString(locks.resolve(lock.getString("lock") + ".json"), lock.encode());
+    }
+
+    private SidecarProcess start(Duration lease, Map<String, String> more) throws IOException {
+        Map<String, String> environment =
+                new HashMap<>(Map.of("HOLDFAST_STATE", state.toString(), "HOLDFAST_CONFIG", config.toString()));
+        environment.putAll(more);
+        sidecars.add(new SidecarProcess("pod-a", "payments", lease, cluster.set(), nodes(), environment, List.of()));
+        return sidecars.getLast();
+    }
+
+    private static long awaitToken(SidecarProcess sidecar) throws Exception {
+        return sidecar.await(PATIENCE, now -> now.getBoolean("held")).getLong("fencingToken");
+    }
+
+    private static JsonObject firstAnswer(SidecarProcess sidecar) throws Exception {
+        return sidecar.await(PATIENCE, _ -> true);
+    }
+
+    private static JsonObject answer(int status, CompletableFuture<HttpResponse<String>> call) throws Exception {
+        HttpResponse<String> response = call.get(PATIENCE.toSeconds(), TimeUnit.SECONDS);
+        assertThat(response.statusCode()).as(response.body()).isEqualTo(status);
+        return new JsonObject(response.body());
+    }
+
+    private static JsonObject dapr(SidecarProcess sidecar, String call, String owner) throws Exception {
+        JsonObject body = new JsonObject()
+                .put("resourceId", "dapr")
+                .put("lockOwner", owner)
+                .put("expiryInSeconds", LEASE.toSeconds());
+        return answer(200, sidecar.send("POST", "/v1.0-alpha1/" + call + "/orders", body.encode()));
+    }
+
+    @Test
+    void firstAnswersAfterAKillShowTheSameLeases() throws Exception {
+        SidecarProcess sidecar = start(LEASE, Map.of());
+        long token = awaitToken(sidecar);
+        String request = "{\"requestId\":\"r-1\",\"wait\":\"5s\"}";
+        JsonObject key = answer(201, sidecar.acquireLater("a%20b+c%2Fd", request));
+        JsonObject before = answer(200, sidecar.leaseLater(key.getString("leaseId")));
+        String released = answer(201, sidecar.acquireLater("released", "{}")).getString("leaseId");
+        assertThat(sidecar.releaseLater(released).get().statusCode()).isEqualTo(204);
+        assertThat(dapr(sidecar, "lock", "me").getBoolean("success")).isTrue();
+        String ofStream;
+        try (EventReader stream = sidecar.hold("stream")) {
+            ofStream = stream.next().data().getString("leaseId");
+            sidecar.kill();
+        }
+
+        proxies.forEach(CutProxy::swallow); // The resumption must not need a node.
+        sidecar.startAgain();
+
+        JsonObject first = firstAnswer(sidecar);
+        assertThat(first.getLong("fencingToken")).as(sidecar.log()).isEqualTo(token);
+        assertThat(first.containsKey("handingOver")).isFalse();
+        JsonObject after = answer(200, sidecar.leaseLater(key.getString("leaseId")));
+        assertThat(after.getLong("validForMs")).isLessThan(before.getLong("validForMs"));
+        assertThat(after.put("validForMs", 0)).isEqualTo(before.put("validForMs", 0));
+        proxies.forEach(CutProxy::heal);
+        assertThat(answer(200, sidecar.acquireLater("a%20b+c%2Fd", request)).getString("leaseId"))
+                .isEqualTo(key.getString("leaseId"));
+        answer(410, sidecar.leaseLater(released));
+        assertThat(answer(410, sidecar.leaseLater(ofStream)).getString("reason"))
+                .isEqualTo("restarted");
+        String renew = "/v1/leases/" + key.getString("leaseId") + "/renew";
+        await().atMost(PATIENCE)
+                .until(() -> answer(200, sidecar.send("POST", renew, "{}")).getBoolean("renewed"));
+        assertThat(dapr(sidecar, "unlock", "another").getInteger("status")).isEqualTo(2);
+        assertThat(dapr(sidecar, "unlock", "me").getInteger("status")).isZero();
+        assertThat(sidecar.metrics())
+                .contains("holdfast_lock_leases_resumed_total{lock=\"payments\"} 1")
+                .contains("holdfast_lock_leases_resumed_total{lock=\"orders\"} 3");
+        assertThat(sidecar.log()).contains("leases resumed").doesNotContain(key.getString("leaseId"));
+    }
+
+    @Test
+    void lapsedLeasesAreNotRevived() throws Exception {
+        Duration lease = Duration.ofSeconds(2);
+        SidecarProcess sidecar = start(lease, Map.of());
+        long token = awaitToken(sidecar);
+        String request = "{\"autoRenew\":true,\"requestId\":\"r-1\"}";
+        JsonObject key = answer(201, sidecar.acquireLater("key", request));
+        sidecar.kill();
+        try (Redlock other = cluster.client("pod-b")) {
+            assertThat(tokenOf(other.acquire(Lock.named("payments", LEASE), PATIENCE)))
+                    .isGreaterThan(token);
+            assertThat(tokenOf(other.acquire(Lock.key("orders/key", LEASE), PATIENCE)))
+                    .isGreaterThan(key.getLong("fencingToken"));
+
+            sidecar.startAgain();
+
+            assertThat(firstAnswer(sidecar).getBoolean("held")).isFalse();
+            answer(410, sidecar.leaseLater(key.getString("leaseId")));
+            sidecar.await(PATIENCE, now -> TwoSidecars.holderIs(now, "pod-b"));
+            answer(409, sidecar.acquireLater("key", request));
+            assertThat(sidecar.metrics()).doesNotContainPattern("leases_resumed_total\\{.*} [1-9]");
+        }
+    }
+
+    private static long tokenOf(Acquisition acquired) {
+        return ((Acquisition.Acquired) acquired).lease().fencingToken();
+    }
+
+    @Test
+    void releaseWithKeepForIsFinishedAfterAKill() throws Exception {
+        SidecarProcess sidecar = start(LEASE, Map.of());
+        awaitToken(sidecar);
+        String id = answer(201, sidecar.acquireLater("job", "{}")).getString("leaseId");
+        proxies.forEach(CutProxy::swallow);
+        answer(503, sidecar.send("DELETE", "/v1/leases/" + id + "?keepFor=1h", ""));
+        sidecar.kill();
+        proxies.forEach(CutProxy::heal);
+        try (Redlock other = cluster.client("pod-b")) {
+            Lock job = Lock.key("orders/job", LEASE);
+            assertThat(other.inspect(job, 0).get()).isInstanceOf(Redlock.Inspection.HeldBy.class);
+
+            sidecar.startAgain();
+
+            firstAnswer(sidecar);
+            answer(410, sidecar.leaseLater(id));
+            await().atMost(PATIENCE).until(() -> other.inspect(job, 0).get() instanceof Redlock.Inspection.Kept);
+            assertThat(answer(409, sidecar.acquireLater("job", "{}")).getLong("keptForMs"))
+                    .isGreaterThan(Duration.ofMinutes(55).toMillis());
+        }
+    }
+
+    @Test
+    void secondProcessOnTheSameFolderResumesNothingAndSpoilsNothing() throws Exception {
+        SidecarProcess first = start(LEASE, Map.of());
+        long token = awaitToken(first);
+        String id = answer(201, first.acquireLater("key", "{}")).getString("leaseId");
+
+        SidecarProcess second = start(LEASE, Map.of());
+
+        assertThat(firstAnswer(second).getBoolean("held")).isFalse();
+        answer(410, second.leaseLater(id));
+        assertThat(second.log()).containsOnlyOnce("leases are not saved");
+        second.kill();
+        first.kill();
+        first.startAgain();
+        assertThat(firstAnswer(first).getLong("fencingToken")).isEqualTo(token);
+        answer(200, first.leaseLater(id));
+    }
+
+    @Test
+    void resumedLeaderHandsOverOnlyWhenItsHealthCheckHasFailedOftenEnough() throws Exception {
+        AtomicInteger status = new AtomicInteger(200);
+        AtomicInteger failures = new AtomicInteger();
+        HttpServer application = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+        application.createContext("/", call -> {
+            int now = status.get();
+            failures.addAndGet(now == 200 ? 0 : 1);
+            call.sendResponseHeaders(now, -1);
+            call.close();
+        });
+        application.start();
+        try {
+            JsonObject health = new JsonObject()
+                    .put("path", "/")
+                    .put("port", application.getAddress().getPort())
+                    .put("period", "200ms")
+                    .put("failureThreshold", 10);
+            write(leader("payments").put("appHealth", health));
+            SidecarProcess sidecar = start(LEASE, Map.of());
+            long token = awaitToken(sidecar);
+            sidecar.kill();
+            status.set(503);
+
+            sidecar.startAgain();
+
+            JsonObject leaving = sidecar.await(PATIENCE, now -> now.containsKey("handingOver"));
+            assertThat(failures).hasValueGreaterThanOrEqualTo(10);
+            assertThat(leaving.getLong("fencingToken")).isEqualTo(token);
+        } finally {
+            application.stop(0);
+        }
+    }
+
+    @Test
+    void podThatStartsWhenHeldKeepsAllItsLocks() throws Exception {
+        write(leader("accounts"));
+        SidecarProcess sidecar = start(LEASE, Map.of("HOLDFAST_START", "WhenHeld"));
+        long token = awaitToken(sidecar);
+        sidecar.kill();
+
+        sidecar.startAgain();
+
+        sidecar.await(PATIENCE, now -> now.getJsonObject("quorum").getInteger("reachable") == 3);
+        assertThat(firstAnswer(sidecar).getLong("fencingToken")).isEqualTo(token);
+        assertThat(sidecar.probe("/startupz").statusCode()).isEqualTo(200);
+        assertThat(sidecar.log()).doesNotContain("handing over");
+    }
+}

@@ -1,0 +1,80 @@
+package dev.holdfast.sidecar.mutex;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.holdfast.redlock.Contender;
+import dev.holdfast.redlock.Tick;
+import dev.holdfast.sidecar.mutex.KeyLease.Ending;
+import dev.holdfast.sidecar.mutex.Mutex.Terms;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** What one version of the sidecar saves, another one reads. */
+class KeyNoteTest {
+
+    private static final String ID = "AAAAAAAAAAAAAAAAAAAA-_";
+    private static final String DIGEST = "0123456789abcdef0123456789abcdef";
+
+    /** Every later version must read this text. */
+    private static final String VERSION_1 = "version=1 id=" + ID + " asked=PT10S patience=PT5S autoRenew=true"
+            + " caller=REQUEST digest=" + DIGEST + " since=1798252000123 lease=PT30S renewedAt=3,2,-1"
+            + " known=false leaving=MAX_HOLD";
+
+    private static final KeyNote NOTE = new KeyNote(
+            ID,
+            new Terms(Duration.ofSeconds(10), Duration.ofSeconds(5), true),
+            new Caller(Caller.Kind.REQUEST, DIGEST),
+            Instant.ofEpochMilli(1_798_252_000_123L),
+            Duration.ofSeconds(30),
+            new Tick(3, 2, -1),
+            false,
+            Optional.of(Ending.MAX_HOLD));
+
+    @Test
+    void formatStays() {
+        assertThat(NOTE.text()).isEqualTo(VERSION_1);
+        assertThat(KeyNote.parse(VERSION_1)).isEqualTo(NOTE);
+    }
+
+    @Test
+    void fieldsOfALaterVersionAreIgnored() {
+        assertThat(KeyNote.parse(VERSION_1 + " later=a=b")).isEqualTo(NOTE);
+    }
+
+    @Test
+    void emptyFieldsAndTheWaitForAVanishedHolderSurvive() {
+        Terms terms = new Terms(Duration.ofMillis(100), Contender.WHILE_VANISHED, false);
+        KeyNote note = new KeyNote(
+                ID, terms, Caller.PLAIN, Instant.EPOCH, terms.leaseDuration(), Tick.of(0), true, Optional.empty());
+
+        assertThat(KeyNote.parse(note.text())).isEqualTo(note);
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "version=1, version=2",
+        "lease=PT30S, lease=30",
+        "renewedAt=3, renewedAt=",
+        "known=false, ''",
+        "caller=REQUEST, caller=LATER",
+        "digest=0, digest=",
+        "leaving=MAX_HOLD, leaving=LATER"
+    })
+    void noteThatThisVersionDoesNotUnderstandIsRefused(String field, String instead) {
+        assertThatThrownBy(() -> KeyNote.parse(VERSION_1.replace(field, instead)))
+                .isInstanceOf(IllegalArgumentException.class)
+                .hasMessageNotContaining(ID);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"order-7", "a+b c", "100%25", "a/b#1", "größe ☃"})
+    void keyIsReadFromItsNameOnTheNodes(String text) {
+        assertThat(Key.ofStored(new Key(text).stored()).text()).isEqualTo(text);
+    }
+}

@@ -1,0 +1,160 @@
+package dev.holdfast.sidecar.mutex;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.holdfast.redlock.Acquisition;
+import dev.holdfast.redlock.Lock;
+import dev.holdfast.redlock.Redlock;
+import dev.holdfast.redlock.RedlockObserver;
+import dev.holdfast.redlock.SavedLeases;
+import dev.holdfast.redlock.SystemEnvironment;
+import dev.holdfast.redlock.redis.RedisCluster;
+import dev.holdfast.sidecar.mutex.KeyLease.Ending;
+import dev.holdfast.sidecar.mutex.Mutex.Outcome;
+import dev.holdfast.sidecar.mutex.Mutex.Terms;
+import java.nio.file.Path;
+import java.time.Clock;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Which keys the next process keeps, and when it releases the others. Uses real nodes. */
+@Timeout(60)
+class ResumedKeysTest {
+
+    private static final Duration LEASE = Duration.ofSeconds(2);
+    private static final Duration PATIENCE = Duration.ofSeconds(20);
+    private static final Terms AUTO = new Terms(LEASE, PATIENCE, true);
+
+    private final SystemEnvironment environment = new SystemEnvironment();
+    private RedisCluster cluster;
+    private Redlock redlock;
+    private Leases leases;
+    private Mutex mutex;
+    private SavedLeases saved;
+
+    @TempDir
+    private Path folder;
+
+    @BeforeEach
+    void startNodes() throws Exception {
+        cluster = new RedisCluster(3, PATIENCE);
+        start();
+    }
+
+    @AfterEach
+    void stop() {
+        redlock.close();
+        saved.close();
+        cluster.close();
+    }
+
+    private void start() {
+        saved = SavedLeases.open(folder).orElseThrow();
+        redlock = cluster.set().open("pod-a", environment, new RedlockObserver() {});
+        redlock.keepIn(saved, cluster.set().uid());
+        leases = new Leases(environment, Clock.systemUTC(), (_, _) -> {});
+        mutex = new Mutex(redlock, Lock.named("orders", LEASE), leases);
+        mutex.resume().forEach(CompletableFuture::join);
+        redlock.dropSaved();
+        redlock.start();
+    }
+
+    private void restart() {
+        saved.close();
+        redlock.close();
+        start();
+    }
+
+    private KeyLease acquire(String key, Terms terms, Caller caller) {
+        KeyLease lease =
+                ((Outcome.Acquired) mutex.acquire(new Key(key), terms, caller).join()).lease();
+        lease.report();
+        return lease;
+    }
+
+    private KeyLease resumed(KeyLease before) {
+        return leases.held().stream()
+                .filter(lease -> lease.id().equals(before.id()))
+                .findAny()
+                .orElseThrow();
+    }
+
+    @Test
+    void keyThatRenewsItselfStaysOnlyIfItsCallerKnowsIt() throws Exception {
+        KeyLease known = acquire("known", AUTO, Caller.PLAIN);
+        known.confirm();
+        KeyLease askedFor = acquire("asked-for", AUTO, Caller.PLAIN);
+        KeyLease repeated = acquire("repeated", AUTO, Caller.PLAIN);
+        KeyLease unreadTwice = acquire("unread-twice", AUTO, Caller.PLAIN);
+        KeyLease unread = acquire("unread", AUTO, Caller.PLAIN);
+
+        restart();
+
+        List<KeyLease> unknown = List.of(resumed(unread), resumed(unreadTwice));
+        resumed(askedFor).confirm();
+        resumed(repeated).report();
+        resumed(unreadTwice).report().run();
+        assertThat(resumed(unreadTwice).ending())
+                .as("the first answer may have been read")
+                .isEmpty();
+        for (KeyLease lease : unknown) {
+            lease.ended().get();
+            assertThat(lease.ending()).hasValue(Ending.RESTARTED);
+            assertThat(lease.givenBack()).isDone();
+        }
+        assertThat(leases.held())
+                .allMatch(lease -> lease.promise().compareTo(LEASE.dividedBy(4)) > 0)
+                .extracting(lease -> lease.key().text())
+                .containsExactlyInAnyOrder("known", "asked-for", "repeated");
+    }
+
+    @Test
+    void keyOfAStreamIsReleasedAfterItsLastPromise() throws Exception {
+        KeyLease before = acquire("stream", AUTO, Caller.STREAM);
+        long promised = System.nanoTime() + before.promise().toNanos();
+
+        restart();
+
+        KeyLease orphan = resumed(before);
+        assertThat(leases.find(before.id())).isEmpty();
+        assertThat(leases.ending(before.id())).hasValue(Ending.RESTARTED);
+        try (Redlock other = cluster.client("pod-b")) {
+            assertThat(other.acquire(Lock.key("orders/stream", LEASE), PATIENCE))
+                    .isInstanceOf(Acquisition.Acquired.class);
+        }
+        assertThat(System.nanoTime() - promised).isPositive();
+        assertThat(orphan.ending()).hasValue(Ending.RESTARTED);
+    }
+
+    @Test
+    void deadlineOfTheApplicationIsThatOfItsLastRenewal() throws Exception {
+        KeyLease before = acquire("key", new Terms(PATIENCE, PATIENCE, false), Caller.PLAIN);
+        before.renew(Optional.of(LEASE)).get();
+        Duration left = before.validFor();
+
+        restart();
+
+        assertThat(resumed(before).validFor()).isPositive().isLessThan(left);
+    }
+
+    @Test
+    void handOverGoesOn() throws Exception {
+        KeyLease before = acquire("key", AUTO, Caller.PLAIN);
+        before.confirm();
+        before.promise();
+        before.handOver(Ending.ABANDONED);
+
+        restart();
+
+        KeyLease after = resumed(before);
+        after.ended().get();
+        assertThat(after.ending()).hasValue(Ending.ABANDONED);
+    }
+}
