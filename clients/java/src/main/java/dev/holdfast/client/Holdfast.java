@@ -31,12 +31,12 @@ import java.util.function.Supplier;
 public final class Holdfast implements AutoCloseable {
 
     private static final Logger LOG = System.getLogger(Holdfast.class.getName());
-    private static final Duration PATIENCE = Duration.ofSeconds(10);
+    static final Duration PATIENCE = Duration.ofSeconds(10);
     private static final Duration LONGEST_WAIT = Duration.ofMinutes(5);
     private static final Duration LONGEST_ANSWER = Duration.ofSeconds(30);
     private static final Duration SHORTEST_KEPT = Duration.ofSeconds(1);
     private static final Duration LONGEST_KEPT = Duration.ofHours(24);
-    private static final Duration RETRY = Duration.ofMillis(200);
+    static final Duration RETRY = Duration.ofMillis(200);
 
     private final Sidecar sidecar;
     private final ScheduledThreadPoolExecutor timer;
@@ -102,15 +102,21 @@ public final class Holdfast implements AutoCloseable {
      */
     public Optional<Lease> acquire(String lock, String key, Duration wait) throws InterruptedException {
         long begun = System.nanoTime();
-        Supplier<Wait> next = () -> wait.isZero() ? Wait.FOR_VANISHED : Wait.atMost(left(wait, begun));
         do {
-            Reply reply = ask(lock, () -> sidecar.acquire(lock, key, next.get()), wait);
+            Reply reply = wait.isZero()
+                    ? acquireIfVanished(lock, key)
+                    : ask(lock, () -> sidecar.acquire(lock, key, Wait.atMost(left(wait, begun))), wait);
             Optional<Lease> lease = lease(lock, nameOf(lock, key), reply);
             if (lease.isPresent()) {
                 return lease;
             }
         } while (!left(wait, begun).isZero());
         return Optional.empty();
+    }
+
+    private Reply acquireIfVanished(String lock, String key) throws InterruptedException {
+        Wait forAllRetries = Wait.forVanished();
+        return ask(lock, () -> sidecar.acquire(lock, key, forAllRetries), Duration.ZERO);
     }
 
     /** Returns the rest of a wait, but at most what one request can wait. */
@@ -139,7 +145,7 @@ public final class Holdfast implements AutoCloseable {
             throws E, InterruptedException {
         check(keepFor);
         while (true) {
-            Reply reply = ask(lock, () -> sidecar.acquire(lock, key, Wait.FOR_VANISHED), Duration.ZERO);
+            Reply reply = acquireIfVanished(lock, key);
             Optional<Lease> acquired = lease(lock, nameOf(lock, key), reply);
             if (acquired.isPresent()) {
                 try (Lease lease = acquired.get()) {

@@ -52,7 +52,7 @@ final class HttpSidecar implements Sidecar {
     @Override
     public CompletableFuture<Answer> acquire(String lock, String key, Wait wait) {
         String terms = wait.onlyForVanished()
-                ? "{\"waitFor\":\"vanished\"}"
+                ? "{\"waitFor\":\"vanished\",\"requestId\":\"" + wait.requestId() + "\"}"
                 : "{\"wait\":\"" + wait.longest().toMillis() + "ms\"}";
         HttpRequest.Builder request = post(locks(lock) + "/keys/" + encoded(key) + "/acquire", terms);
         // After a holder has vanished, the sidecar waits for its lease and for lockDelay, even if the caller's wait is

@@ -127,7 +127,10 @@ public final class Lease implements AutoCloseable {
         return lost.thenApplyAsync(reason -> reason, next -> new Thread(next, "holdfast-lost").start());
     }
 
-    /** Releases the lease. Returns when another process can acquire it, or when it has expired. */
+    /**
+     * Releases the lease. Returns when another process can acquire it, or when it has expired. If the sidecar does not
+     * answer, this retries for ten seconds at most.
+     */
     @Override
     public void close() {
         release(Duration.ZERO);
@@ -151,12 +154,10 @@ public final class Lease implements AutoCloseable {
         stopListening.run();
         cancel(nextRenewal);
         cancel(nextCheck);
-        long left = deadline - System.nanoTime();
-        if (left <= 0) {
-            return false;
-        }
-        // Tries twice, because the sidecar may have closed an idle connection.
-        for (int tries = 0; tries < 2; tries++) {
+        // A sidecar that restarts resumes the lease, so it must still learn of the release and of keepFor.
+        long begun = System.nanoTime();
+        Duration pause = Duration.ZERO; // At first the sidecar may only have closed an idle connection.
+        for (long left = deadline - begun; left > 0; left = deadline - System.nanoTime()) {
             try {
                 // An interrupt does not end join, because an interrupted thread must release its lease too.
                 sidecar.release(lock, first, keepFor)
@@ -164,14 +165,18 @@ public final class Lease implements AutoCloseable {
                         .join();
                 return true;
             } catch (CompletionException e) {
-                LOG.log(
-                        Level.DEBUG,
-                        () -> name + " could not be released, so it stays held until its lease expires",
-                        e);
-                if (!(e.getCause() instanceof IOException)) {
+                if (!(e.getCause() instanceof IOException) || System.nanoTime() - begun > Holdfast.PATIENCE.toNanos()) {
+                    LOG.log(
+                            Level.DEBUG,
+                            () -> name + " could not be released, so it stays held until its lease expires",
+                            e);
                     return false;
                 }
             }
+            new CompletableFuture<Boolean>()
+                    .completeOnTimeout(true, pause.toNanos(), TimeUnit.NANOSECONDS)
+                    .join();
+            pause = Holdfast.RETRY;
         }
         return false;
     }

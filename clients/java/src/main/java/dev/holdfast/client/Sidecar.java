@@ -3,6 +3,7 @@ package dev.holdfast.client;
 import dev.holdfast.client.Sidecar.Answer.Held;
 import java.time.Duration;
 import java.util.Map;
+import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 
 /**
@@ -36,13 +37,21 @@ interface Sidecar {
      *
      * @param longest the longest wait, from zero to five minutes
      * @param onlyForVanished whether to wait only until the holder renews the key, or its lease expires
+     * @param requestId the same for each retry of a call; empty if its retries wait for different times, which the
+     *     sidecar refuses under one id
      */
-    record Wait(Duration longest, boolean onlyForVanished) {
+    record Wait(Duration longest, boolean onlyForVanished, String requestId) {
 
-        static final Wait FOR_VANISHED = new Wait(Duration.ZERO, true);
+        /**
+         * Use the result for all retries of one call. A sidecar that restarts may resume a key whose answer never
+         * arrived. Without the id, a retry would take that key for the one of another process.
+         */
+        static Wait forVanished() {
+            return new Wait(Duration.ZERO, true, UUID.randomUUID().toString());
+        }
 
         static Wait atMost(Duration longest) {
-            return new Wait(longest, false);
+            return new Wait(longest, false, "");
         }
     }
 

@@ -2,6 +2,7 @@ package dev.holdfast.client;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.redlock.redis.RedisCluster;
 import dev.holdfast.sidecar.faults.SidecarProcess;
@@ -18,6 +19,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -191,6 +193,37 @@ class FaultsTest {
         try (SidecarProcess again = sidecar("pod-a", LEASE, Map.of("HOLDFAST_PORT", port))) {
             assertThat(waiting.get()).as(again.log()).isTrue();
         }
+    }
+
+    @Test
+    void workGoesOnAndIsRecordedAsDoneWhileTheSidecarRestarts(@TempDir Path state) throws Exception {
+        a.kill();
+        b.kill();
+        Duration length = Duration.ofSeconds(15);
+        try (SidecarProcess c = sidecar("pod-c", length, Map.of("HOLDFAST_STATE", state.toString()));
+                Holdfast third = Holdfast.connect(URI.create(c.base()));
+                Lease key = third.acquire("orders", "order-12", LONG).orElseThrow()) {
+            AtomicInteger terms = new AtomicInteger();
+            third.leader("reports").run(leadership -> {
+                assertThat(terms.incrementAndGet()).isOne();
+                assertThat(third.once("orders", "migrate", LONG, lease -> {
+                            c.kill();
+                            c.startAgain(); // It does not listen yet when the client releases the key.
+                        }))
+                        .isTrue();
+                assertThat(c.ask("/v1/locks/orders/keys/migrate").body()).containsPattern("\"keptForMs\":[1-9]");
+
+                // Only an answer of the new process moves these deadlines.
+                for (Lease lease : List.of(leadership, key)) {
+                    long later = deadline(lease) + Duration.ofMillis(100).toNanos();
+                    await().atMost(LONG).until(() -> lease.isHeld() && deadline(lease) - later > 0);
+                }
+            });
+        }
+    }
+
+    private static long deadline(Lease lease) {
+        return System.nanoTime() + lease.validFor().toNanos();
     }
 
     @Test

@@ -142,6 +142,24 @@ class HoldfastTest {
         assertThat(waits).hasSize(3).last().isEqualTo(Duration.ZERO);
     }
 
+    /** The sidecar may have acquired the key before it died, and then it resumes that key. */
+    @Test
+    void retriesOfOneCallShareTheirRequestId() throws Exception {
+        List<String> ids = new ArrayList<>();
+        Holdfast holdfast = client((method, arguments) -> {
+            ids.add(((Wait) arguments[2]).requestId());
+            return ids.size() == 1
+                    ? CompletableFuture.failedFuture(new IOException("connection reset"))
+                    : CompletableFuture.completedFuture(new NotHeld("another pod holds it", false));
+        });
+
+        holdfast.acquire("orders", "order-7", Duration.ZERO);
+        holdfast.acquire("orders", "order-7", Duration.ZERO);
+
+        assertThat(ids).hasSize(3).doesNotContain("");
+        assertThat(ids.get(1)).isEqualTo(ids.get(0)).isNotEqualTo(ids.get(2));
+    }
+
     /** The first answer is short if the application restarts while too few nodes renew its lease. */
     @Test
     void shortFirstPromiseDoesNotShortenTheNextPeriods() throws Exception {
