@@ -33,6 +33,7 @@ final class Applications implements AutoCloseable {
     private final FencedLists lists;
     private final List<Pod> pods;
     private final Duration lease;
+    private final Duration longLease;
     private final Random seeds;
     private final ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor();
     private final Queue<Future<?>> running = new ConcurrentLinkedQueue<>();
@@ -44,22 +45,23 @@ final class Applications implements AutoCloseable {
         void once(Random random) throws IOException, InterruptedException;
     }
 
-    Applications(History history, List<Pod> pods, Duration lease, long seed) {
+    Applications(History history, List<Pod> pods, Duration lease, Duration longLease, long seed) {
         this.history = history;
         this.caller = new Caller(history);
         this.lists = new FencedLists(history);
         this.pods = pods;
         this.lease = lease;
+        this.longLease = longLease;
         this.seeds = new Random(seed);
     }
 
     void start() {
         for (Pod pod : pods) {
-            for (String lock : List.of("boss", Pod.SHIFT, "crew")) {
+            for (String lock : List.of("boss", Pod.SHIFT, "crew", Pod.STEADY)) {
                 repeat(random -> lead(pod, lock, random));
                 repeat(random -> follow(pod, lock, random));
             }
-            for (String lock : List.of("tasks", "rooms")) {
+            for (String lock : List.of("tasks", "rooms", Pod.SLOW)) {
                 repeat(random -> take(pod, lock, "a", random));
                 repeat(random -> hold(pod, lock, "b", random));
             }
@@ -145,10 +147,11 @@ final class Applications implements AutoCloseable {
     private void take(Pod pod, String lock, String key, Random random) throws IOException, InterruptedException {
         // If the sidecar renews the key of a dead application, only maxHold frees the key.
         boolean autoRenew = lock.equals("tasks") && random.nextBoolean();
+        Duration length = lock.equals(Pod.SLOW) ? longLease : lease;
         JsonObject terms = new JsonObject()
                 .put("autoRenew", autoRenew)
                 .put("requestId", "r" + number.incrementAndGet())
-                .put("leaseDuration", lease.toMillis() - random.nextInt(400) + "ms");
+                .put("leaseDuration", length.toMillis() - random.nextInt(400) + "ms");
         if (random.nextInt(3) > 0) {
             terms.put("wait", "1s");
         } else {
@@ -164,7 +167,7 @@ final class Applications implements AutoCloseable {
         caller.recordLease(client, lock + "/" + key, taken);
         try {
             for (int i = random.nextInt(5); i > 0; i--) {
-                Answer kept = autoRenew ? caller.get(pod, path) : caller.post(pod, path + "/renew", new JsonObject());
+                Answer kept = renew(pod, path, autoRenew, length);
                 if (!caller.recordLease(client, lock + "/" + key, kept)) {
                     break;
                 }
@@ -176,6 +179,22 @@ final class Applications implements AutoCloseable {
                 history.add(new History.Forgotten(held, history.now()));
             } else {
                 release(pod, lock + "/" + key, taken);
+            }
+        }
+    }
+
+    /** Tries for one lease, because a sidecar that restarts may resume the key. */
+    private Answer renew(Pod pod, String path, boolean autoRenew, Duration length)
+            throws IOException, InterruptedException {
+        long latest = history.now() + length.toNanos();
+        while (true) {
+            try {
+                return autoRenew ? caller.get(pod, path) : caller.post(pod, path + "/renew", new JsonObject());
+            } catch (IOException e) {
+                if (history.now() > latest) {
+                    throw e;
+                }
+                Thread.sleep(50);
             }
         }
     }

@@ -32,6 +32,7 @@ import org.junit.jupiter.api.io.TempDir;
 class HistoryTest {
 
     private static final Duration LEASE = Duration.ofSeconds(1);
+    private static final Duration LONG_LEASE = Duration.ofSeconds(7);
     private static final Duration DELAY = Duration.ofMillis(500);
     private static final Duration HOLD = Duration.ofSeconds(2);
 
@@ -47,7 +48,11 @@ class HistoryTest {
             "crew",
             new Terms("Leader", LEASE, Duration.ZERO, HOLD, 2),
             "tools",
-            new Terms("Mutex", LEASE, Duration.ZERO, Duration.ZERO, 2));
+            new Terms("Mutex", LEASE, Duration.ZERO, Duration.ZERO, 2),
+            Pod.STEADY,
+            new Terms("Leader", LONG_LEASE, Duration.ZERO, Duration.ZERO, 1),
+            Pod.SLOW,
+            new Terms("Mutex", LONG_LEASE, Duration.ZERO, Duration.ZERO, 1));
 
     @TempDir
     private Path directory;
@@ -80,15 +85,21 @@ class HistoryTest {
 
     private void run(History history, long... seeds) throws Exception {
         List<Pod> pods = new ArrayList<>();
-        try (RedisCluster cluster = new RedisCluster(3, LEASE)) {
+        try (RedisCluster cluster = new RedisCluster(3, LEASE);
+                RedisCluster ofLongLeases = new RedisCluster(1, LONG_LEASE)) {
             for (String name : List.of("pod-0", "pod-1", "pod-2")) {
-                pods.add(new Pod(name, cluster.set(), directory.resolve(name), LOCKS));
+                pods.add(new Pod(name, cluster.set(), ofLongLeases.set(), directory.resolve(name), LOCKS));
             }
-            try (Applications applications = new Applications(history, pods, LEASE, seeds[0])) {
+            try (Applications applications = new Applications(history, pods, LEASE, LONG_LEASE, seeds[0])) {
                 applications.start();
                 Nemesis nemesis = new Nemesis(history, pods, cluster, MODE);
                 for (long seed : seeds) {
                     nemesis.run(seed, Duration.ofSeconds(Long.getLong("history.seconds", 0)));
+                }
+                if (MODE != Mode.HANDOVERS) {
+                    assertThat(nemesis.restartAHolder(LONG_LEASE))
+                            .as("a sidecar that is back in time resumes")
+                            .isTrue();
                 }
                 applications.calmDown();
                 history.add(new History.Calm(history.now()));
@@ -102,7 +113,7 @@ class HistoryTest {
     }
 
     private static void awaitThatAllLocksAreHeldAgain(History history) throws InterruptedException {
-        long latest = history.now() + LEASE.plus(DELAY).plus(Checker.PATIENCE).toNanos();
+        long latest = history.now() + LONG_LEASE.plus(Checker.PATIENCE).toNanos();
         while (history.now() < latest
                 && !Checker.notHeldYet(LOCKS, history.events()).isEmpty()) {
             Thread.sleep(100);

@@ -108,6 +108,29 @@ final class Nemesis {
         allNodesVote(); // A sidecar that was restarted may still be starting.
     }
 
+    /**
+     * Kills the holder of the long lease and restarts it at once, because the other restarts may all meet pods that hold
+     * nothing. Tries again if the application has just resigned.
+     *
+     * @return false if the sidecar was back within half that lease each time, but resumed nothing
+     */
+    boolean restartAHolder(Duration longLease) throws IOException, InterruptedException {
+        for (int tries = 0; tries < 3; tries++) {
+            Pod pod = await(Pod::leadsSteadily).orElse(pods.getFirst());
+            long at = history.now();
+            pod.sidecar().kill();
+            pod.restart();
+            await(_ -> pod.sidecar().state().isPresent());
+            boolean hasResumed = pod.hasResumed();
+            String what = hasResumed ? "restarted sidecar, which resumed" : "restarted sidecar";
+            history.add(new Disturbance(Effect.NONE, what, pod.name, "", at, history.now()));
+            if (hasResumed || history.now() - at > longLease.toNanos() / 2) {
+                return true;
+            }
+        }
+        return false;
+    }
+
     private interface Turn<T> {
         /** @param which the index of the pod or of the node */
         void take(Operation<T> operation, int which, long millis) throws IOException, InterruptedException;

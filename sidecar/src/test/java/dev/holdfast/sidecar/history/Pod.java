@@ -23,6 +23,11 @@ final class Pod implements AutoCloseable {
     /** The Leader lock that is handed over in every way. It has a health check. */
     static final String SHIFT = "shift";
 
+    /** A Leader lock and a Mutex lock whose leases outlast a restart of the sidecar. They have nodes of their own. */
+    static final String STEADY = "steady";
+
+    static final String SLOW = "slow";
+
     /** The sidecar's links to the nodes, in order. */
     final List<CutProxy> links = new ArrayList<>();
 
@@ -32,14 +37,16 @@ final class Pod implements AutoCloseable {
     volatile boolean healthy = true;
 
     private final NodeSet set;
+    private final NodeSet ofLongLeases;
     private final Path directory;
     private final HttpServer application;
     private volatile SidecarProcess sidecar;
 
     /** Writes the configuration and starts the sidecar. */
-    Pod(String name, NodeSet set, Path directory, Map<String, Terms> locks) throws IOException {
+    Pod(String name, NodeSet set, NodeSet ofLongLeases, Path directory, Map<String, Terms> locks) throws IOException {
         this.name = name;
         this.set = set;
+        this.ofLongLeases = ofLongLeases;
         this.directory = directory;
         for (Endpoint node : set.nodes()) {
             links.add(new CutProxy(node));
@@ -59,6 +66,9 @@ final class Pod implements AutoCloseable {
     }
 
     private JsonObject settings(String lock, Terms terms) {
+        if (lock.equals(STEADY) || lock.equals(SLOW)) {
+            return SidecarProcess.config(lock, terms.mode(), terms.lease(), ofLongLeases, ofLongLeases.nodes());
+        }
         JsonObject settings = SidecarProcess.config(lock, terms.mode(), terms.lease(), set, throughLinks())
                 .put("lockDelay", terms.lockDelay().toMillis() + "ms")
                 .put("holders", terms.holders());
@@ -88,7 +98,11 @@ final class Pod implements AutoCloseable {
                 set.maxLease(),
                 set,
                 throughLinks(),
-                Map.of("HOLDFAST_CONFIG", directory.toString()),
+                Map.of(
+                        "HOLDFAST_CONFIG",
+                        directory.toString(),
+                        "HOLDFAST_STATE",
+                        Files.createDirectories(directory.resolve("state")).toString()),
                 List.of());
     }
 
@@ -97,7 +111,7 @@ final class Pod implements AutoCloseable {
         return sidecar;
     }
 
-    /** Starts a sidecar in place of one that has ended. */
+    /** Starts a sidecar in place of one that has ended. It resumes the leases that have not lapsed. */
     void restart() throws IOException {
         sidecar.close();
         sidecar = launch();
@@ -115,6 +129,19 @@ final class Pod implements AutoCloseable {
 
     boolean leads() throws InterruptedException {
         return token() != 0;
+    }
+
+    boolean leadsSteadily() throws InterruptedException {
+        try {
+            return sidecar.ask("/v1/locks/" + STEADY + "/held").statusCode() == 200;
+        } catch (IOException _) {
+            return false;
+        }
+    }
+
+    /** Whether the present sidecar has resumed a lease. */
+    boolean hasResumed() throws IOException {
+        return sidecar.log().contains("leases resumed");
     }
 
     int votingNodes() throws InterruptedException {
