@@ -36,10 +36,10 @@ class ImageParts {
         Duration serving;
         try (TrainingCluster cluster = new TrainingCluster()) {
             List<String> trial = image.arguments(options, image.root().toString());
-            cluster.run(java, with(trial, "-XX:AOTCacheOutput=" + archive));
+            cluster.run(java, trial, "-XX:AOTCacheOutput=" + archive);
             assertThat(archive).as("archive of the training run").exists();
             // With this mode, Java does not start without the archive. In the container, it does.
-            serving = cluster.run(java, with(trial, "-XX:AOTCache=" + archive, "-XX:AOTMode=on"));
+            serving = cluster.run(java, trial, "-XX:AOTCache=" + archive, "-XX:AOTMode=on");
         }
         System.out.printf(
                 "archive of classes: %d MB; the sidecar serves %d ms after its start%n",

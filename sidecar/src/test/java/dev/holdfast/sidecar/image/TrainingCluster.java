@@ -34,10 +34,16 @@ import javax.net.ssl.SSLContext;
 final class TrainingCluster implements AutoCloseable {
 
     private static final Duration LEASE = Duration.ofSeconds(2);
+
+    /** Of the leases that outlast the start of a training run. */
+    private static final Duration LONG_LEASE = Duration.ofSeconds(60);
+
     private static final Duration PATIENCE = Duration.ofSeconds(60);
+    private static final String RESUMED_KEY = "/v1/locks/orders/keys/c/acquire";
+    private static final String RESUMED_REQUEST = "{\"leaseDuration\":\"60s\",\"wait\":\"5s\",\"requestId\":\"r\"}";
     private static final char[] PASSWORD = "changeit".toCharArray();
 
-    private final RedisCluster cluster = new RedisCluster(3, LEASE);
+    private final RedisCluster cluster = new RedisCluster(3, LONG_LEASE);
     private final HttpsServer apiServer;
     private final Path directory = Files.createTempDirectory("holdfast-training");
     // Uses HTTP/1.1, like the callers in a pod. An upgrade to HTTP/2 would load classes that are never used.
@@ -51,8 +57,9 @@ final class TrainingCluster implements AutoCloseable {
         Files.copy(certificates.certificate(), kubernetes.resolve("ca.crt"));
         Files.writeString(kubernetes.resolve("token"), "token");
         Path locks = Files.createDirectories(directory.resolve("locks"));
-        Files.writeString(locks.resolve("payments.json"), lock("payments", "Leader"));
-        Files.writeString(locks.resolve("orders.json"), lock("orders", "Mutex"));
+        Files.writeString(locks.resolve("payments.json"), lock("payments", "Leader", LEASE));
+        Files.writeString(locks.resolve("shifts.json"), lock("shifts", "Leader", LONG_LEASE));
+        Files.writeString(locks.resolve("orders.json"), lock("orders", "Mutex", LEASE));
     }
 
     private static HttpsServer apiServer(Path store) throws Exception {
@@ -79,34 +86,58 @@ final class TrainingCluster implements AutoCloseable {
         return server;
     }
 
-    private String lock(String name, String mode) {
+    private String lock(String name, String mode, Duration lease) {
         JsonArray nodes = new JsonArray();
         cluster.set().nodes().forEach(node -> nodes.add(node.toString()));
         return new JsonObject()
                 .put("lock", name)
                 .put("mode", mode)
-                .put("leaseDuration", LEASE.toSeconds() + "s")
+                .put("leaseDuration", lease.toSeconds() + "s")
                 .put(
                         "nodeSet",
                         new JsonObject()
                                 .put("name", cluster.set().name())
                                 .put("uid", cluster.set().uid())
-                                .put("maxLeaseDuration", LEASE.toSeconds() + "s")
+                                .put("maxLeaseDuration", LONG_LEASE.toSeconds() + "s")
                                 .put("nodes", nodes))
                 .encode();
     }
 
     /**
-     * Starts a sidecar, uses it, and ends it.
+     * Starts a sidecar that resumes the leases of a killed one, uses it, and ends it.
      *
+     * @param arguments of both sidecars
+     * @param archive further arguments of the second one
      * @return the time from its start to its first answer
      */
-    Duration run(Path java, List<String> arguments) throws Exception {
+    Duration run(Path java, List<String> arguments, String... archive) throws Exception {
+        Path log = directory.resolve("log");
+        Path state = Files.createTempDirectory(directory, "state");
+        int port = FreePorts.pair();
+        leaveLeases(sidecar(java, arguments, port, state, log).start(), port, log);
+        List<String> all = new ArrayList<>(List.of(archive));
+        all.addAll(arguments);
+        long began = System.nanoTime();
+        Process process = sidecar(java, all, port, state, log).start();
+        try {
+            Duration serving = awaitServing(process, port, began, log);
+            useResumed(port, log);
+            use(port);
+            awaitLogged(process, log, "unused memory returned to the kernel");
+            process.destroy();
+            if (!process.waitFor(PATIENCE.toSeconds(), TimeUnit.SECONDS) || process.exitValue() != 0) {
+                throw new IllegalStateException("the sidecar did not shut down in order:\n" + Files.readString(log));
+            }
+            return serving;
+        } finally {
+            process.destroyForcibly();
+        }
+    }
+
+    private ProcessBuilder sidecar(Path java, List<String> arguments, int port, Path state, Path log) {
         List<String> command = new ArrayList<>(List.of(java.toString()));
         command.addAll(arguments);
         command.add(SidecarMain.class.getName());
-        Path log = directory.resolve("log");
-        int port = FreePorts.pair();
         ProcessBuilder builder =
                 new ProcessBuilder(command).redirectErrorStream(true).redirectOutput(log.toFile());
         builder.environment().clear();
@@ -123,20 +154,37 @@ final class TrainingCluster implements AutoCloseable {
                         "KUBERNETES_SERVICE_HOST", "127.0.0.1",
                         "KUBERNETES_SERVICE_PORT",
                                 Integer.toString(apiServer.getAddress().getPort())));
-        long began = System.nanoTime();
-        Process process = builder.start();
+        builder.environment().put("HOLDFAST_STATE", state.toString());
+        return builder;
+    }
+
+    /** Acquires a lock and a key, and kills the sidecar. */
+    private void leaveLeases(Process process, int port, Path log) throws Exception {
         try {
-            Duration serving = awaitServing(process, port, began, log);
-            use(port);
-            awaitLogged(process, log, "unused memory returned to the kernel");
-            process.destroy();
-            if (!process.waitFor(PATIENCE.toSeconds(), TimeUnit.SECONDS) || process.exitValue() != 0) {
-                throw new IllegalStateException("the sidecar did not shut down in order:\n" + Files.readString(log));
-            }
-            return serving;
+            awaitServing(process, port, System.nanoTime(), log);
+            get(port, "/v1/locks/shifts?until=held&timeout=20s");
+            post(port, RESUMED_KEY, RESUMED_REQUEST);
         } finally {
-            process.destroyForcibly();
+            process.destroyForcibly().waitFor();
         }
+    }
+
+    /** Releases the resumed leases, or the shutdown would wait for their promises. */
+    private void useResumed(int port, Path log) throws Exception {
+        if (!Files.readString(log).contains("leases resumed")) {
+            throw new IllegalStateException("the sidecar resumed nothing:\n" + Files.readString(log));
+        }
+        release(port, new JsonObject(post(port, RESUMED_KEY, RESUMED_REQUEST)).getString("leaseId"));
+        long token = new JsonObject(get(port, "/v1/locks/shifts")).getLong("fencingToken");
+        post(port, "/v1/locks/shifts/resign", "{\"fencingToken\":" + token + ",\"standDown\":\"1h\"}");
+    }
+
+    private void release(int port, String lease) throws IOException, InterruptedException {
+        client.send(
+                HttpRequest.newBuilder(uri(port, "/v1/leases/" + lease))
+                        .DELETE()
+                        .build(),
+                BodyHandlers.ofString());
     }
 
     private static void awaitLogged(Process process, Path log, String message) throws Exception {
@@ -179,11 +227,7 @@ final class TrainingCluster implements AutoCloseable {
             String lease = new JsonObject(post(port, "/v1/locks/orders/keys/b/acquire", "{\"wait\":\"1s\"}"))
                     .getString("leaseId");
             post(port, "/v1/leases/" + lease + "/renew", "");
-            client.send(
-                    HttpRequest.newBuilder(uri(port, "/v1/leases/" + lease))
-                            .DELETE()
-                            .build(),
-                    BodyHandlers.ofString());
+            release(port, lease);
             post(port, "/v1/locks/payments/resign", "{\"standDown\":\"100ms\"}");
             get(port, "/v1/locks/payments?until=held&timeout=20s");
         }
