@@ -3,8 +3,6 @@ package dev.holdfast.sidecar.faults;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import org.junit.jupiter.api.BeforeEach;
-import java.util.ArrayList;
 import dev.holdfast.redlock.redis.RedisCluster;
 import dev.holdfast.sidecar.kubernetes.NeedsApiServer;
 import dev.holdfast.sidecar.kubernetes.TestApiServer;
@@ -16,10 +14,12 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -134,7 +134,8 @@ class ReplacedSidecarTest {
     @ParameterizedTest
     @ValueSource(strings = {"same image", "deleted", "unusable state"})
     void sidecarHandsOverIfNoProcessMayResume(String why) throws Exception {
-        SidecarProcess sidecar = start(Duration.ofSeconds(5), why.equals("unusable state") ? state.resolve("missing") : state);
+        SidecarProcess sidecar =
+                start(Duration.ofSeconds(5), why.equals("unusable state") ? state.resolve("missing") : state);
         if (!why.equals("same image")) {
             patchImage();
         }

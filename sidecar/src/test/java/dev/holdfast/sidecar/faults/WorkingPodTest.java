@@ -114,7 +114,8 @@ class WorkingPodTest {
         await().atMost(PATIENCE).until(() -> holder.log().contains("this pod ends"));
         long asked = System.nanoTime();
         Duration promised = Duration.ofMillis(holder.state().orElseThrow().getLong("validForMs"));
-        CompletableFuture<Long> began = next.stateLater("?until=held&timeout=30s").thenApply(_ -> System.nanoTime());
+        CompletableFuture<Long> began =
+                next.stateLater("?until=held&timeout=30s").thenApply(_ -> System.nanoTime());
 
         assertThat(promised).isPositive().isLessThan(grace.plusMillis(501));
         // No signal follows, as when the kubelet hangs.
