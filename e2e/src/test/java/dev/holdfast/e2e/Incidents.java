@@ -116,8 +116,8 @@ final class Incidents {
                                 Incidents::deleteHolderAndProvideImage)
                         .with(Trait.WHEN_HELD)
                         .after(trial -> trial.releaseBadly(Revision.WITHOUT_IMAGE))
-                        // Ten seconds for the image, a restart of that sidecar, and the start of a container.
-                        .within(GAP.atMost(20))
+                        // Ten seconds for the image, a minute of failed liveness probes, a restart, and a promise.
+                        .within(GAP.atMost(100))
                         .checking(Incidents::badPodNeverStarts));
     }
 

@@ -191,7 +191,7 @@ final class Trial implements AutoCloseable {
 
     private Timeline awaitLog(String what, Predicate<Timeline> isReached, Duration firstLook) {
         return soon(what + " of " + name())
-                .atMost(Duration.ofMinutes(1))
+                .atMost(Duration.ofMinutes(2))
                 .ignoreExceptionsInstanceOf(IllegalStateException.class) // A shell restarts after its machine.
                 .pollDelay(firstLook)
                 .pollInterval(firstLook.isZero() ? Duration.ofMillis(500) : LOOK)

@@ -108,11 +108,12 @@ final class PodEnd {
      * Whether only this container ends, because the pod names another image for it now. Call it after SIGTERM. A pod
      * that is not deleted may still end, as that of a finished Job does, so nothing else counts.
      *
+     * @param hasAsked whether this process has asked the kubelet for a restart, which counts too
      * @return never completes while the API server does not answer
      */
-    CompletableFuture<Boolean> isOnlySidecarReplaced() {
+    CompletableFuture<Boolean> isOnlySidecarReplaced(boolean hasAsked) {
         return fate() instanceof Fate.Stays
-                ? pod.read().thenApply(_ -> isReplaced())
+                ? pod.read().thenApply(view -> isReplaced() || (hasAsked && view.fate() instanceof Fate.Stays))
                 : CompletableFuture.completedFuture(false);
     }
 

@@ -6,6 +6,8 @@ import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.Tick;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Leadership;
+import dev.holdfast.sidecar.kubernetes.Containers;
+import dev.holdfast.sidecar.kubernetes.OwnPod;
 import dev.holdfast.sidecar.kubernetes.PodConditions;
 import dev.holdfast.sidecar.mutex.Leases;
 import java.time.Duration;
@@ -41,6 +43,8 @@ record Shutdown(
     /** How long a shutdown waits for the Redis nodes after the releases. */
     private static final Duration NODES_PATIENCE = Duration.ofSeconds(2);
 
+    private static final Duration FIRST_PAUSE = Duration.ofMillis(100);
+
     /** How long a restart waits for an election to leave its queue. */
     private static final Duration QUEUE_PATIENCE = Duration.ofMillis(100);
 
@@ -48,11 +52,15 @@ record Shutdown(
      * Blocks until the process may exit.
      *
      * @param signal when SIGTERM arrived
+     * @param hasAskedForRestart whether this process has failed its liveness probe on purpose
      */
-    void run(Tick signal) {
+    void run(Tick signal, boolean hasAskedForRestart) {
         boolean holds =
                 elections.stream().anyMatch(Shutdown::leads) || !leases.held().isEmpty();
-        if (holds && state.isInUse() && conditions.isPresent() && isTrueInTime(end.isOnlySidecarReplaced(), signal)) {
+        if (holds
+                && state.isInUse()
+                && conditions.isPresent()
+                && isTrueInTime(end.isOnlySidecarReplaced(hasAskedForRestart), signal)) {
             leaveToNextProcess();
         } else {
             handOver(signal);
@@ -95,15 +103,12 @@ record Shutdown(
         boolean hasEnded =
                 conditions.isPresent() && isTrueInTime(conditions.get().stop(), signal);
         if (hasEnded) {
-            leases.close();
-            // Each close blocks until the lock is released, so they run in parallel.
-            try (ExecutorService closing = Executors.newVirtualThreadPerTaskExecutor()) {
-                elections.forEach(election -> closing.execute(election::close));
-            }
+            releaseAll();
         } else {
             long left = end.untilKilled(startsWhenHeld).toNanos()
                     - environment.now().leastSince(signal);
             environment.after(Math.max(left, 0), () -> killed.complete(null));
+            conditions.ifPresent(pod -> readAgain(pod, FIRST_PAUSE));
             elections.forEach(election -> election.await(LeaseTiming.LONGEST));
             keysEnded.join();
         }
@@ -113,5 +118,26 @@ record Shutdown(
                 .completeOnTimeout(null, NODES_PATIENCE.toMillis(), TimeUnit.MILLISECONDS)
                 .join();
         engines.forEach(Redlock::close);
+    }
+
+    private void releaseAll() {
+        leases.close();
+        // Each close blocks until the lock is released, so they run in parallel.
+        try (ExecutorService closing = Executors.newVirtualThreadPerTaskExecutor()) {
+            elections.forEach(election -> closing.execute(election::close));
+        }
+    }
+
+    /** When a Job has finished, the signal may come before its status reaches the API server. */
+    private void readAgain(OwnPod pod, Duration pause) {
+        environment.after(
+                pause.toNanos(),
+                () -> pod.read().thenAccept(view -> {
+                    if (view.containers() == Containers.FINISHED) {
+                        Thread.startVirtualThread(this::releaseAll);
+                    } else {
+                        readAgain(pod, pause.multipliedBy(2));
+                    }
+                }));
     }
 }

@@ -14,6 +14,7 @@ import dev.holdfast.sidecar.config.SidecarConfig;
 import dev.holdfast.sidecar.config.SidecarConfig.Cluster;
 import dev.holdfast.sidecar.http.ApiServer;
 import dev.holdfast.sidecar.http.HealthServer;
+import dev.holdfast.sidecar.http.WorkGuard;
 import dev.holdfast.sidecar.kubernetes.OwnPod;
 import dev.holdfast.sidecar.kubernetes.PodConditions;
 import dev.holdfast.sidecar.metrics.SidecarMetrics;
@@ -83,6 +84,7 @@ public final class SidecarMain {
     private final SidecarMetrics metrics = new SidecarMetrics();
     private final Optional<PodConditions> conditions;
     private final PodEnd end;
+    private final Optional<UnstartedHolder> unstarted;
     private final Runnable onSignOfLife;
     private final LockSettings settings;
     private final ConfigWatch watch;
@@ -104,6 +106,9 @@ public final class SidecarMain {
         });
         OwnPod pod = conditions.map(OwnPod.class::cast).orElseGet(OwnPod.None::new);
         this.end = new PodEnd(environment, pod, this::onEndKnown);
+        this.unstarted = config.state()
+                .filter(_ -> startsWhenHeld() && state.isInUse() && conditions.isPresent())
+                .map(folder -> new UnstartedHolder(environment, pod, new UnstartedHolder.Elections(elections), folder));
         // With WhenHeld, Kubernetes restarts containers without asking again, so the pod keeps its locks.
         this.onSignOfLife = startsWhenHeld() || elections.isEmpty() ? () -> {} : candidacy(pod)::onSignOfLife;
         this.settings = new LockSettings(elections, mutexes, config.start(), onSignOfLife);
@@ -207,7 +212,8 @@ public final class SidecarMain {
     private void serve() throws InterruptedException {
         Set<String> resumed = state.resume(elections, mutexes, metrics);
         Future<?> api = apiServer().onCall(onSignOfLife).listen(config.port());
-        Future<?> health = healthServer().onEnding(end::onHook).listen(config.healthAddress(), config.healthPort());
+        Future<?> health =
+                guarded(healthServer()).onEnding(end::onHook).listen(config.healthAddress(), config.healthPort());
         try {
             Future.all(api, health).toCompletionStage().toCompletableFuture().get(10, TimeUnit.SECONDS);
         } catch (ExecutionException | TimeoutException e) {
@@ -247,6 +253,11 @@ public final class SidecarMain {
                 : new HealthServer(vertx, elections, metrics::scrape);
     }
 
+    private HealthServer guarded(HealthServer server) {
+        unstarted.ifPresent(holder -> server.failWhile(holder::whyRestart, holder::whyNotStart));
+        return WorkGuard.of(System.getenv(), elections).map(server::guard).orElse(server);
+    }
+
     private boolean startsWhenHeld() {
         return config.start() == SidecarConfig.Start.WHEN_HELD;
     }
@@ -275,7 +286,9 @@ public final class SidecarMain {
         watch.close();
         settings.close();
         new Shutdown(environment, elections, leases, nodeSets.values(), conditions, end, state, startsWhenHeld())
-                .run(signal);
+                .run(
+                        signal,
+                        unstarted.filter(UnstartedHolder::hasAskedForRestart).isPresent());
         Runtime.getRuntime().halt(0);
     }
 

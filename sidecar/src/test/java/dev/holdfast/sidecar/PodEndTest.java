@@ -99,7 +99,7 @@ class PodEndTest {
     }
 
     private boolean isOnlySidecarReplaced() {
-        CompletableFuture<Boolean> answer = end.isOnlySidecarReplaced();
+        CompletableFuture<Boolean> answer = end.isOnlySidecarReplaced(false);
         time.pass(FakePod.ANSWER);
         assertThat(answer).isDone();
         return answer.join();

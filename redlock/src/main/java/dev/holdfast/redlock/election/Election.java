@@ -219,6 +219,11 @@ public final class Election implements AutoCloseable {
         return leadership(lease -> lease.promise(LONGEST_PROMISE));
     }
 
+    /** Like {@link #promise()}, with another bound. A hand-over may then take that long. */
+    public Leadership promise(Duration atMost) {
+        return leadership(lease -> lease.promise(atMost));
+    }
+
     private Leadership leadership(Function<Lease, Duration> validity) {
         Term now = term;
         if (now != null) {
@@ -352,6 +357,14 @@ public final class Election implements AutoCloseable {
                         }));
             }
         });
+    }
+
+    /** Whether this process leads, and a candidate waits whose standing is better than the given one. */
+    public CompletableFuture<Boolean> isBetterWaiting(Standing than) {
+        Term led = term;
+        return led == null
+                ? CompletableFuture.completedFuture(false)
+                : redlock.isBetterWaiting(lock, led.lease.slot(), than);
     }
 
     /** Whether all conditions are met. Calls of {@link #allow} that the election has not processed yet do not count. */

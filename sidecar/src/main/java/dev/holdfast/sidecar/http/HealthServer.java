@@ -30,7 +30,8 @@ public final class HealthServer {
     private static final Duration LONGEST_WAIT = Duration.ofSeconds(25);
 
     private final List<LockEvents> awaited;
-    private final Optional<String> obstacle;
+    private Supplier<Optional<String>> obstacle;
+    private Supplier<Optional<String>> whyRestart = Optional::empty;
     private final Routes routes;
     private Optional<WorkGuard> guard = Optional.empty();
 
@@ -50,20 +51,27 @@ public final class HealthServer {
     }
 
     private HealthServer(Vertx vertx, List<Election> awaited, Optional<String> obstacle, Supplier<String> metrics) {
-        this.obstacle = obstacle;
+        this.obstacle = () -> obstacle;
         this.awaited = awaited.stream().map(LockEvents::new).toList();
         Connections connections =
                 new Connections(vertx, new Connections.Limits(MOST_CONNECTIONS, MOST_WAITING, MOST_BYTES));
         // No probe reports unreachable nodes, because they are no reason to restart this process or to stop a rollout.
         this.routes = new Routes(vertx, connections, _ -> Optional.empty())
                 .oneCallEach()
-                .get("/livez", call -> call.response().end("ok\n"))
+                .get("/livez", call -> answer(call, whyRestart.get()))
                 .get("/startupz", this::start)
                 .get(
                         "/metrics",
                         call -> call.response()
                                 .putHeader(HttpHeaders.CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8")
                                 .end(metrics.get()));
+    }
+
+    /** Fails the liveness probe and the startup probe, each while there is a reason. Call it before {@link #listen}. */
+    public HealthServer failWhile(Supplier<Optional<String>> liveness, Supplier<Optional<String>> startup) {
+        whyRestart = liveness;
+        obstacle = startup;
+        return this;
     }
 
     /** Lets the guard decide whether the application may start and go on. Call it before {@link #listen}. */
@@ -85,8 +93,9 @@ public final class HealthServer {
      * kubelet that polls every second would start it up to a second late.
      */
     private void start(Call call) {
-        if (obstacle.isPresent()) {
-            call.response().setStatusCode(503).end(obstacle.get() + '\n');
+        Optional<String> why = obstacle.get();
+        if (why.isPresent()) {
+            answer(call, why);
         } else if (mayStart() || !call.request().params().contains("wait")) {
             answerStart(call);
         } else if (call.mayWait()) {
@@ -95,6 +104,10 @@ public final class HealthServer {
                 answerStart(call);
             });
         }
+    }
+
+    private static void answer(Call call, Optional<String> refusal) {
+        call.response().setStatusCode(refusal.isPresent() ? 503 : 200).end(refusal.orElse("ok") + '\n');
     }
 
     private boolean mayStart() {

@@ -84,12 +84,12 @@ public final class WorkGuard {
 
     /** Promises the locks to containers that start now. They need some time until their first probe. */
     synchronized boolean start() {
-        return promise().isEmpty();
+        return promise(stopWithin.multipliedBy(2)).isEmpty();
     }
 
     /** Answers a liveness probe. Empty if the containers may go on. */
     synchronized Optional<Refusal> probe() {
-        Optional<Refusal> refusal = promise();
+        Optional<Refusal> refusal = promise(stopWithin);
         hasBegun |= refusal.isEmpty();
         if (!isStopping && !refusal.equals(reported)) {
             reported = refusal;
@@ -115,8 +115,8 @@ public final class WorkGuard {
     }
 
     /** Looks first, so that a refusal does not delay the hand-over of the other locks. */
-    private Optional<Refusal> promise() {
-        return refusal(Election::leadership).or(() -> refusal(Election::promise));
+    private Optional<Refusal> promise(Duration time) {
+        return refusal(Election::leadership).or(() -> refusal(election -> election.promise(time)));
     }
 
     private Optional<Refusal> refusal(Function<Election, Leadership> state) {

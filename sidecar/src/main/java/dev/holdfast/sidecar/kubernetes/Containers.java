@@ -15,13 +15,20 @@ public enum Containers {
     /** All have run for a while. */
     STEADY,
     /** None runs, and one cannot start or has crashed again. */
-    FAILING;
+    FAILING,
+    /** All have ended, and the kubelet restarts none. */
+    FINISHED;
 
     /** How long a container must run to count as working. */
     public static final Duration PROOF = Duration.ofSeconds(10);
 
     /** @param now the API server's time; empty if it is unknown */
-    static Containers of(List<JsonObject> statuses, Optional<Instant> now) {
+    static Containers of(JsonObject pod, Optional<Instant> now) {
+        List<JsonObject> statuses = Fields.list(pod, "status", "containerStatuses");
+        String policy = Fields.at(pod, "spec").getString("restartPolicy", "Always");
+        if (!statuses.isEmpty() && statuses.stream().allMatch(status -> staysDown(status, policy))) {
+            return FINISHED;
+        }
         List<JsonObject> running = statuses.stream()
                 .filter(status -> Fields.has(status, "state", "running"))
                 .toList();
@@ -43,6 +50,14 @@ public enum Containers {
                 ? Application.isDown(Fields.at(status, "state"))
                 : status.getInteger("restartCount", 0) > 0
                         && isBrief(Fields.time(last, "startedAt"), Fields.time(last, "finishedAt"));
+    }
+
+    private static boolean staysDown(JsonObject status, String restartPolicy) {
+        return switch (restartPolicy) {
+            case "Never" -> Fields.has(status, "state", "terminated");
+            case "OnFailure" -> hasFinished(status);
+            default -> false;
+        };
     }
 
     private static boolean hasFinished(JsonObject status) {

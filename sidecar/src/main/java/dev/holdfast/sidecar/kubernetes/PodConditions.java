@@ -201,7 +201,7 @@ public final class PodConditions implements OwnPod {
     /** Sends what is due, or sets a timer for it. */
     synchronized void next() {
         timer.cancel();
-        if (!isStarted || stopped.isDone()) {
+        if (!isStarted || readers.isGone() || (stopped.isDone() && !mustSend)) {
             return;
         }
         readElections();

@@ -26,6 +26,10 @@ final class PodReaders {
         return beforeRequest.getLast();
     }
 
+    boolean isGone() {
+        return isGone;
+    }
+
     boolean isAnyWaiting() {
         return !beforeAnswer.isEmpty();
     }

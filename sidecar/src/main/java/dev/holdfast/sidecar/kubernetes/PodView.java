@@ -46,7 +46,7 @@ public record PodView(Containers containers, boolean isCreated, Fate fate, Strin
     static PodView of(JsonObject pod, Optional<String> date) {
         List<JsonObject> statuses = Fields.list(pod, "status", "containerStatuses");
         return new PodView(
-                Containers.of(statuses, Fields.date(date)),
+                Containers.of(pod, Fields.date(date)),
                 statuses.stream().anyMatch(PodView::wasCreated),
                 fate(pod),
                 sidecar(Fields.list(pod, "spec", "initContainers")).getString("image", ""),

@@ -94,12 +94,12 @@ class WorkGuardTest {
     void aHandOverWaitsUntilTheKubeletHasEndedTheWork() throws Exception {
         Election election = election("payments", Duration.ofMinutes(1));
         CompletableFuture<Duration> promised = promiseAtHandOver(election);
-        serve(Duration.ofSeconds(10));
+        serve(Duration.ofSeconds(30));
         await().until(() -> status("/heldz") == 200);
 
         election.handOver(Optional.empty()).get();
 
-        assertThat(promised.get()).isGreaterThan(Duration.ofSeconds(5));
+        assertThat(promised.get()).isGreaterThan(Duration.ofSeconds(20));
         assertThat(status("/heldz")).isEqualTo(410);
     }
 

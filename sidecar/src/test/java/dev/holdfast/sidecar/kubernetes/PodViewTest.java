@@ -75,6 +75,20 @@ class PodViewTest {
         assertThat(view.fate()).isEqualTo(new Fate.Deleted(Duration.ofSeconds(30), mayOverrun));
     }
 
+    @ParameterizedTest
+    @CsvSource({
+        "Never, crashed, true",
+        "OnFailure, finished, true",
+        "OnFailure, crashed, false",
+        "Always, finished, false"
+    })
+    void containersHaveFinishedIfTheKubeletRestartsNone(String policy, String status, boolean haveFinished) {
+        PodView view = view("{'spec':{'restartPolicy':'" + policy + "'},'status':{'containerStatuses':["
+                + STATUSES.get(status) + "]}}");
+
+        assertThat(view.containers() == Containers.FINISHED).isEqualTo(haveFinished);
+    }
+
     @Test
     void otherFates() {
         String disrupted = "{'status':{'conditions':[{'type':'DisruptionTarget','status':'True'}]}}";

@@ -1,0 +1,139 @@
+package dev.holdfast.sidecar;
+
+import static java.time.Duration.ofMinutes;
+import static java.time.Duration.ofSeconds;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.holdfast.sidecar.kubernetes.Containers;
+import java.nio.file.Path;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** A {@code WhenHeld} pod without an image gives its locks back only when no container can start any more. */
+class UnstartedHolderTest {
+
+    @TempDir
+    private Path state;
+
+    /** One process of the sidecar, which holds its locks, in a pod whose image is missing. */
+    private final class Sidecar implements UnstartedHolder.Locks {
+        final FakeTime time = new FakeTime();
+        final FakePod pod = new FakePod(time);
+        final CompletableFuture<Void> handOverBegun = new CompletableFuture<>();
+        final UnstartedHolder holder = new UnstartedHolder(time, pod, this, state);
+        boolean isBetterWaiting = true;
+        boolean isHeld = true;
+
+        Sidecar(int restarts) {
+            pod.containers = Containers.FAILING;
+            pod.isCreated = false;
+            pod.sidecarRestarts = restarts;
+            pod.show();
+        }
+
+        @Override
+        public boolean isAnyHeld() {
+            return isHeld;
+        }
+
+        @Override
+        public CompletableFuture<Boolean> isBetterWaiting() {
+            return CompletableFuture.completedFuture(isBetterWaiting);
+        }
+
+        @Override
+        public CompletableFuture<?> giveBack() {
+            isHeld = false;
+            return handOverBegun;
+        }
+    }
+
+    private Sidecar askedForRestart() {
+        Sidecar first = new Sidecar(0);
+        first.time.pass(ofSeconds(9));
+        assertThat(first.holder.whyRestart()).isEmpty();
+        first.time.pass(ofSeconds(5));
+        assertThat(first.holder.whyRestart()).isPresent();
+        assertThat(first.isHeld).as("a container may start at any time").isTrue();
+        return first;
+    }
+
+    @Test
+    void nextProcessHandsOverOnlyAfterTheStatusShowsItsRestart() {
+        askedForRestart();
+        Sidecar next = new Sidecar(0);
+        next.time.pass(ofMinutes(1));
+        assertThat(next.isHeld).isTrue();
+
+        next.pod.sidecarRestarts = 1;
+        next.time.pass(ofSeconds(5));
+        assertThat(next.isHeld).isFalse();
+        assertThat(next.holder.whyNotStart()).isPresent();
+        next.handOverBegun.complete(null);
+
+        assertThat(next.holder.whyNotStart()).isEmpty();
+        assertThat(new Sidecar(2).holder.whyNotStart()).as("the note is gone").isEmpty();
+    }
+
+    @Test
+    void nextProcessGoesOnIfAContainerWasCreatedMeanwhile() {
+        askedForRestart();
+        Sidecar next = new Sidecar(0);
+        next.time.pass(ofSeconds(1));
+
+        next.pod.sidecarRestarts = 1;
+        next.pod.isCreated = true;
+        next.time.pass(ofMinutes(20));
+
+        assertThat(next.isHeld).isTrue();
+        assertThat(next.holder.whyNotStart()).isEmpty();
+        assertThat(next.holder.whyRestart()).isEmpty();
+    }
+
+    @Test
+    void probePassesAgainIfTheImageAppears() {
+        Sidecar first = askedForRestart();
+
+        first.pod.isCreated = true;
+        first.time.pass(ofSeconds(5));
+        assertThat(first.holder.whyRestart()).isEmpty();
+        assertThat(first.holder.hasAskedForRestart())
+                .as("the signal may be on its way")
+                .isTrue();
+        first.time.pass(ofSeconds(10));
+
+        assertThat(first.holder.hasAskedForRestart()).isFalse();
+    }
+
+    @Test
+    void holderKeepsItsLocksWhileNoBetterPodWaits() {
+        Sidecar first = new Sidecar(0);
+        first.isBetterWaiting = false;
+
+        first.time.pass(ofMinutes(20));
+
+        assertThat(first.holder.whyRestart()).isEmpty();
+    }
+
+    @Test
+    void slowPullIsNoFailure() {
+        Sidecar first = new Sidecar(0);
+        first.pod.containers = Containers.WAITING;
+
+        first.time.pass(ofMinutes(20));
+
+        assertThat(first.holder.whyRestart()).isEmpty();
+    }
+
+    @Test
+    void noRestartIsAskedForWhileTheKubeletWouldDelayIt() {
+        Sidecar restarted = new Sidecar(1);
+
+        restarted.time.pass(ofMinutes(10));
+        assertThat(restarted.holder.whyRestart()).isEmpty();
+        restarted.time.pass(ofMinutes(1));
+
+        assertThat(restarted.holder.whyRestart()).isPresent();
+    }
+}
