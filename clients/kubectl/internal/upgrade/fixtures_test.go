@@ -95,6 +95,10 @@ func whenHeld(p *cluster.Pod) {
 	p.Spec.InitContainers[0].Env = append(p.Sidecar().Env, cluster.Variable{Name: "HOLDFAST_START", Value: "WhenHeld"})
 }
 
+func stopsOnLoss(p *cluster.Pod) {
+	p.Spec.InitContainers[0].Env = append(p.Sidecar().Env, cluster.Variable{Name: "HOLDFAST_STOP_WITHIN", Value: "12s"})
+}
+
 func waiting(p *cluster.Pod) {
 	whenHeld(p)
 	ready("False")(p)

@@ -144,6 +144,8 @@ func (r rules) decide(m *member, members []*member, locks []cluster.Lock) step {
 		return step{pod: m.Pod, action: restart, notes: []string{"its sidecar does not run now"}}
 	case m.StartsWhenHeld() && m.SidecarRuns() && !m.SidecarStatus().Started && !m.ApplicationHasStarted() && !holdsAll(m):
 		return r.decideForWaiting(m)
+	case m.SidecarVariable("HOLDFAST_STOP_WITHIN") != "":
+		return skipped(m, "it has holdfast.dev/on-lost: Stop, so a slow restart of its sidecar would end its work; "+recreate(m.Pod))
 	case m.StartsWhenHeld() && m.SidecarRuns() && m.ApplicationHasStarted() && !holdsAll(m):
 		return skipped(m, "its application runs without its lock; "+recreate(m.Pod))
 	case !m.SidecarRuns() || !m.SidecarStatus().Started:

@@ -72,6 +72,10 @@ func TestPlan(t *testing.T) {
 			want: []string{"SKIP a-1: plain has no holder for some seconds, " + noVolume + " and no pod can take over; " +
 				rollOut + ", or use --accept gap"},
 		},
+		"a pod that a slow restart would end is skipped": {
+			pods: pods{pod("a-1", "plain", whenHeld, stopsOnLoss, holds("plain"))},
+			want: []string{"SKIP a-1: it has holdfast.dev/on-lost: Stop, so a slow restart of its sidecar would end its work; " + rollOut},
+		},
 		"a gap can be accepted": {
 			rules: rules{accepted: []harm{gap}},
 			pods:  pods{pod("a-1", "short", holds("short"))},

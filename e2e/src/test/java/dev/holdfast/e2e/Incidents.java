@@ -43,7 +43,8 @@ final class Incidents {
                 killSidecar(trial);
                 trial.watch(Workers.LEASE); // Only renewals of the next process keep the lock for so long.
             })
-            .within(GAP.atMost(1), UNANSWERED.atMost(1))
+            // The kubelet looks for ended containers once a second, and then starts a container and a JVM.
+            .within(GAP.atMost(1), UNANSWERED.atMost(2.5))
             .checking(Incidents::holderStays);
 
     private Incidents() {}
