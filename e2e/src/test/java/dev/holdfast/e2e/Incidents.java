@@ -23,8 +23,11 @@ import java.util.stream.Stream;
 /** The events of the campaign, with their bounds on a quiet machine. */
 final class Incidents {
 
-    /** A holder may end just after a renewal. Then a step of each application and a round trip add to the lease. */
-    private static final Bound LEASE = GAP.atMost(Workers.LEASE.toSeconds() + 0.5);
+    /** A holder may end just after a renewal. Then the acquisition and a step of each application add to the lease. */
+    private static final Bound LEASE = GAP.atMost(Workers.LEASE.toSeconds() + 1.0);
+
+    /** The kubelet kills a sidecar up to two seconds after its application, and the sidecar renews until then. */
+    private static final Bound LEASE_OF_KILLED_POD = GAP.atMost(Workers.LEASE.toSeconds() + 2.5);
 
     static final Incident MISSING_IMAGE = Incident.of(
                     "missing-image",
@@ -98,7 +101,7 @@ final class Incidents {
                             trial.awaitNextHolder();
                         })
                         .with(Trait.DEAF)
-                        .within(LEASE),
+                        .within(LEASE_OF_KILLED_POD),
                 Incident.of("hang", "the application hangs; `appHealth` checks once a second", trial -> {
                             trial.site().shell().signal("STOP", trial.firstPod(), "app");
                             trial.awaitNextHolder();
@@ -108,15 +111,14 @@ final class Incidents {
                         .within(GAP.atMost(4.0 + Workers.LEASE.toSeconds())),
                 Incident.of("disk", "the holder's pod fills its share of the disk, and is evicted", Incidents::fillDisk)
                         .with(Trait.LIMITS)
-                        .within(LEASE),
+                        .within(LEASE_OF_KILLED_POD),
                 Incident.of("sidecar-killed-twice", "the holder's sidecar is killed twice", Incidents::killSidecarTwice)
                         .within(LEASE),
                 Incident.of(
                                 "when-held",
-                                "with `WhenHeld`, a release has no image, then the holder's pod is deleted",
-                                Incidents::deleteHolderAndProvideImage)
+                                "with `WhenHeld`, a release has no image, and its pod gets the lock",
+                                Incidents::releaseWithoutImageAndProvideIt)
                         .with(Trait.WHEN_HELD)
-                        .after(trial -> trial.releaseBadly(Revision.WITHOUT_IMAGE))
                         // Ten seconds for the image, a minute of failed liveness probes, a restart, and a promise.
                         .within(GAP.atMost(100))
                         .checking(Incidents::badPodNeverStarts));
@@ -259,8 +261,10 @@ final class Incidents {
         trial.watch(Workers.LEASE.plusSeconds(1)); // Beyond the grace period, and beyond all earlier promises.
     }
 
-    private static void deleteHolderAndProvideImage(Trial trial) {
-        deleteHolder(trial);
+    /** The operator hands the lock over to the new pod, because that cannot start without it. */
+    private static void releaseWithoutImageAndProvideIt(Trial trial) {
+        trial.release(Revision.WITHOUT_IMAGE);
+        trial.awaitNextHolder();
         Kube kube = trial.site().kube();
         kube.client()
                 .resource(trial.pods(Revision.WITHOUT_IMAGE).getFirst())
