@@ -93,6 +93,13 @@ class JobMutexE2eTest {
     @Test
     void threeOfTenPodsRunAtATime() {
         Example.named("job-limit").applyTo(kube);
+        // The slot of the killed pod stays taken for a lease, which may be for the rest of the test.
+        await("three runs")
+                .atMost(PATIENCE)
+                .until(() -> kube.pods("app", "reports").stream()
+                                .filter(pod -> pod.getStatus().getPhase().equals("Succeeded"))
+                                .count()
+                        >= 3);
         await("three running pods")
                 .atMost(PATIENCE)
                 .until(() -> kube.pods("app", "reports").stream()

@@ -100,14 +100,20 @@ record Shutdown(
         CompletableFuture<Void> killed = new CompletableFuture<>();
         elections.forEach(election -> election.stop(killed));
         CompletableFuture<Void> keysEnded = leases.stop();
-        boolean hasEnded =
-                conditions.isPresent() && isTrueInTime(conditions.get().stop(), signal);
-        if (hasEnded) {
+        CompletableFuture<Boolean> hasEnded =
+                conditions.map(PodConditions::stop).orElseGet(() -> CompletableFuture.completedFuture(false));
+        if (isTrueInTime(hasEnded.copy(), signal)) {
             releaseAll();
         } else {
             long left = end.untilKilled(startsWhenHeld).toNanos()
                     - environment.now().leastSince(signal);
             environment.after(Math.max(left, 0), () -> killed.complete(null));
+            // A busy API server answers late, but still before the last promise ends.
+            hasEnded.thenAccept(isSo -> {
+                if (isSo) {
+                    Thread.startVirtualThread(this::releaseAll);
+                }
+            });
             conditions.ifPresent(pod -> readAgain(pod, FIRST_PAUSE));
             elections.forEach(election -> election.await(LeaseTiming.LONGEST));
             keysEnded.join();

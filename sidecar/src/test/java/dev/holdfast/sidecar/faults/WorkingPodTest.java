@@ -126,6 +126,23 @@ class WorkingPodTest {
     }
 
     @Test
+    void finishedJobReleasesItsLockAlthoughItsStatusArrivesAfterTheSignal() throws Exception {
+        SidecarProcess holder = inPod("WhenHeld");
+        token(holder);
+        SidecarProcess next = follower();
+        long promisedUntil = System.nanoTime()
+                + Duration.ofMillis(holder.state().orElseThrow().getLong("validForMs"))
+                        .toNanos();
+        holder.signal("TERM");
+        awaitCondition("False/NotHeld/stopping");
+
+        pod.finish();
+
+        token(next);
+        assertThat(System.nanoTime()).as("the end of the last promise").isLessThan(promisedUntil);
+    }
+
+    @Test
     void callOfAStrangerChangesNothing() throws Exception {
         SidecarProcess holder = inPod("Always");
         long token = token(holder);

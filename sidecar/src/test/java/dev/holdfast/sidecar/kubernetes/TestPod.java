@@ -139,6 +139,7 @@ public final class TestPod {
                 .endMetadata()
                 .withNewSpec()
                 .withServiceAccountName("shop")
+                .withRestartPolicy("OnFailure")
                 .addNewContainer()
                 .withName("shop")
                 .withImage("shop")
@@ -177,6 +178,24 @@ public final class TestPod {
                         .withRestartCount(2)
                         .withNewState()
                         .withNewWaiting("it has crashed", "CrashLoopBackOff")
+                        .endState()
+                        .endContainerStatus()
+                        .endStatus()
+                        .build());
+    }
+
+    /** Makes the pod's container look as if it has done its work. */
+    public void finish() {
+        resource()
+                .editStatus(as -> new PodBuilder(as)
+                        .editStatus()
+                        .addNewContainerStatus()
+                        .withName("shop")
+                        .withImage("shop")
+                        .withNewState()
+                        .withNewTerminated()
+                        .withExitCode(0)
+                        .endTerminated()
                         .endState()
                         .endContainerStatus()
                         .endStatus()
