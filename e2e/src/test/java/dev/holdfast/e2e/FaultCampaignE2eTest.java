@@ -139,7 +139,7 @@ class FaultCampaignE2eTest {
     void lockIsAcquiredAgainWithoutTheApiServer() {
         moves("kill -9 of the holder's sidecar, no API server for " + OUTAGE.toSeconds() + " s", () -> {
             Pod holder = workers.named(ledger.newest().pod());
-            shell.freezeApiServer(OUTAGE, holder, "kill -KILL " + shell.processes(holder, "holdfast"));
+            shell.freezeApiServer(OUTAGE, holder, shell.commandToKillSidecarForGood(holder));
             pass(OUTAGE.plusSeconds(1));
         });
     }
@@ -252,7 +252,7 @@ class FaultCampaignE2eTest {
     }
 
     private void killHoldersSidecar() {
-        shell.signal("KILL", workers.named(ledger.newest().pod()), "holdfast");
+        shell.killSidecarForGood(workers.named(ledger.newest().pod()));
     }
 
     private Set<String> nodeUids() {

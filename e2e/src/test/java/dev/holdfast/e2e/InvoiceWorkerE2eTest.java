@@ -92,11 +92,11 @@ class InvoiceWorkerE2eTest {
 
     /** The next payment has a greater token. It may come from the same pod, with a new sidecar. */
     @Test
-    void tokenRisesIfTheSidecarIsKilled() {
+    void tokenRisesIfTheSidecarIsKilledAndCannotResume() {
         Ledger.Entry before = ledger.newest();
         long began = System.nanoTime();
 
-        shell.signal("KILL", workers.named(before.pod()), SIDECAR);
+        shell.killSidecarForGood(workers.named(before.pod()));
 
         ledger.awaitAfter(before.entry(), entry -> entry.token() > before.token());
         measured.add("kill -9 of the holder's sidecar, the next one pays", Duration.ofNanos(System.nanoTime() - began));

@@ -204,13 +204,14 @@ class LeaderElectionE2eTest {
         }
     }
 
+    /** GapsE2eTest has the sidecar that resumes. */
     @Test
     @Order(4)
-    void killedSidecarLosesTheLockWithinItsLease() {
+    void killedSidecarWithoutItsStateLosesTheLockWithinItsLease() {
         Observation before = payments.holder();
 
         long began = System.nanoTime();
-        shell.signal("KILL", payments.holderPod(), "holdfast");
+        shell.killSidecarForGood(payments.holderPod());
 
         Duration took = payments.awaitHolderAfter(before.token(), PATIENCE).since(began);
         measured.add("kill -9 of the holder's sidecar, next holder", took);

@@ -62,8 +62,8 @@ record NodeShell(Kube kube, Map<String, String> pods) {
                           image: %2$s
                           imagePullPolicy: IfNotPresent
                           command: [sleep, infinity]
-                          # Needed for nsenter, and to change network interfaces.
-                          securityContext: {runAsUser: 0, capabilities: {add: [SYS_ADMIN, NET_ADMIN]}}
+                          # Needed for nsenter, to change network interfaces, and for the files of other containers.
+                          securityContext: {runAsUser: 0, capabilities: {add: [SYS_ADMIN, NET_ADMIN, SYS_PTRACE]}}
                           volumeMounts: [{name: files, mountPath: %3$s}]
                       volumes: [{name: files, hostPath: {path: %3$s, type: DirectoryOrCreate}}]
                 """.formatted(NAME, image, FOLDER));
@@ -128,6 +128,17 @@ record NodeShell(Kube kube, Map<String, String> pods) {
                 pod,
                 "sent=1; for process in " + processes(pod, container) + "; do kill -" + signal
                         + " $process 2>/dev/null && sent=0; done; exit $sent");
+    }
+
+    /** Kills a pod's sidecar so that the next one cannot resume its leases. */
+    void killSidecarForGood(Pod pod) {
+        run(pod, commandToKillSidecarForGood(pod));
+    }
+
+    /** Removes the saved leases first. In most images, /var/run is a link to /run, which leads out of the container. */
+    String commandToKillSidecarForGood(Pod pod) {
+        return "for process in " + processes(pod, "holdfast") + "; do root=/proc/$process/root;"
+                + " rm -f $root/run/holdfast/* $root/var/run/holdfast/*; kill -KILL $process; done";
     }
 
     /** Returns the ids of a container's processes, as the machine sees them. */

@@ -65,7 +65,7 @@ class StaleStateE2eTest {
 
     @Test
     void nextHolderIsShownIfTheSidecarIsKilled() {
-        Duration hidden = hidden("the holder's sidecar is killed", holder -> shell.signal("KILL", holder, "holdfast"));
+        Duration hidden = hidden("the holder's sidecar is killed", shell::killSidecarForGood);
 
         assertThat(hidden).isLessThan(HIDDEN_AT_MOST);
         awaitOneShown();

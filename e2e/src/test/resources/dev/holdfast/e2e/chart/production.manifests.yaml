@@ -1426,7 +1426,7 @@ data:
           ],
           "gridPos": {
             "h": 7,
-            "w": 12,
+            "w": 8,
             "x": 0,
             "y": 35
           }
@@ -1495,8 +1495,67 @@ data:
           ],
           "gridPos": {
             "h": 7,
-            "w": 12,
-            "x": 12,
+            "w": 8,
+            "x": 8,
+            "y": 35
+          }
+        },
+        {
+          "id": 42,
+          "type": "timeseries",
+          "title": "Resumed leases",
+          "description": "Leases that the running sidecars resumed when they started. A step up means that a sidecar restarted and kept its locks.",
+          "datasource": {
+            "type": "prometheus",
+            "uid": "${datasource}"
+          },
+          "fieldConfig": {
+            "defaults": {
+              "unit": "none",
+              "custom": {
+                "drawStyle": "line",
+                "lineWidth": 1,
+                "fillOpacity": 10,
+                "showPoints": "auto",
+                "spanNulls": false,
+                "stacking": {
+                  "mode": "none",
+                  "group": "A"
+                }
+              },
+              "min": 0,
+              "decimals": 0
+            },
+            "overrides": []
+          },
+          "options": {
+            "legend": {
+              "displayMode": "list",
+              "placement": "bottom",
+              "showLegend": true
+            },
+            "tooltip": {
+              "mode": "multi",
+              "sort": "desc"
+            }
+          },
+          "targets": [
+            {
+              "refId": "A",
+              "datasource": {
+                "type": "prometheus",
+                "uid": "${datasource}"
+              },
+              "expr": "sum by (namespace, lock) (holdfast_lock_leases_resumed_total{namespace=~\"$namespace\", lock=~\"$lock\"})",
+              "legendFormat": "{{lock}}",
+              "format": "time_series",
+              "range": true
+            }
+          ],
+          "gridPos": {
+            "h": 7,
+            "w": 8,
+            "x": 16,
             "y": 35
           }
         },
