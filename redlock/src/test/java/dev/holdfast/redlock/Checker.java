@@ -260,7 +260,7 @@ final class Checker {
         }
     }
 
-    /** A contender with {@link Contender#WHILE_VANISHED} has its result. */
+    /** A contender with {@link Patience.WhileVanished} has its result. */
     void watched(SimApp app, long took) {
         Settings settings = simulation.settings;
         double lease = settings.longest.toNanos(); // A renewal may have extended the lease.

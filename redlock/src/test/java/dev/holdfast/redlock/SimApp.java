@@ -29,6 +29,7 @@ final class SimApp {
 
     private long currentWindow;
     private int attemptsInWindow;
+    private int waitsForVanished;
 
     SimApp(Simulation simulation, SimHost host, int lockIndex) {
         this.simulation = simulation;
@@ -172,7 +173,7 @@ final class SimApp {
 
     private void contend() {
         Duration patience = patience();
-        Try next = new Try(patience.equals(Contender.WHILE_VANISHED));
+        Try next = new Try(Patience.of(patience) instanceof Patience.WhileVanished);
         current = next;
         Contender contender = host.engine().contend(lock, patience, next);
         next.contender = contender;
@@ -194,9 +195,14 @@ final class SimApp {
                 ? Contender.FOREVER
                 : switch ((int) random.below(simulation.settings.impatient ? 3 : 10)) {
                     case 0 -> Duration.ZERO;
-                    case 1 -> random.percent(30) ? Contender.WHILE_VANISHED : Duration.ofNanos(random.below(3 * lease));
+                    case 1 -> random.percent(30) ? whileVanished() : Duration.ofNanos(random.below(3 * lease));
                     default -> Contender.FOREVER;
                 };
+    }
+
+    /** Alternates without a random number, so that a seed keeps its faults. */
+    private Duration whileVanished() {
+        return waitsForVanished++ % 3 == 2 ? Contender.WHILE_OVERDUE : Contender.WHILE_VANISHED;
     }
 
     /** One try to acquire the lock, and the lease that follows. */

@@ -37,6 +37,7 @@ public final class Holdfast implements AutoCloseable {
     private static final Duration SHORTEST_KEPT = Duration.ofSeconds(1);
     private static final Duration LONGEST_KEPT = Duration.ofHours(24);
     static final Duration RETRY = Duration.ofMillis(200);
+    private static final int MOST_LATE_ANSWERS = 3;
 
     private final Sidecar sidecar;
     private final ScheduledThreadPoolExecutor timer;
@@ -109,16 +110,24 @@ public final class Holdfast implements AutoCloseable {
     public Optional<Lease> acquire(String lock, String key, Duration wait) throws InterruptedException {
         String sent = Keys.of(key);
         long begun = System.nanoTime();
-        do {
+        int lateAnswers = 0;
+        while (true) {
             Reply reply = wait.isZero()
                     ? acquireIfVanished(lock, sent)
                     : ask(lock, () -> sidecar.acquire(lock, sent, Wait.atMost(left(wait, begun))), wait);
             Optional<Lease> lease = lease(lock, nameOf(lock, sent), reply);
-            if (lease.isPresent()) {
+            boolean isWaitOver = left(wait, begun).isZero();
+            if (lease.isPresent() || (isWaitOver && reply.answer() instanceof NotHeld)) {
                 return lease;
             }
-        } while (!left(wait, begun).isZero());
-        return Optional.empty();
+            // No other process holds the key. If this returned empty, no process would do the work.
+            if (isWaitOver && ++lateAnswers == MOST_LATE_ANSWERS) {
+                throw new HoldfastException(
+                        "each lease of " + lock + '/' + key + " was over when the sidecar's answer came; raise"
+                                + " leaseDuration, or give the pod more CPU",
+                        null);
+            }
+        }
     }
 
     private Reply acquireIfVanished(String lock, String key) throws InterruptedException {

@@ -50,8 +50,8 @@ public final class Lease implements AutoCloseable {
     /** No other process can hold the lock before this reading of {@link System#nanoTime}. */
     private volatile long deadline;
 
-    /** Whether the sidecar has answered the last renewal. */
-    private volatile boolean isAnswered;
+    /** The reading of {@link System#nanoTime} at the sidecar's last answer. */
+    private volatile long answeredAt = System.nanoTime();
 
     /** The longest promise so far. The first one is short if the lease was at risk when this process asked. */
     private volatile Duration promise;
@@ -231,9 +231,10 @@ public final class Lease implements AutoCloseable {
 
     private CompletableFuture<Answer> renew() {
         long asked = System.nanoTime();
-        isAnswered = false;
         return sidecar.renew(lock, first).whenComplete((answer, failure) -> {
-            isAnswered = failure == null;
+            if (failure == null) {
+                answeredAt = System.nanoTime();
+            }
             if (answer instanceof Held held && held.fencingToken() == fencingToken()) {
                 extend(asked, held.validFor());
                 if (held.isHandingOver()) {
@@ -274,6 +275,8 @@ public final class Lease implements AutoCloseable {
 
     private void watchDeadline() {
         if (timeToWork().isNegative()) {
+            // A sidecar that works answers once in each period. One renewal may be on its way.
+            boolean isAnswered = System.nanoTime() - answeredAt < promise.toNanos() / 2;
             lose(
                     isAnswered
                             ? "too few Redis nodes answered in time, or its maxHold is over"

@@ -23,6 +23,8 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -177,6 +179,50 @@ class HoldfastTest {
         }
     }
 
+    /** A process that has just started may need longer than a lease for its first call. */
+    @Test
+    void answerThatComesAfterItsLeaseIsNoRefusal() throws Exception {
+        AtomicInteger late = new AtomicInteger(2);
+        Holdfast holdfast = client((method, arguments) -> {
+            boolean isLate = method.equals("acquire") && late.getAndDecrement() > 0;
+            return CompletableFuture.completedFuture(
+                    new Held("id", 1, 0, Duration.ZERO, isLate ? Duration.ZERO : LONG, false));
+        });
+
+        assertThat(holdfast.acquire("orders", "order-7", Duration.ZERO)).isPresent();
+
+        late.set(Integer.MAX_VALUE);
+        assertThatThrownBy(() -> holdfast.acquire("orders", "order-7", Duration.ZERO))
+                .isInstanceOf(HoldfastException.class)
+                .hasMessageContaining("raise leaseDuration");
+    }
+
+    @Test
+    void renewalOnItsWayDoesNotBlameTheSidecar() throws Exception {
+        assertThat(reasonOfLoss(2)).contains("Redis nodes");
+        assertThat(reasonOfLoss(0)).contains("the sidecar did not answer");
+    }
+
+    /** The sidecar answers this many renewals without extending the lease, and the next one not yet. */
+    private static String reasonOfLoss(int answered) throws Exception {
+        long end = System.nanoTime() + Duration.ofSeconds(3).toNanos();
+        AtomicInteger calls = new AtomicInteger();
+        AtomicReference<Runnable> onChange = new AtomicReference<>(() -> {});
+        Holdfast holdfast = client(
+                (method, arguments) -> calls.getAndIncrement() > answered
+                        ? new CompletableFuture<>()
+                        : CompletableFuture.completedFuture(
+                                new Held("id", 1, 0, Duration.ZERO, Duration.ofNanos(end - System.nanoTime()), false)),
+                onChange::set);
+        try (Lease lease = holdfast.acquire("orders", "order-7", LONG).orElseThrow()) {
+            while (calls.get() <= answered && lease.isHeld()) {
+                Thread.sleep(10);
+            }
+            onChange.get().run();
+            return lease.lost().toCompletableFuture().get();
+        }
+    }
+
     @Test
     void refusesAnAddressThatCanNeverWork() {
         for (String address : List.of("localhost:4040", "localhost", "", "http:/localhost", "tcp://localhost:4040")) {
@@ -192,11 +238,18 @@ class HoldfastTest {
 
     /** Creates a client whose sidecar gives these answers. */
     private static Holdfast client(Answers answers) {
+        return client(answers, onChange -> {});
+    }
+
+    /** @param listeners gets what each lease wants to run when the sidecar has an event */
+    private static Holdfast client(Answers answers, Consumer<Runnable> listeners) {
         return new Holdfast((Sidecar) Proxy.newProxyInstance(
-                Sidecar.class.getClassLoader(),
-                new Class<?>[] {Sidecar.class},
-                (proxy, method, arguments) -> method.getReturnType() == Runnable.class
-                        ? (Runnable) () -> {}
-                        : answers.to(method.getName(), arguments)));
+                Sidecar.class.getClassLoader(), new Class<?>[] {Sidecar.class}, (proxy, method, arguments) -> {
+                    if (method.getReturnType() != Runnable.class) {
+                        return answers.to(method.getName(), arguments);
+                    }
+                    listeners.accept((Runnable) arguments[2]);
+                    return (Runnable) () -> {};
+                }));
     }
 }

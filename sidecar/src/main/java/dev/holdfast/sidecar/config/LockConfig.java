@@ -115,8 +115,10 @@ public record LockConfig(Mode mode, Lock lock, NodeSet nodeSet, Optional<AppHeal
         }
         try {
             Path user = folder.resolve("username");
-            String name = Files.exists(user) ? Files.readString(user).strip() : "default";
-            return Optional.of(new Credentials(name, Files.readString(password).strip()));
+            String name = Files.exists(user) ? Files.readString(user).strip() : "";
+            return Optional.of(new Credentials(
+                    name.isEmpty() ? "default" : name,
+                    Files.readString(password).strip()));
         } catch (IOException e) {
             throw new IllegalStateException(password + " cannot be read: " + e.getMessage(), e);
         }

@@ -53,6 +53,10 @@ class SidecarConfigTest {
             assertThat(login.password()).isEqualTo("s3cret");
         });
         assertThat(config.toString()).doesNotContain("s3cret");
+
+        Files.writeString(credentials.resolve("username"), "\n");
+        assertThat(lock.nodeSet().security().credentials().get())
+                .hasValueSatisfying(login -> assertThat(login.user()).isEqualTo("default"));
     }
 
     @Test
