@@ -25,6 +25,7 @@
   </developers>
 
   <modules>
+    <module>contract</module>
     <module>crds</module>
     <module>logging</module>
     <module>redlock</module>
@@ -96,6 +97,11 @@
       <dependency>
         <groupId>dev.holdfast</groupId>
         <artifactId>holdfast-client</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.holdfast</groupId>
+        <artifactId>holdfast-contract</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>

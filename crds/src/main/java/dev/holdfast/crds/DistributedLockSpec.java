@@ -2,6 +2,9 @@ package dev.holdfast.crds;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonPropertyDescription;
+import dev.holdfast.contract.LockFile;
+import dev.holdfast.contract.LockMode;
+import dev.holdfast.contract.PodContract;
 import io.fabric8.crd.generator.annotation.SchemaFrom;
 import io.fabric8.generator.annotation.Default;
 import io.fabric8.generator.annotation.Max;
@@ -12,6 +15,7 @@ import io.fabric8.generator.annotation.ValidationRule;
 import io.fabric8.kubernetes.api.model.IntOrString;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /** The desired behaviour of a lock, and how Kubernetes shows its holder. */
@@ -118,6 +122,25 @@ public record DistributedLockSpec(
         leaseDuration = leaseDuration == null ? DEFAULT_LEASE : leaseDuration;
         lockDelay = lockDelay == null ? Duration.ZERO : lockDelay;
         exposure = exposure == null ? Exposure.NONE : exposure;
+    }
+
+    /** What the sidecars of a lock with this spec read. */
+    public LockFile file(String lock, String namespace, LockFile.Nodes nodes) {
+        return new LockFile(
+                lock,
+                namespace,
+                LockMode.valueOf(mode.name()),
+                holders,
+                leaseDuration,
+                lockDelay,
+                Optional.ofNullable(maxHold),
+                Optional.ofNullable(appHealth)
+                        .map(health -> new LockFile.AppHealth(
+                                health.httpGet.path,
+                                health.httpGet.port,
+                                Duration.ofSeconds(health.periodSeconds),
+                                health.failureThreshold)),
+                nodes);
     }
 
     public enum Mode {

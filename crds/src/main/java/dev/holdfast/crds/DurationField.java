@@ -9,6 +9,7 @@ import com.fasterxml.jackson.databind.annotation.JsonDeserialize;
 import com.fasterxml.jackson.databind.annotation.JsonSerialize;
 import com.fasterxml.jackson.databind.deser.std.StdDeserializer;
 import com.fasterxml.jackson.databind.ser.std.StdSerializer;
+import dev.holdfast.contract.DurationText;
 import java.io.IOException;
 import java.lang.annotation.ElementType;
 import java.lang.annotation.Retention;
@@ -52,7 +53,7 @@ import java.util.Optional;
         @Override
         public Duration deserialize(JsonParser json, DeserializationContext context) throws IOException {
             String text = json.getText();
-            Optional<Duration> duration = DurationText.parse(text);
+            Optional<Duration> duration = DurationText.ofResource(text);
             // By default, this throws. The operator reads an unknown format as absent.
             return duration.isPresent()
                     ? duration.get()

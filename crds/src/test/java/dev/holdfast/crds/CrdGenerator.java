@@ -2,6 +2,7 @@ package dev.holdfast.crds;
 
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.TextNode;
+import dev.holdfast.contract.DurationText;
 import io.fabric8.crdv2.generator.CRDGenerator;
 import io.fabric8.kubernetes.api.model.apiextensions.v1.CustomResourceDefinition;
 import io.fabric8.kubernetes.api.model.apiextensions.v1.JSONSchemaProps;
@@ -104,7 +105,7 @@ final class CrdGenerator {
      * server would refuse with the regular expression of a pattern. The other rules apply only to a duration.
      */
     private static void describeDuration(JSONSchemaProps duration, Optional<Duration> otherwise) {
-        String isDuration = "self.matches('" + DurationText.PATTERN + "')";
+        String isDuration = "self.matches('" + DurationText.RESOURCE_PATTERN + "')";
         duration.setXKubernetesValidations(Stream.concat(
                         Stream.of(new ValidationRuleBuilder()
                                 .withRule(isDuration)

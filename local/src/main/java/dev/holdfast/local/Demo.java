@@ -1,6 +1,6 @@
 package dev.holdfast.local;
 
-import dev.holdfast.crds.DurationText;
+import dev.holdfast.contract.DurationText;
 import dev.holdfast.local.HolderWatch.Sample;
 import dev.holdfast.local.LocalCluster.Pod;
 import java.io.IOException;

@@ -1,6 +1,6 @@
 package dev.holdfast.local;
 
-import dev.holdfast.crds.DurationText;
+import dev.holdfast.contract.DurationText;
 import dev.holdfast.local.LiveTable.Row;
 import dev.holdfast.local.LocalCluster.Pod;
 import dev.holdfast.local.LocalFailure.Usage;

@@ -3,7 +3,8 @@ package dev.holdfast.local;
 import static java.util.Objects.requireNonNull;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
-import dev.holdfast.crds.LockFile;
+import dev.holdfast.contract.LockFile;
+import dev.holdfast.contract.SidecarVariables;
 import dev.holdfast.local.Resources.NodeSet;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
 import dev.holdfast.redlock.redis.NodeSet.Security;
@@ -133,7 +134,7 @@ final class LocalCluster implements AutoCloseable {
             throw new LocalFailure("the Redis nodes cannot form a set: " + e.getMessage());
         }
         var addresses = servers.stream().map(RedisServer::address).toList();
-        return new LockFile.Nodes(set.name(), uid, longest, false, false, false, addresses);
+        return new LockFile.Nodes(set.name(), uid, longest, false, false, false, addresses, false);
     }
 
     void startPods() throws LocalFailure {
@@ -156,13 +157,10 @@ final class LocalCluster implements AutoCloseable {
             Files.createDirectories(folder);
             for (var lock : resources.locks()) {
                 json.writeValue(
-                        folder.resolve(lock.name() + ".json").toFile(),
-                        LockFile.of(
-                                json,
-                                lock.name(),
-                                lock.namespace(),
-                                lock.spec(),
-                                requireNonNull(voters.get(lock.nodeSet()))));
+                        folder.resolve(LockFile.name(lock.name())).toFile(),
+                        lock.spec()
+                                .file(lock.name(), lock.namespace(), requireNonNull(voters.get(lock.nodeSet())))
+                                .toJson());
             }
         } catch (IOException e) {
             throw new LocalFailure("cannot write the sidecars' configuration: " + e.getMessage());
@@ -174,23 +172,23 @@ final class LocalCluster implements AutoCloseable {
         int port = options.port().isPresent() ? options.portOf(i) : ports.free();
         int healthPort = options.port().isPresent() ? port + 1 : ports.free();
         var environment = Map.of(
-                "HOLDFAST_CONFIG",
+                SidecarVariables.CONFIG,
                 config.toString(),
                 "HOLDFAST_LOG_FORMAT",
                 "text",
-                "HOLDFAST_POD",
+                SidecarVariables.POD,
                 name,
-                "HOLDFAST_NAMESPACE",
+                SidecarVariables.NAMESPACE,
                 "default",
-                "HOLDFAST_POD_UID",
+                SidecarVariables.POD_UID,
                 UUID.randomUUID().toString(),
-                "HOLDFAST_PORT",
+                SidecarVariables.PORT,
                 Integer.toString(port),
-                "HOLDFAST_LOCAL_ADDRESS",
+                SidecarVariables.LOCAL_ADDRESS,
                 options.listen().getHostAddress(),
-                "HOLDFAST_HEALTH_ADDRESS",
+                SidecarVariables.HEALTH_ADDRESS,
                 "127.0.0.1",
-                "HOLDFAST_HEALTH_PORT",
+                SidecarVariables.HEALTH_PORT,
                 Integer.toString(healthPort));
         return new Pod(name, healthPort, new Program(processes, name, sidecar(), environment), new SidecarApi(port));
     }

@@ -3,7 +3,7 @@ package dev.holdfast.operator;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.core.type.TypeReference;
 import com.fasterxml.jackson.databind.ObjectMapper;
-import dev.holdfast.crds.DurationText;
+import dev.holdfast.contract.DurationText;
 import dev.holdfast.operator.webhook.InjectionSettings;
 import io.fabric8.kubernetes.api.model.ResourceRequirements;
 import java.time.Duration;
@@ -100,7 +100,7 @@ record OperatorConfig(
                         "HOLDFAST_SECRET_PROPAGATION_TIMEOUT",
                         SECRET_PROPAGATION_TIMEOUT,
                         "a duration such as 90s or 5m",
-                        text -> DurationText.parse(text).orElseThrow()),
+                        text -> DurationText.ofResource(text).orElseThrow()),
                 variables.parse("HOLDFAST_OWN_NODE_SET", Map.of(), "a JSON object", OperatorConfig::object));
     }
 

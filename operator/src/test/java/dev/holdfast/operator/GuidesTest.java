@@ -22,6 +22,8 @@ class GuidesTest {
 
     private static final Path GUIDES = Path.of("../docs");
     private static final Path OPERATOR = Path.of("src/main/java/dev/holdfast/operator");
+    private static final Path REASONS_OF_PODS =
+            Path.of("../contract/src/main/java/dev/holdfast/contract/ConditionReasons.java");
     /** They create or read objects, and report no condition, reason or Event. */
     private static final Set<String> MANIFESTS = Set.of(
             "LockResources.java",
@@ -56,7 +58,6 @@ class GuidesTest {
             "Recreate",
             "Parallel",
             "OnDelete",
-            "WhenHeld",
             "ContainersReady",
             "ReadinessGatesNotReady",
             // phases of pods
@@ -96,7 +97,7 @@ class GuidesTest {
                 }
             }
         }
-        return code.toString();
+        return code.append(Files.readString(REASONS_OF_PODS)).toString();
     }
 
     /** Words in backticks that look like a reason. */

@@ -4,8 +4,8 @@ import static dev.holdfast.operator.TestNamespace.SOON;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.contract.LockFile.AppHealth;
 import dev.holdfast.sidecar.config.LockConfig;
-import dev.holdfast.sidecar.config.LockConfig.AppHealth;
 import dev.holdfast.sidecar.config.SidecarConfig;
 import io.fabric8.kubernetes.api.model.apps.StatefulSet;
 import io.fabric8.kubernetes.client.utils.Serialization;

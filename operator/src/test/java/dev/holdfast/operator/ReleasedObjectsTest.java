@@ -6,8 +6,8 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLock;
-import dev.holdfast.crds.PodContract;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.nodeset.SecretStore;
 import dev.holdfast.sidecar.config.SidecarConfig;

@@ -3,7 +3,7 @@ package dev.holdfast.operator;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.holdfast.crds.DurationText;
+import dev.holdfast.contract.DurationText;
 import dev.holdfast.operator.nodeset.ClusterRedis;
 import dev.holdfast.operator.nodeset.SecretStore;
 import dev.holdfast.redlock.redis.NodeSet;
@@ -174,7 +174,8 @@ final class Tenant implements AutoCloseable {
                         .valueStream()
                         .map(address -> redis.endpoint(address.asText()))
                         .toList(),
-                DurationText.parse(set.required("maxLeaseDuration").asText()).orElseThrow(),
+                DurationText.ofResource(set.required("maxLeaseDuration").asText())
+                        .orElseThrow(),
                 set.required("durable").asBoolean(),
                 set.required("functions").asBoolean(),
                 new Security(

@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import dev.holdfast.crds.PodContract;
+import dev.holdfast.contract.PodContract;
 import io.fabric8.kubernetes.api.model.ContainerStateBuilder;
 import io.fabric8.kubernetes.api.model.ContainerStatusBuilder;
 import io.fabric8.kubernetes.api.model.HasMetadata;

@@ -1,9 +1,9 @@
 package dev.holdfast.sidecar;
 
+import dev.holdfast.contract.LockFile.AppHealth;
 import dev.holdfast.redlock.Tick;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Election.Condition;
-import dev.holdfast.sidecar.config.LockConfig.AppHealth;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.HttpURLConnection;

@@ -1,13 +1,13 @@
 package dev.holdfast.sidecar;
 
+import dev.holdfast.contract.LockFile.AppHealth;
+import dev.holdfast.contract.ResignRequest;
+import dev.holdfast.contract.Start;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Election.Condition;
 import dev.holdfast.redlock.election.ElectionEvent;
 import dev.holdfast.redlock.election.Leadership;
-import dev.holdfast.sidecar.config.ConfigWatch.ResignRequest;
 import dev.holdfast.sidecar.config.LockConfig;
-import dev.holdfast.sidecar.config.LockConfig.AppHealth;
-import dev.holdfast.sidecar.config.SidecarConfig.Start;
 import dev.holdfast.sidecar.mutex.Mutex;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -35,14 +35,14 @@ final class LockSettings implements AutoCloseable {
     /** @param onHealthy runs after each health check that succeeds */
     LockSettings(List<Election> elections, List<Mutex> mutexes, Start start, Runnable onHealthy) {
         this.onHealthy = onHealthy;
-        this.startsWhenHeld = start == Start.WHEN_HELD;
+        this.startsWhenHeld = start == Start.WhenHeld;
         elections.forEach(election -> this.elections.put(election.lock(), election));
         mutexes.forEach(mutex -> this.mutexes.put(mutex.lock(), mutex));
     }
 
     /**
      * Applies the settings before the elections start. If a lock has a health check, this pod campaigns only after the
-     * first success. With {@link Start#WHEN_HELD} it campaigns at once.
+     * first success. With {@link Start#WhenHeld} it campaigns at once.
      *
      * @param resumed the locks that this pod leads already. It keeps them until a health check has failed as often as
      *     at any other time

@@ -1,5 +1,6 @@
 package dev.holdfast.sidecar;
 
+import dev.holdfast.contract.Start;
 import dev.holdfast.redlock.Environment;
 import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.RedlockObserver;
@@ -96,8 +97,8 @@ public final class SidecarMain {
         this.leases = new Leases(environment, Clock.systemUTC(), metrics::ended);
         for (LockConfig lock : config.locks()) {
             switch (lock.mode()) {
-                case LEADER -> elections.add(election(lock));
-                case MUTEX -> mutexes.add(mutex(lock));
+                case Leader -> elections.add(election(lock));
+                case Mutex -> mutexes.add(mutex(lock));
             }
         }
         conditions.ifPresent(kept -> {
@@ -260,7 +261,7 @@ public final class SidecarMain {
     }
 
     private boolean startsWhenHeld() {
-        return config.start() == SidecarConfig.Start.WHEN_HELD;
+        return config.start() == Start.WhenHeld;
     }
 
     /** Hands over the keys that this process renews, while no container of the application runs. */

@@ -1,9 +1,11 @@
 package dev.holdfast.operator.lock;
 
+import dev.holdfast.contract.PodContract;
+import dev.holdfast.contract.ResignRequest;
+import dev.holdfast.contract.Start;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockSpec.Exposure;
 import dev.holdfast.crds.DistributedLockSpec.ReadinessGate;
-import dev.holdfast.crds.PodContract;
 import dev.holdfast.operator.EventRecorder;
 import dev.holdfast.operator.lock.LockHolders.Hold;
 import io.fabric8.kubernetes.api.model.HasMetadata;
@@ -82,7 +84,7 @@ final class Handover {
 
     /** The value of the annotation. It contains the token to release and the pod that takes over. */
     private static String text(Hold hold, String successor) {
-        return hold.token() + " " + successor;
+        return new ResignRequest(hold.token(), successor).text();
     }
 
     /**
@@ -115,7 +117,7 @@ final class Handover {
 
     /** With {@code WhenHeld}, the application cannot be ready before its pod holds the lock. */
     private static boolean isReadyButForGates(Pod pod) {
-        return annotation(pod, PodContract.START_ANNOTATION).equals("WhenHeld")
+        return annotation(pod, PodContract.START_ANNOTATION).equals(Start.WhenHeld.name())
                 || pod.getStatus().getConditions().stream()
                         .anyMatch(condition -> condition.getType().equals("ContainersReady")
                                 && condition.getStatus().equals("True"));

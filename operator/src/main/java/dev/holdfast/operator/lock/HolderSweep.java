@@ -2,8 +2,8 @@ package dev.holdfast.operator.lock;
 
 import static java.util.stream.Collectors.toUnmodifiableSet;
 
+import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLock;
-import dev.holdfast.crds.PodContract;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.javaoperatorsdk.operator.api.reconciler.Context;
 import io.javaoperatorsdk.operator.api.reconciler.DefaultContext;

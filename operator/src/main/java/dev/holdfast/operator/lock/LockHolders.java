@@ -3,9 +3,11 @@ package dev.holdfast.operator.lock;
 import static java.util.stream.Collectors.toCollection;
 import static java.util.stream.Collectors.toSet;
 
+import dev.holdfast.contract.ConditionReasons;
+import dev.holdfast.contract.HoldReport;
+import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockStatus;
-import dev.holdfast.crds.PodContract;
 import io.fabric8.kubernetes.api.model.ContainerState;
 import io.fabric8.kubernetes.api.model.ContainerStatus;
 import io.fabric8.kubernetes.api.model.Pod;
@@ -24,8 +26,6 @@ import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -45,15 +45,6 @@ record LockHolders(String lock, List<Hold> holds, List<Pod> claims, List<Pod> li
      * conditions have whole seconds.
      */
     static final Duration HANDOVER = Duration.ofSeconds(2);
-
-    /** The whole annotation: a fencing token, and the slot unless it is the first. */
-    private static final Pattern ANNOTATION = Pattern.compile("^(?<token>\\d{1,16})(?: (?<slot>\\d{1,3}))?$");
-    /**
-     * The end of the condition's message. Sidecars of format 0 write no annotation, and others may not, if an older
-     * policy refuses it.
-     */
-    private static final Pattern MESSAGE =
-            Pattern.compile("(?: in slot (?<slot>\\d{1,3}))? with fencing token (?<token>\\d{1,16})$");
 
     /**
      * A pod whose condition says that it holds, and its fencing token.
@@ -199,22 +190,18 @@ record LockHolders(String lock, List<Hold> holds, List<Pod> claims, List<Pod> li
         String annotation =
                 pod.getMetadata().getAnnotations().getOrDefault(PodContract.fencingTokenAnnotation(lock), "");
         String message = Objects.requireNonNullElse(condition.getMessage(), "");
-        return Stream.of(ANNOTATION.matcher(annotation), MESSAGE.matcher(message))
-                .filter(Matcher::find)
-                .map(found -> new Hold(pod, slot(found), Long.parseLong(found.group("token")), since))
+        return Stream.of(HoldReport.inAnnotation(annotation), HoldReport.inMessage(message))
+                .flatMap(Optional::stream)
+                .map(report -> new Hold(pod, report.slot(), report.token(), since))
                 .max(Comparator.comparingLong(Hold::token))
                 .orElseGet(() -> new Hold(pod, 0, 0, since));
-    }
-
-    private static int slot(Matcher found) {
-        return found.group("slot") == null ? 0 : Integer.parseInt(found.group("slot"));
     }
 
     /** Whether the pod's sidecar campaigns for the lock. */
     boolean isCampaigning(Pod pod) {
         return isCandidate(pod)
                 && condition(lock, pod)
-                        .filter(condition -> "Campaigning".equals(condition.getReason()))
+                        .filter(condition -> ConditionReasons.CAMPAIGNING.equals(condition.getReason()))
                         .isPresent();
     }
 

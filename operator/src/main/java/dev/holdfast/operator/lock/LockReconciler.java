@@ -1,8 +1,9 @@
 package dev.holdfast.operator.lock;
 
+import dev.holdfast.contract.DurationText;
+import dev.holdfast.contract.LockFile;
+import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLock;
-import dev.holdfast.crds.DurationText;
-import dev.holdfast.crds.PodContract;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.ApplyErrors;
 import dev.holdfast.operator.EventRecorder;
@@ -225,7 +226,7 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
     private static Optional<String> configuration(String lock, Context<DistributedLock> context) {
         return context.getSecondaryResourcesAsStream(Secret.class)
                 .filter(secret -> secret.getMetadata().getName().equals(PodContract.lockObject(lock)))
-                .map(secret -> SecretStore.value(secret, LockResources.file(lock)))
+                .map(secret -> SecretStore.value(secret, LockFile.name(lock)))
                 .filter(text -> !text.isEmpty())
                 .findAny();
     }

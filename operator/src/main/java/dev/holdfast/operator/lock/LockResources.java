@@ -2,11 +2,11 @@ package dev.holdfast.operator.lock;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.holdfast.contract.LockFile;
+import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockSpec;
 import dev.holdfast.crds.DistributedLockSpec.HolderService;
-import dev.holdfast.crds.LockFile;
-import dev.holdfast.crds.PodContract;
 import dev.holdfast.operator.Labels;
 import dev.holdfast.operator.nodeset.SecretStore;
 import io.fabric8.kubernetes.api.model.ContainerPort;
@@ -58,11 +58,6 @@ final class LockResources {
         this.namespace = lock.getMetadata().getNamespace();
     }
 
-    /** The key in a lock's Secret. */
-    static String file(String lock) {
-        return lock + ".json";
-    }
-
     /** The Secret with the configuration of the lock's sidecars. */
     Secret configuration(LockFile.Nodes nodes) {
         return new SecretBuilder()
@@ -72,14 +67,14 @@ final class LockResources {
                 .withLabels(Labels.ofLock(name))
                 .endMetadata()
                 .withType("Opaque")
-                .addToData(file(name), SecretStore.encode(text(nodes)))
+                .addToData(LockFile.name(name), SecretStore.encode(text(nodes)))
                 .build();
     }
 
     private String text(LockFile.Nodes nodes) {
         try {
             return JSON.writerWithDefaultPrettyPrinter()
-                    .writeValueAsString(LockFile.of(JSON, name, namespace, spec, nodes));
+                    .writeValueAsString(spec.file(name, namespace, nodes).toJson());
         } catch (JsonProcessingException e) {
             throw new IllegalStateException(e);
         }

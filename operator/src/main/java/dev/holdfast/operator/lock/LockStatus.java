@@ -2,10 +2,10 @@ package dev.holdfast.operator.lock;
 
 import static java.util.stream.Collectors.joining;
 
+import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockStatus;
 import dev.holdfast.crds.DistributedLockStatus.Holder;
-import dev.holdfast.crds.PodContract;
 import dev.holdfast.operator.Conditions;
 import dev.holdfast.operator.EventRecorder;
 import dev.holdfast.operator.StatusPatch;

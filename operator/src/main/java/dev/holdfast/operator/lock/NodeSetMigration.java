@@ -1,13 +1,12 @@
 package dev.holdfast.operator.lock;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.node.MissingNode;
+import dev.holdfast.contract.DurationText;
+import dev.holdfast.contract.LockFile;
+import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockSpec;
-import dev.holdfast.crds.DurationText;
-import dev.holdfast.crds.PodContract;
 import dev.holdfast.operator.nodeset.LockNodes;
 import dev.holdfast.operator.nodeset.LockNodes.Ready;
 import dev.holdfast.operator.nodeset.LockNodes.Waiting;
@@ -65,10 +64,8 @@ final class NodeSetMigration {
         String set = Objects.requireNonNullElse(lock.getSpec().nodeSet(), PodContract.CLUSTER_NODE_SET);
         boolean mustMove = configuration
                 .map(text -> found instanceof Ready ready
-                        && !nodeSet(text)
-                                .path("uid")
-                                .asText()
-                                .equals(ready.nodes().uid()))
+                        && !LockFile.uidIn(fields(text))
+                                .equals(Optional.of(ready.nodes().uid())))
                 // The old configuration is gone. A sidecar may use other nodes if its pod names another set or is older
                 // than this set.
                 .orElseGet(() ->
@@ -88,7 +85,11 @@ final class NodeSetMigration {
         long now = nanoClock.getAsLong();
         OptionalLong since = moving.merge(
                 uid, OptionalLong.of(now), (before, _) -> before.isPresent() ? before : OptionalLong.of(now));
-        Duration longest = configuration.flatMap(NodeSetMigration::maxLease).orElse(DistributedLockSpec.LONGEST_LEASE);
+        // The new set does not know the longest lease on the old nodes.
+        Duration longest = configuration
+                .map(NodeSetMigration::fields)
+                .flatMap(LockFile::maxLeaseIn)
+                .orElse(DistributedLockSpec.LONGEST_LEASE);
         if (now - since.orElse(now) < (long) (longest.toNanos() * DRIFT)) {
             return waiting(
                     found,
@@ -113,20 +114,11 @@ final class NodeSetMigration {
                         .anyMatch(condition -> condition.getReason().equals(REPLACED));
     }
 
-    /**
-     * The longest lease on the old nodes, which the new set does not know. Empty if the configuration does not contain
-     * it.
-     */
-    private static Optional<Duration> maxLease(String configuration) {
-        return DurationText.parse(
-                nodeSet(configuration).path("maxLeaseDuration").asText());
-    }
-
-    private static JsonNode nodeSet(String configuration) {
+    private static Map<?, ?> fields(String configuration) {
         try {
-            return JSON.readTree(configuration).path("nodeSet");
+            return JSON.readValue(configuration, Object.class) instanceof Map<?, ?> fields ? fields : Map.of();
         } catch (JsonProcessingException _) {
-            return MissingNode.getInstance(); // A user changed it. The operator writes it again when no pod uses it.
+            return Map.of(); // A user changed it. The operator writes it again when no pod uses it.
         }
     }
 }

@@ -1,6 +1,7 @@
 package dev.holdfast.operator.lock;
 
-import dev.holdfast.crds.PodContract;
+import dev.holdfast.contract.ConditionReasons;
+import dev.holdfast.contract.PodContract;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import io.fabric8.kubernetes.client.KubernetesClientException;
@@ -86,7 +87,7 @@ final class PodPatches {
                 PodContract.fencingTokenAnnotation(lock),
                 CONDITION.formatted(
                         PodContract.conditionType(lock),
-                        "Superseded",
+                        ConditionReasons.SUPERSEDED,
                         "the sidecar has ended, or another pod has a later fencing token",
                         now),
                 isGated(lock, pod)

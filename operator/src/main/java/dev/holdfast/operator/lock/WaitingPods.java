@@ -2,9 +2,10 @@ package dev.holdfast.operator.lock;
 
 import static java.util.stream.Collectors.joining;
 
+import dev.holdfast.contract.PodContract;
+import dev.holdfast.contract.Start;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockStatus;
-import dev.holdfast.crds.PodContract;
 import io.fabric8.kubernetes.api.model.Pod;
 import java.time.Duration;
 import java.util.Comparator;
@@ -126,7 +127,7 @@ final class WaitingPods {
 
     /** A pod whose containers run has lost the lock, and does not wait to start. */
     private static boolean waits(Pod pod, LockHolders holders) {
-        return "WhenHeld".equals(pod.getMetadata().getAnnotations().get(PodContract.START_ANNOTATION))
+        return Start.WhenHeld.name().equals(pod.getMetadata().getAnnotations().get(PodContract.START_ANNOTATION))
                 && holders.isCampaigning(pod)
                 && "Pending".equals(pod.getStatus().getPhase());
     }

@@ -1,7 +1,7 @@
 package dev.holdfast.operator.nodeset;
 
+import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLock;
-import dev.holdfast.crds.PodContract;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.EventRecorder;
 import dev.holdfast.redlock.redis.NodeUser;

@@ -1,5 +1,8 @@
 package dev.holdfast.operator.nodeset;
 
+import static dev.holdfast.contract.SidecarFiles.PASSWORD;
+import static dev.holdfast.contract.SidecarFiles.USERNAME;
+
 import dev.holdfast.crds.RedisNodeSetStatus.Node;
 import io.fabric8.kubernetes.api.model.Secret;
 import java.util.List;
@@ -8,9 +11,6 @@ import java.util.stream.Stream;
 
 /** What the Secret of external nodes holds, and what is wrong with it. */
 final class ExternalLogin {
-
-    private static final String USER = "username";
-    private static final String PASSWORD = "password";
 
     private final String name;
     private final Optional<Secret> secret;
@@ -26,7 +26,7 @@ final class ExternalLogin {
 
     /** Without white space around user and password, as sidecars read them. {@code echo} adds a line break. */
     Nodes.Credentials credentials() {
-        return new Nodes.Credentials(value(USER).strip(), value(PASSWORD).strip(), value(NodeFiles.AUTHORITIES));
+        return new Nodes.Credentials(value(USERNAME).strip(), value(PASSWORD).strip(), value(NodeFiles.AUTHORITIES));
     }
 
     private String value(String key) {
@@ -45,14 +45,16 @@ final class ExternalLogin {
             return Optional.of("Secret " + name + " does not exist in the node set's namespace; create it, or correct"
                     + " external.credentialsSecret");
         }
-        List<String> missing = Stream.of(USER, PASSWORD)
+        List<String> missing = Stream.of(USERNAME, PASSWORD)
                 .filter(key -> !secret.get().getData().containsKey(key))
                 .toList();
         return missing.isEmpty()
                 ? Optional.empty()
                 : Optional.of("Secret " + name + " has no key " + String.join(" and no key ", missing)
                         + "; pods need both username and password"
-                        + (missing.contains(USER) ? ", and the username is default if the nodes have no users" : ""));
+                        + (missing.contains(USERNAME)
+                                ? ", and the username is default if the nodes have no users"
+                                : ""));
     }
 
     /** The same node. If it has refused the login, its reason begins with what the Secret has to do with that. */

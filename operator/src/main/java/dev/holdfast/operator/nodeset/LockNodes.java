@@ -1,6 +1,6 @@
 package dev.holdfast.operator.nodeset;
 
-import dev.holdfast.crds.LockFile;
+import dev.holdfast.contract.LockFile;
 import dev.holdfast.crds.RedisNodeSet;
 
 /** The nodes that the sidecars of a lock may use. */

@@ -1,6 +1,6 @@
 package dev.holdfast.operator.nodeset;
 
-import dev.holdfast.crds.PodContract;
+import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.crds.RedisNodeSetStatus.Node;
 import dev.holdfast.operator.ApplyErrors;

@@ -1,5 +1,6 @@
 package dev.holdfast.operator.nodeset;
 
+import dev.holdfast.contract.SidecarFiles;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.redlock.redis.NodeUser;
 import dev.holdfast.redlock.redis.NodeUser.Rights;
@@ -24,7 +25,7 @@ import java.util.TreeMap;
  */
 record NodeFiles(String password, List<NodeUser> users, String functions, Optional<Tls> tls) {
 
-    static final String AUTHORITIES = "ca.crt";
+    static final String AUTHORITIES = SidecarFiles.NODE_AUTHORITY;
     static final String USERS = "users.acl";
     static final String FUNCTIONS = "functions.rdb";
     static final String CERTIFICATE = "tls.crt";

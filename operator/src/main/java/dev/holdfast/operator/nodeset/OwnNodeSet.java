@@ -1,7 +1,7 @@
 package dev.holdfast.operator.nodeset;
 
+import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLock;
-import dev.holdfast.crds.PodContract;
 import dev.holdfast.crds.RedisNodeSet;
 import io.fabric8.kubernetes.api.model.GenericKubernetesResourceBuilder;
 import io.fabric8.kubernetes.client.KubernetesClient;

@@ -1,5 +1,8 @@
 package dev.holdfast.operator.nodeset;
 
+import static dev.holdfast.contract.SidecarFiles.PASSWORD;
+import static dev.holdfast.contract.SidecarFiles.USERNAME;
+
 import dev.holdfast.redlock.redis.NodeUser;
 import io.fabric8.kubernetes.api.model.Secret;
 import java.time.Duration;
@@ -23,7 +26,6 @@ import java.util.TreeMap;
  */
 record SidecarLogin(NodeUser user, Optional<Secret> secret, String password, String request, Instant since) {
 
-    private static final String PASSWORD = "password";
     private static final String REQUEST = "holdfast.dev/rotate-credentials";
     /** The request in the data of a Secret of format 0. */
     private static final String FORMER_REQUEST = "rotation";
@@ -92,7 +94,7 @@ record SidecarLogin(NodeUser user, Optional<Secret> secret, String password, Str
 
     /** The Secret with this password. */
     Secret wanted(String set, String namespace, String name, String authorities) {
-        Map<String, String> texts = new TreeMap<>(Map.of("username", user.name(), PASSWORD, password));
+        Map<String, String> texts = new TreeMap<>(Map.of(USERNAME, user.name(), PASSWORD, password));
         if (!authorities.isEmpty()) {
             texts.put(NodeFiles.AUTHORITIES, authorities);
         }

@@ -8,7 +8,7 @@ import static dev.holdfast.operator.trimming.Shape.text;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import dev.holdfast.crds.PodContract;
+import dev.holdfast.contract.PodContract;
 import dev.holdfast.operator.Labels;
 import dev.holdfast.operator.SecretView;
 import dev.holdfast.operator.Trimmed;

@@ -1,8 +1,8 @@
 package dev.holdfast.operator.trimming;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLock;
-import dev.holdfast.crds.PodContract;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.Labels;
 import java.util.regex.Pattern;

@@ -1,7 +1,8 @@
 package dev.holdfast.operator.webhook;
 
+import dev.holdfast.contract.PodContract;
+import dev.holdfast.contract.ProbePaths;
 import dev.holdfast.crds.DistributedLockSpec.AppHealth;
-import dev.holdfast.crds.PodContract;
 import dev.holdfast.operator.webhook.PodInjector.WantedLock;
 import io.fabric8.kubernetes.api.model.Container;
 import io.fabric8.kubernetes.api.model.ContainerPort;
@@ -77,8 +78,9 @@ final class DeclaredPorts {
 
     /** A copy still has the probe of {@link StopOnLoss} after its sidecar was removed. Users may write the others. */
     private static boolean asksSidecar(String path, int port) {
-        return path.equals(StopOnLoss.PATH)
-                || (port == SidecarPorts.USUAL_API + 1 && (path.startsWith("/startupz") || path.equals("/livez")));
+        return path.equals(ProbePaths.HELD)
+                || (port == SidecarPorts.USUAL_API + 1
+                        && (path.startsWith(ProbePaths.STARTUP) || path.equals(ProbePaths.LIVE)));
     }
 
     /** A name refers to a port that the container lists. */

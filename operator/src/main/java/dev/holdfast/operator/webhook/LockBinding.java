@@ -1,8 +1,8 @@
 package dev.holdfast.operator.webhook;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLock;
-import dev.holdfast.crds.PodContract;
 import dev.holdfast.operator.webhook.AdmissionHandler.Lookup;
 import dev.holdfast.operator.webhook.Injection.Addition;
 import java.util.ArrayList;

@@ -1,10 +1,11 @@
 package dev.holdfast.operator.webhook;
 
+import dev.holdfast.contract.PodContract;
+import dev.holdfast.contract.Start;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockSpec;
 import dev.holdfast.crds.DistributedLockSpec.Mode;
 import dev.holdfast.crds.DistributedLockSpec.ReadinessGate;
-import dev.holdfast.crds.PodContract;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.UnknownValues;
 import dev.holdfast.operator.nodeset.OwnNodeSet;
@@ -14,7 +15,6 @@ import dev.holdfast.operator.webhook.Injection.Deny;
 import dev.holdfast.operator.webhook.Injection.Inject;
 import dev.holdfast.operator.webhook.Injection.Skip;
 import dev.holdfast.operator.webhook.PodValidation.LockNames;
-import dev.holdfast.operator.webhook.SidecarContainer.Start;
 import dev.holdfast.operator.webhook.SidecarVolumes.WantedCredentials;
 import io.fabric8.kubernetes.api.model.Container;
 import io.fabric8.kubernetes.api.model.Pod;
@@ -31,7 +31,6 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 
 /** Decides about a new pod. The decision depends only on the pod, the settings and what the lookup finds. */
 final class PodInjector {
@@ -115,9 +114,7 @@ final class PodInjector {
         }
         String asked = orEmpty(pod.getMetadata().getAnnotations())
                 .getOrDefault(PodContract.START_ANNOTATION, Start.Always.name());
-        Optional<Start> start = Stream.of(Start.values())
-                .filter(value -> value.name().equals(asked))
-                .findAny();
+        Optional<Start> start = Start.parse(asked);
         if (start.isEmpty()) {
             return new Deny(
                     Deny.Reason.BAD_START,

@@ -1,6 +1,6 @@
 package dev.holdfast.operator.webhook;
 
-import dev.holdfast.crds.PodContract;
+import dev.holdfast.contract.PodContract;
 import dev.holdfast.operator.webhook.Injection.Deny;
 import dev.holdfast.operator.webhook.Injection.Deny.Reason;
 import io.fabric8.kubernetes.api.model.Container;

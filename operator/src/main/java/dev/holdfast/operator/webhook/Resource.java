@@ -1,6 +1,6 @@
 package dev.holdfast.operator.webhook;
 
-import dev.holdfast.crds.PodContract;
+import dev.holdfast.contract.PodContract;
 import io.fabric8.kubernetes.api.model.Quantity;
 import java.math.BigDecimal;
 import java.math.RoundingMode;

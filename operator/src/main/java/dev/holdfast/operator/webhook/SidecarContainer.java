@@ -1,6 +1,10 @@
 package dev.holdfast.operator.webhook;
 
-import dev.holdfast.crds.PodContract;
+import dev.holdfast.contract.PodContract;
+import dev.holdfast.contract.ProbePaths;
+import dev.holdfast.contract.SidecarFiles;
+import dev.holdfast.contract.SidecarVariables;
+import dev.holdfast.contract.Start;
 import io.fabric8.kubernetes.api.model.Container;
 import io.fabric8.kubernetes.api.model.ContainerBuilder;
 import io.fabric8.kubernetes.api.model.EnvVar;
@@ -11,7 +15,6 @@ import java.util.Optional;
 
 /** Builds the sidecar's container from {@code resources/manifests/sidecar.yaml} and the operator's settings. */
 final class SidecarContainer {
-    private static final String MOUNT_PATH = "/etc/holdfast";
     private static final long ROOT = 0;
     private static final long USER = 65_532;
 
@@ -27,7 +30,7 @@ final class SidecarContainer {
                 .withImage(settings.sidecarImage())
                 .withImagePullPolicy(settings.pullPolicy())
                 .withResources(settings.resources())
-                .addToEnv(new EnvVar("HOLDFAST_START", start.name(), null));
+                .addToEnv(new EnvVar(SidecarVariables.START, start.name(), null));
         if (!settings.logLevel().isEmpty()) {
             sidecar.addToEnv(new EnvVar("HOLDFAST_LOG_LEVEL", settings.logLevel(), null));
         }
@@ -35,7 +38,7 @@ final class SidecarContainer {
             sidecar.editStartupProbe()
                     // The sidecar answers as soon as it holds its locks, or after 25 s.
                     .editHttpGet()
-                    .withPath("/startupz?wait")
+                    .withPath(ProbePaths.STARTUP + "?wait")
                     .endHttpGet()
                     .withTimeoutSeconds(30)
                     // A pod may wait for its lock for days, and a restart would not help.
@@ -61,14 +64,7 @@ final class SidecarContainer {
     static boolean isOurs(Container container) {
         return "Always".equals(container.getRestartPolicy())
                 && container.getVolumeMounts().stream()
-                        .anyMatch(mount ->
-                                PodContract.SIDECAR.equals(mount.getName()) && MOUNT_PATH.equals(mount.getMountPath()));
-    }
-
-    /** When the application's containers start, as in the pod's annotation and in the sidecar's environment. */
-    enum Start {
-        Always,
-        /** When the pod holds all its locks. The sidecar's startup probe does not pass before that. */
-        WhenHeld
+                        .anyMatch(mount -> PodContract.SIDECAR.equals(mount.getName())
+                                && SidecarFiles.DIRECTORY.equals(mount.getMountPath()));
     }
 }

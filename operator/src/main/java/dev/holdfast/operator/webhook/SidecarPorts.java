@@ -2,7 +2,8 @@ package dev.holdfast.operator.webhook;
 
 import static dev.holdfast.operator.webhook.Injection.Deny.Reason.BAD_PORT;
 
-import dev.holdfast.crds.PodContract;
+import dev.holdfast.contract.PodContract;
+import dev.holdfast.contract.SidecarVariables;
 import io.fabric8.kubernetes.api.model.Container;
 import io.fabric8.kubernetes.api.model.ContainerBuilder;
 import io.fabric8.kubernetes.api.model.EnvVar;
@@ -23,7 +24,7 @@ import java.util.stream.IntStream;
  * @param health for probes and metrics
  */
 record SidecarPorts(int api, int health) {
-    static final int USUAL_API = 4040;
+    static final int USUAL_API = SidecarVariables.USUAL_PORT;
 
     /** Far from the usual ports, because Spark goes on with 4041, 4042 and so on. Linux gives clients higher ones. */
     private static final int SPARE = 14_040;
@@ -33,8 +34,6 @@ record SidecarPorts(int api, int health) {
 
     private static final int GREATEST = 65_535;
     private static final Pattern NUMBER = Pattern.compile("\\d{1,5}");
-    private static final String API_VARIABLE = "HOLDFAST_PORT";
-    private static final String HEALTH_VARIABLE = "HOLDFAST_HEALTH_PORT";
 
     /** @param declared the result of {@link DeclaredPorts} */
     static SidecarPorts of(Pod pod, Map<Integer, String> declared) throws Refusal {
@@ -108,8 +107,9 @@ record SidecarPorts(int api, int health) {
 
     /** With the defaults of the sidecar, because the oldest webhook set no variables for them. */
     private static SidecarPorts in(Container sidecar) {
-        int api = variable(sidecar, API_VARIABLE).orElse(USUAL_API);
-        return new SidecarPorts(api, variable(sidecar, HEALTH_VARIABLE).orElse(api + 1));
+        int api = variable(sidecar, SidecarVariables.PORT).orElse(USUAL_API);
+        return new SidecarPorts(
+                api, variable(sidecar, SidecarVariables.HEALTH_PORT).orElse(api + 1));
     }
 
     private static Optional<Integer> variable(Container sidecar, String name) {
@@ -139,10 +139,10 @@ record SidecarPorts(int api, int health) {
     /** Replaces the ports of the manifest. */
     Container setIn(Container manifest) {
         Container sidecar = new ContainerBuilder(manifest)
-                .editMatchingEnv(variable -> API_VARIABLE.equals(variable.getName()))
+                .editMatchingEnv(variable -> SidecarVariables.PORT.equals(variable.getName()))
                 .withValue(Integer.toString(api))
                 .endEnv()
-                .editMatchingEnv(variable -> HEALTH_VARIABLE.equals(variable.getName()))
+                .editMatchingEnv(variable -> SidecarVariables.HEALTH_PORT.equals(variable.getName()))
                 .withValue(Integer.toString(health))
                 .endEnv()
                 .editFirstPort()

@@ -1,11 +1,13 @@
 package dev.holdfast.operator.webhook;
 
-import dev.holdfast.crds.PodContract;
+import dev.holdfast.contract.LockFile;
+import dev.holdfast.contract.PodContract;
+import dev.holdfast.contract.SidecarFiles;
+import dev.holdfast.contract.Start;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.crds.RedisNodeSetSpec.External;
 import dev.holdfast.crds.RedisNodeSetSpec.Tls;
 import dev.holdfast.operator.webhook.PodInjector.WantedLock;
-import dev.holdfast.operator.webhook.SidecarContainer.Start;
 import io.fabric8.kubernetes.api.model.KeyToPath;
 import io.fabric8.kubernetes.api.model.Volume;
 import io.fabric8.kubernetes.api.model.VolumeBuilder;
@@ -36,8 +38,6 @@ final class SidecarVolumes {
 
     /** The name of the volume with the configuration of the locks. */
     static final String LOCKS = "holdfast-locks";
-
-    private static final String JSON = ".json";
 
     private SidecarVolumes() {}
 
@@ -75,13 +75,13 @@ final class SidecarVolumes {
                 .filter(Objects::nonNull)
                 .flatMap(source -> source.getItems().stream())
                 .map(KeyToPath::getPath)
-                .filter(path -> path.endsWith(JSON))
-                .map(path -> path.substring(0, path.length() - JSON.length()))
+                .filter(path -> path.endsWith(LockFile.SUFFIX))
+                .map(path -> path.substring(0, path.length() - LockFile.SUFFIX.length()))
                 .collect(Collectors.toUnmodifiableSet());
     }
 
     private static VolumeProjection lockFile(WantedLock lock) {
-        String key = lock.name() + JSON;
+        String key = LockFile.name(lock.name());
         return new VolumeProjectionBuilder()
                 .withNewSecret()
                 .withName(PodContract.lockObject(lock.name()))
@@ -91,7 +91,7 @@ final class SidecarVolumes {
     }
 
     private static VolumeProjection credentialFiles(WantedCredentials wanted) {
-        String folder = "credentials/" + wanted.nodeSet() + "/";
+        String folder = SidecarFiles.credentials(wanted.nodeSet()) + "/";
         return new VolumeProjectionBuilder()
                 .withNewSecret()
                 .withName(wanted.secret())
@@ -108,7 +108,7 @@ final class SidecarVolumes {
         return new VolumeProjectionBuilder()
                 .withNewServiceAccountToken()
                 .withExpirationSeconds(TOKEN_SECONDS)
-                .withPath("kubernetes/token")
+                .withPath(SidecarFiles.API_TOKEN)
                 .endServiceAccountToken()
                 .build();
     }
@@ -117,7 +117,7 @@ final class SidecarVolumes {
         return new VolumeProjectionBuilder()
                 .withNewConfigMap()
                 .withName("kube-root-ca.crt")
-                .withItems(item("ca.crt", "kubernetes/ca.crt"))
+                .withItems(item("ca.crt", SidecarFiles.API_AUTHORITY))
                 .endConfigMap()
                 .build();
     }
@@ -127,7 +127,7 @@ final class SidecarVolumes {
         return new VolumeProjectionBuilder()
                 .withNewDownwardAPI()
                 .addNewItem()
-                .withPath("resign/" + lock.name())
+                .withPath(SidecarFiles.resignRequest(lock.name()))
                 .withNewFieldRef("v1", "metadata.annotations['" + PodContract.resignAnnotation(lock.name()) + "']")
                 .endItem()
                 .endDownwardAPI()
@@ -161,14 +161,16 @@ final class SidecarVolumes {
      */
     record WantedCredentials(String nodeSet, String secret, List<String> files, boolean isOptional) {
 
-        private static final List<String> LOGIN = List.of("username", "password");
-        private static final String AUTHORITY = "ca.crt";
+        private static final List<String> LOGIN = List.of(SidecarFiles.USERNAME, SidecarFiles.PASSWORD);
 
         /** The CA is optional, because only nodes with TLS have one. */
         static final List<WantedCredentials> OF_CLUSTER = List.of(
                 new WantedCredentials(PodContract.CLUSTER_NODE_SET, PodContract.CLUSTER_CREDENTIALS, LOGIN, false),
                 new WantedCredentials(
-                        PodContract.CLUSTER_NODE_SET, PodContract.CLUSTER_CREDENTIALS, List.of(AUTHORITY), true));
+                        PodContract.CLUSTER_NODE_SET,
+                        PodContract.CLUSTER_CREDENTIALS,
+                        List.of(SidecarFiles.NODE_AUTHORITY),
+                        true));
 
         /** Empty if the nodes need no credentials. */
         static Optional<WantedCredentials> of(RedisNodeSet nodeSet) {
@@ -186,7 +188,9 @@ final class SidecarVolumes {
         }
 
         private static WantedCredentials of(String nodeSet, String secret, Tls tls, boolean isOptional) {
-            List<String> files = tls == Tls.On ? List.of("username", "password", AUTHORITY) : LOGIN;
+            List<String> files = tls == Tls.On
+                    ? List.of(SidecarFiles.USERNAME, SidecarFiles.PASSWORD, SidecarFiles.NODE_AUTHORITY)
+                    : LOGIN;
             return new WantedCredentials(nodeSet, secret, files, isOptional);
         }
     }

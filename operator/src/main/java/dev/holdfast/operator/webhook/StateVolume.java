@@ -1,5 +1,6 @@
 package dev.holdfast.operator.webhook;
 
+import dev.holdfast.contract.SidecarVariables;
 import io.fabric8.kubernetes.api.model.Container;
 import io.fabric8.kubernetes.api.model.ContainerBuilder;
 import io.fabric8.kubernetes.api.model.EnvVar;
@@ -66,7 +67,7 @@ record StateVolume(String name) {
 
     Container mountIn(Container sidecar) {
         return new ContainerBuilder(sidecar)
-                .addToEnv(new EnvVar("HOLDFAST_STATE", MOUNT_PATH, null))
+                .addToEnv(new EnvVar(SidecarVariables.STATE, MOUNT_PATH, null))
                 .addNewVolumeMount()
                 .withName(name)
                 .withMountPath(MOUNT_PATH)

@@ -1,10 +1,12 @@
 package dev.holdfast.operator.webhook;
 
-import dev.holdfast.crds.PodContract;
+import dev.holdfast.contract.PodContract;
+import dev.holdfast.contract.ProbePaths;
+import dev.holdfast.contract.SidecarVariables;
+import dev.holdfast.contract.Start;
 import dev.holdfast.operator.webhook.Injection.Addition;
 import dev.holdfast.operator.webhook.Injection.Deny;
 import dev.holdfast.operator.webhook.PodInjector.WantedLock;
-import dev.holdfast.operator.webhook.SidecarContainer.Start;
 import io.fabric8.kubernetes.api.model.Container;
 import io.fabric8.kubernetes.api.model.ContainerBuilder;
 import io.fabric8.kubernetes.api.model.EnvVar;
@@ -28,11 +30,8 @@ import org.jspecify.annotations.Nullable;
  * takes, and lets a probe succeed only while its locks are certain for that long.
  */
 final class StopOnLoss {
-    static final String PATH = "/heldz";
-
     private static final String STOP = "Stop";
     private static final String CONTINUE = "Continue";
-    private static final String VARIABLE = "HOLDFAST_STOP_WITHIN";
 
     /** The work survives five seconds without answers, in which a sidecar restarts. */
     private static final int FAILURES = 6;
@@ -63,7 +62,7 @@ final class StopOnLoss {
     private static Probe probe(SidecarPorts ports) {
         return new ProbeBuilder()
                 .withNewHttpGet()
-                .withPath(PATH)
+                .withPath(ProbePaths.HELD)
                 .withPort(new IntOrString(ports.health()))
                 .withScheme("HTTP")
                 .endHttpGet()
@@ -188,7 +187,7 @@ final class StopOnLoss {
     /** The sidecar, with the time that it must promise. */
     Container tell(Container sidecar) {
         return new ContainerBuilder(sidecar)
-                .addToEnv(new EnvVar(VARIABLE, seconds() + "s", null))
+                .addToEnv(new EnvVar(SidecarVariables.STOP_WITHIN, seconds() + "s", null))
                 .build();
     }
 
@@ -225,7 +224,8 @@ final class StopOnLoss {
     private OptionalInt variableIndex() {
         List<EnvVar> environment = environmentOfSidecar();
         return IntStream.range(0, environment.size())
-                .filter(i -> VARIABLE.equals(environment.get(i).getName()))
+                .filter(i ->
+                        SidecarVariables.STOP_WITHIN.equals(environment.get(i).getName()))
                 .findFirst();
     }
 }

@@ -2,9 +2,9 @@ package dev.holdfast.operator.lock;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockSpec;
-import dev.holdfast.crds.PodContract;
 import dev.holdfast.operator.EventRecorder;
 import dev.holdfast.operator.RealApiServer;
 import io.fabric8.kubernetes.api.model.Pod;

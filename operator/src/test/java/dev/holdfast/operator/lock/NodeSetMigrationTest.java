@@ -2,10 +2,10 @@ package dev.holdfast.operator.lock;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.holdfast.contract.LockFile;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockSpec;
 import dev.holdfast.crds.DistributedLockStatus;
-import dev.holdfast.crds.LockFile;
 import dev.holdfast.operator.nodeset.LockNodes;
 import dev.holdfast.operator.nodeset.LockNodes.Ready;
 import dev.holdfast.operator.nodeset.LockNodes.Waiting;
@@ -24,7 +24,8 @@ import org.junit.jupiter.api.Test;
 class NodeSetMigrationTest {
 
     private static final Ready READY = new Ready(
-            new LockFile.Nodes("cluster", "new", Duration.ofMinutes(1), false, false, true, List.of("node:6379")),
+            new LockFile.Nodes(
+                    "cluster", "new", Duration.ofMinutes(1), false, false, true, List.of("node:6379"), false),
             true,
             "all vote");
     private static final String OLD = "{\"nodeSet\":{\"uid\":\"old\",\"maxLeaseDuration\":\"2m\"}}";

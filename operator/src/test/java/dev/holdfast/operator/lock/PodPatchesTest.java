@@ -2,7 +2,7 @@ package dev.holdfast.operator.lock;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.holdfast.crds.PodContract;
+import dev.holdfast.contract.PodContract;
 import dev.holdfast.operator.RealApiServer;
 import io.fabric8.kubernetes.api.model.NamespaceBuilder;
 import io.fabric8.kubernetes.api.model.Pod;

@@ -2,13 +2,13 @@ package dev.holdfast.operator.webhook;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.holdfast.contract.Start;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.Released;
 import dev.holdfast.operator.webhook.Injection.Deny;
 import dev.holdfast.operator.webhook.Injection.Inject;
 import dev.holdfast.operator.webhook.Injection.Skip;
-import dev.holdfast.operator.webhook.SidecarContainer.Start;
 import io.fabric8.kubernetes.api.model.EnvVar;
 import io.fabric8.kubernetes.api.model.HasMetadata;
 import io.fabric8.kubernetes.api.model.Pod;

@@ -1,5 +1,8 @@
 package dev.holdfast.sidecar.config;
 
+import dev.holdfast.contract.PodContract;
+import dev.holdfast.contract.ResignRequest;
+import dev.holdfast.contract.SidecarFiles;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -12,8 +15,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.BiConsumer;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -27,7 +28,6 @@ public final class ConfigWatch implements AutoCloseable {
 
     private static final Logger log = LoggerFactory.getLogger("config");
     private static final Duration PERIOD = Duration.ofSeconds(2);
-    private static final Pattern RESIGN = Pattern.compile("(\\d{1,16}) ([a-z0-9]([-.a-z0-9]*[a-z0-9])?)");
 
     private final Path directory;
     private final Path lockFolder;
@@ -131,7 +131,7 @@ public final class ConfigWatch implements AutoCloseable {
     }
 
     private void readAnnotation(String lock, List<String> mistakes) {
-        Path file = directory.resolve("resign").resolve(lock);
+        Path file = directory.resolve(SidecarFiles.resignRequest(lock));
         try {
             Version version = Version.of(file);
             if (version.equals(versions.get(file))) {
@@ -139,31 +139,21 @@ public final class ConfigWatch implements AutoCloseable {
             }
             String text = Files.readString(file).strip();
             versions.put(file, version);
-            Matcher request = RESIGN.matcher(text);
             // The kubelet rewrites this file when any annotation changes, so the same text is no new request.
             if (text.equals(annotations.put(lock, text)) || text.isEmpty()) {
                 return;
             }
-            if (request.matches()) {
-                onResign.accept(lock, new ResignRequest(Long.parseLong(request.group(1)), request.group(2)));
-            } else {
-                mistakes.add("resign.holdfast.dev/" + lock + " is \"" + text + "\"; write \"<fencing token> <pod>\"");
-            }
+            ResignRequest.parse(text)
+                    .ifPresentOrElse(
+                            request -> onResign.accept(lock, request),
+                            () -> mistakes.add(PodContract.resignAnnotation(lock) + " is \"" + text
+                                    + "\"; write \"<fencing token> <pod>\""));
         } catch (NoSuchFileException _) {
             // The pod has no such files, or the sidecar runs outside a cluster.
         } catch (IOException e) {
             mistakes.add(file + " cannot be read: " + e);
         }
     }
-
-    /**
-     * A request to hand over a lock once, from the annotation {@code resign.holdfast.dev/<lock>}.
-     *
-     * @param token the fencing token of the lease to hand over. The request has no effect if this pod leads with
-     *     another token
-     * @param successor the pod that should acquire the lock next
-     */
-    public record ResignRequest(long token, String successor) {}
 
     /** Identifies a version of a file or folder, which is much cheaper than reading the content. */
     private record Version(@Nullable Object file, FileTime modified, long size) {

@@ -1,5 +1,9 @@
 package dev.holdfast.sidecar.config;
 
+import dev.holdfast.contract.LockFile;
+import dev.holdfast.contract.SidecarFiles;
+import dev.holdfast.contract.SidecarVariables;
+import dev.holdfast.contract.Start;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
@@ -42,34 +46,24 @@ public record SidecarConfig(
         Path lockFolder,
         Optional<Path> state) {
 
-    /** When {@code /startupz} succeeds and the application may start. */
-    public enum Start {
-        ALWAYS,
-        /** Once this pod holds all its locks. */
-        WHEN_HELD
-    }
-
-    private static final String DIRECTORY = "/etc/holdfast";
-    private static final int PORT = 4040;
-
     /** Reads the environment and the files that it names. */
     public static SidecarConfig read(Map<String, String> environment) {
-        String pod = environment.getOrDefault("HOLDFAST_POD", environment.getOrDefault("HOSTNAME", ""));
+        String pod = environment.getOrDefault(SidecarVariables.POD, environment.getOrDefault("HOSTNAME", ""));
         if (pod.isEmpty()) {
             throw new IllegalArgumentException("HOLDFAST_POD is not set; set it to the pod's name");
         }
-        int port = port(environment, "HOLDFAST_PORT", PORT);
-        int healthPort = port(environment, "HOLDFAST_HEALTH_PORT", port + 1);
-        Path directory = Path.of(environment.getOrDefault("HOLDFAST_CONFIG", DIRECTORY));
-        Path lockFolder = Path.of(environment.getOrDefault("HOLDFAST_LOCKS", directory + "/locks"));
+        int port = port(environment, SidecarVariables.PORT, SidecarVariables.USUAL_PORT);
+        int healthPort = port(environment, SidecarVariables.HEALTH_PORT, port + 1);
+        Path directory = Path.of(environment.getOrDefault(SidecarVariables.CONFIG, SidecarFiles.DIRECTORY));
+        Path lockFolder = Path.of(environment.getOrDefault(SidecarVariables.LOCKS, directory + "/locks"));
         // Older webhooks do not set the variable, and there is no label outside Kubernetes.
         boolean isCopy =
-                !environment.getOrDefault("HOLDFAST_INJECT_LABEL", "true").equals("true");
+                !environment.getOrDefault(SidecarVariables.INJECT_LABEL, "true").equals("true");
         return new SidecarConfig(
                 pod,
                 port,
                 forContainers(environment),
-                environment.getOrDefault("HOLDFAST_HEALTH_ADDRESS", "0.0.0.0"),
+                environment.getOrDefault(SidecarVariables.HEALTH_ADDRESS, "0.0.0.0"),
                 healthPort,
                 isCopy ? List.of() : locks(directory, lockFolder),
                 start(environment),
@@ -77,14 +71,14 @@ public record SidecarConfig(
                 isCopy ? new Cluster.None("this pod takes no lock") : cluster(environment, pod, directory),
                 directory,
                 lockFolder,
-                Optional.ofNullable(environment.get("HOLDFAST_STATE"))
+                Optional.ofNullable(environment.get(SidecarVariables.STATE))
                         .filter(path -> !path.isEmpty())
                         .map(Path::of));
     }
 
     /** The API has no login, so a pod must not open it to others. */
     private static Optional<InetAddress> forContainers(Map<String, String> environment) {
-        String name = "HOLDFAST_LOCAL_ADDRESS";
+        String name = SidecarVariables.LOCAL_ADDRESS;
         String text = environment.getOrDefault(name, "");
         if (text.isEmpty()) {
             return Optional.empty();
@@ -100,32 +94,30 @@ public record SidecarConfig(
     }
 
     private static Cluster cluster(Map<String, String> environment, String pod, Path directory) {
-        for (String name : List.of("HOLDFAST_NAMESPACE", "HOLDFAST_POD_UID", "KUBERNETES_SERVICE_HOST")) {
+        for (String name : List.of(SidecarVariables.NAMESPACE, SidecarVariables.POD_UID, "KUBERNETES_SERVICE_HOST")) {
             if (environment.getOrDefault(name, "").isEmpty()) {
                 return new Cluster.None(name + " is not set");
             }
         }
-        Path token = directory.resolve("kubernetes").resolve("token");
+        Path token = directory.resolve(SidecarFiles.API_TOKEN);
         if (!Files.exists(token)) {
             return new Cluster.None("there is no file " + token);
         }
         return new Cluster.Pod(
-                environment.getOrDefault("HOLDFAST_NAMESPACE", ""),
+                environment.getOrDefault(SidecarVariables.NAMESPACE, ""),
                 pod,
-                environment.getOrDefault("HOLDFAST_POD_UID", ""),
+                environment.getOrDefault(SidecarVariables.POD_UID, ""),
                 environment.getOrDefault("KUBERNETES_SERVICE_HOST", ""),
                 port(environment, "KUBERNETES_SERVICE_PORT", 443),
                 token,
-                directory.resolve("kubernetes").resolve("ca.crt"));
+                directory.resolve(SidecarFiles.API_AUTHORITY));
     }
 
     private static Start start(Map<String, String> environment) {
-        String text = environment.getOrDefault("HOLDFAST_START", "Always");
-        return switch (text) {
-            case "Always" -> Start.ALWAYS;
-            case "WhenHeld" -> Start.WHEN_HELD;
-            default -> throw new IllegalArgumentException("HOLDFAST_START is \"" + text + "\"; set Always or WhenHeld");
-        };
+        String text = environment.getOrDefault(SidecarVariables.START, Start.Always.name());
+        return Start.parse(text)
+                .orElseThrow(() -> new IllegalArgumentException(
+                        SidecarVariables.START + " is \"" + text + "\"; set Always or WhenHeld"));
     }
 
     private static int port(Map<String, String> environment, String name, int otherwise) {
@@ -146,7 +138,7 @@ public record SidecarConfig(
     static List<Path> files(Path folder) {
         List<Path> files;
         try (Stream<Path> found = Files.list(folder)) {
-            files = found.filter(file -> file.toString().endsWith(".json"))
+            files = found.filter(file -> file.toString().endsWith(LockFile.SUFFIX))
                     .sorted()
                     .toList();
         } catch (IOException | UncheckedIOException e) {

@@ -1,5 +1,6 @@
 package dev.holdfast.sidecar.http;
 
+import dev.holdfast.contract.ProbePaths;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Leadership;
 import io.vertx.core.Future;
@@ -58,8 +59,8 @@ public final class HealthServer {
         // No probe reports unreachable nodes, because they are no reason to restart this process or to stop a rollout.
         this.routes = new Routes(vertx, connections, _ -> Optional.empty())
                 .oneCallEach()
-                .get("/livez", call -> answer(call, whyRestart.get()))
-                .get("/startupz", this::start)
+                .get(ProbePaths.LIVE, call -> answer(call, whyRestart.get()))
+                .get(ProbePaths.STARTUP, this::start)
                 .get(
                         "/metrics",
                         call -> call.response()
@@ -78,7 +79,7 @@ public final class HealthServer {
     public HealthServer guard(WorkGuard work) {
         guard = Optional.of(work);
         routes.get(
-                "/heldz",
+                ProbePaths.HELD,
                 call -> work.probe()
                         .ifPresentOrElse(
                                 refusal -> call.response()
@@ -127,7 +128,7 @@ public final class HealthServer {
 
     /** Serves the sidecar's {@code preStop} hook. The observer must not trust the call. Call it before {@link #listen}. */
     public HealthServer onEnding(Runnable observer) {
-        routes.get("/ending", call -> {
+        routes.get(ProbePaths.ENDING, call -> {
             observer.run();
             call.response().end("ok\n");
         });

@@ -1,7 +1,7 @@
 package dev.holdfast.sidecar.http;
 
+import dev.holdfast.contract.DurationText;
 import dev.holdfast.redlock.LeaseTiming;
-import dev.holdfast.sidecar.config.DurationText;
 import io.vertx.core.MultiMap;
 import io.vertx.core.json.JsonObject;
 import java.time.Duration;

@@ -1,5 +1,6 @@
 package dev.holdfast.sidecar.http;
 
+import dev.holdfast.contract.SidecarVariables;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.ElectionEvent;
 import dev.holdfast.redlock.election.ElectionEvent.Reason;
@@ -28,8 +29,6 @@ import org.slf4j.LoggerFactory;
 public final class WorkGuard {
 
     private static final Logger log = LoggerFactory.getLogger("election");
-
-    private static final String VARIABLE = "HOLDFAST_STOP_WITHIN";
 
     /** The kubelet shows this file's text in the state of the sidecar's container, when that has ended. */
     private static final Path TERMINATION_MESSAGE = Path.of("/dev/termination-log");
@@ -68,13 +67,15 @@ public final class WorkGuard {
      * @throws IllegalArgumentException if the variable is invalid; the message says what to set
      */
     public static Optional<WorkGuard> of(Map<String, String> environment, List<Election> elections) {
-        return Optional.ofNullable(environment.get(VARIABLE)).map(text -> {
-            if (!text.matches("[1-9]\\d{0,5}s")) {
-                throw new IllegalArgumentException(VARIABLE + " is \"" + text + "\"; set whole seconds, such as 15s");
-            }
-            Duration time = Duration.ofSeconds(Long.parseLong(text.substring(0, text.length() - 1)));
-            return new WorkGuard(elections, time, TERMINATION_MESSAGE);
-        });
+        return Optional.ofNullable(environment.get(SidecarVariables.STOP_WITHIN))
+                .map(text -> {
+                    if (!text.matches("[1-9]\\d{0,5}s")) {
+                        throw new IllegalArgumentException(
+                                SidecarVariables.STOP_WITHIN + " is \"" + text + "\"; set whole seconds, such as 15s");
+                    }
+                    Duration time = Duration.ofSeconds(Long.parseLong(text.substring(0, text.length() - 1)));
+                    return new WorkGuard(elections, time, TERMINATION_MESSAGE);
+                });
     }
 
     /** Whether the locks last long enough for the containers to start. Promises nothing. */

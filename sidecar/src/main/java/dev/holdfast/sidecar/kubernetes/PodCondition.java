@@ -1,5 +1,8 @@
 package dev.holdfast.sidecar.kubernetes;
 
+import dev.holdfast.contract.ConditionReasons;
+import dev.holdfast.contract.HoldReport;
+import dev.holdfast.contract.PodContract;
 import dev.holdfast.redlock.Acquisition.Holder;
 import dev.holdfast.redlock.NodeStatus;
 import dev.holdfast.redlock.election.Election;
@@ -13,8 +16,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * The content of this pod's condition for a lock.
  *
- * @param reason {@code Held}; {@code Campaigning} if this pod campaigns for the lock; {@code NoQuorum} if too few nodes
- *     vote; otherwise {@code NotHeld}
+ * @param reason one of {@link ConditionReasons}
  * @param fencingToken 0 if this pod does not hold the lock
  * @param slot this pod's slot among the lock's holders, from 0 on
  */
@@ -38,13 +40,12 @@ record PodCondition(String lock, boolean held, String reason, String message, lo
     }
 
     static PodCondition held(String lock, int slot, long fencingToken) {
-        String inSlot = slot == 0 ? "" : " in slot " + slot;
-        String message = "holds " + lock + inSlot + " with fencing token " + fencingToken;
-        return new PodCondition(lock, true, "Held", message, fencingToken, slot);
+        String message = new HoldReport(fencingToken, slot).message(lock);
+        return new PodCondition(lock, true, ConditionReasons.HELD, message, fencingToken, slot);
     }
 
     static PodCondition campaigning(String lock, String message) {
-        return new PodCondition(lock, false, "Campaigning", message, 0, 0);
+        return new PodCondition(lock, false, ConditionReasons.CAMPAIGNING, message, 0, 0);
     }
 
     static PodCondition stopping(String lock) {
@@ -52,11 +53,11 @@ record PodCondition(String lock, boolean held, String reason, String message, lo
     }
 
     private static PodCondition notHeld(String lock, String message) {
-        return new PodCondition(lock, false, "NotHeld", message, 0, 0);
+        return new PodCondition(lock, false, ConditionReasons.NOT_HELD, message, 0, 0);
     }
 
     private static PodCondition withoutQuorum(String lock, String message) {
-        return new PodCondition(lock, false, "NoQuorum", message, 0, 0);
+        return new PodCondition(lock, false, ConditionReasons.NO_QUORUM, message, 0, 0);
     }
 
     private static String whyNot(Election election) {
@@ -78,20 +79,19 @@ record PodCondition(String lock, boolean held, String reason, String message, lo
 
     /** The annotation that this pod has while it holds the lock. The operator reads the token and the slot from it. */
     String annotation() {
-        return "fencing-token.holdfast.dev/" + lock;
+        return PodContract.fencingTokenAnnotation(lock);
     }
 
     /** The value of the annotation; null if this pod does not hold the lock. */
     @Nullable
     String annotated() {
-        String token = Long.toString(fencingToken);
-        return !held ? null : slot == 0 ? token : token + ' ' + slot;
+        return held ? new HoldReport(fencingToken, slot).annotation() : null;
     }
 
     /** @param since when {@code held} last changed */
     JsonObject json(Instant since) {
         return new JsonObject()
-                .put("type", "holdfast.dev/" + lock)
+                .put("type", PodContract.conditionType(lock))
                 .put("status", held ? "True" : "False")
                 .put("reason", reason)
                 .put("message", message)

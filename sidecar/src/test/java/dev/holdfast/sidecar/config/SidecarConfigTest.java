@@ -3,6 +3,7 @@ package dev.holdfast.sidecar.config;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.holdfast.contract.Start;
 import dev.holdfast.sidecar.config.SidecarConfig.Cluster;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -180,10 +181,10 @@ class SidecarConfigTest {
 
     @Test
     void applicationStartsAtOnceByDefault() throws Exception {
-        assertThat(read(LOCK).start()).isEqualTo(SidecarConfig.Start.ALWAYS);
+        assertThat(read(LOCK).start()).isEqualTo(Start.Always);
         Map<String, String> environment = new HashMap<>(
                 Map.of("HOLDFAST_CONFIG", directory.toString(), "HOLDFAST_POD", "pod-1", "HOLDFAST_START", "WhenHeld"));
-        assertThat(SidecarConfig.read(environment).start()).isEqualTo(SidecarConfig.Start.WHEN_HELD);
+        assertThat(SidecarConfig.read(environment).start()).isEqualTo(Start.WhenHeld);
         environment.put("HOLDFAST_START", "whenheld");
         assertThatThrownBy(() -> SidecarConfig.read(environment))
                 .hasMessage("HOLDFAST_START is \"whenheld\"; set Always or WhenHeld");

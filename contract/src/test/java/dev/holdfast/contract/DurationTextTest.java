@@ -1,4 +1,4 @@
-package dev.holdfast.sidecar.config;
+package dev.holdfast.contract;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;

@@ -1,4 +1,4 @@
-package dev.holdfast.crds;
+package dev.holdfast.contract;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -12,7 +12,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-class DurationTextTest {
+class DurationOfResourceTest {
 
     /** What the sidecars and the operator of 6b8e1d52 all read. */
     private static final String RELEASED = "([0-9]{1,6}h)?([0-9]{1,8}m)?([0-9]{1,9}s)?([0-9]{1,12}ms)?";
@@ -42,11 +42,12 @@ class DurationTextTest {
         "1500000us, PT1.5S",
         "1500000µs, PT1.5S",
         "2000000000ns, PT2S",
+        "3600000000000ns, PT1H",
         "1.0009s, PT1S",
         "2562047h, PT2562047H"
     })
     void parsesTheNotationOfGo(String text, Duration expected) {
-        assertThat(DurationText.parse(text)).contains(expected);
+        assertThat(DurationText.ofResource(text)).contains(expected);
     }
 
     @ParameterizedTest
@@ -57,6 +58,8 @@ class DurationTextTest {
                 "10 s",
                 "10s\n",
                 "-1s",
+                "+1s",
+                "1\u03bcs",
                 "1,5s",
                 "1.5.5s",
                 ".s",
@@ -71,13 +74,13 @@ class DurationTextTest {
                 "99999999999999999999s"
             })
     void refusesOtherTexts(String text) {
-        assertThat(DurationText.parse(text)).isEmpty();
+        assertThat(DurationText.ofResource(text)).isEmpty();
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"250ms", "10s", "2m", "1h", "1m30s", "1h2m3s4ms", "0s"})
     void formatsWhatItParses(String text) {
-        assertThat(DurationText.parse(text).map(DurationText::format)).contains(text);
+        assertThat(DurationText.ofResource(text).map(DurationText::format)).contains(text);
     }
 
     @Test
@@ -85,12 +88,13 @@ class DurationTextTest {
         for (int i = 0; i < 2_000; i++) {
             long millis = random.nextLong(1L << random.nextInt(1, 40));
 
-            Duration read = DurationText.parse(BigDecimal.valueOf(millis, 3).toPlainString() + 's')
+            Duration read = DurationText.ofResource(
+                            BigDecimal.valueOf(millis, 3).toPlainString() + 's')
                     .orElseThrow();
 
             assertThat(read).isEqualTo(Duration.ofMillis(millis));
             assertThat(DurationText.format(read)).matches(RELEASED);
-            assertThat(DurationText.parse(DurationText.format(read))).contains(read);
+            assertThat(DurationText.ofResource(DurationText.format(read))).contains(read);
         }
     }
 
@@ -103,9 +107,9 @@ class DurationTextTest {
             String text = random.ints(random.nextInt(7), 0, pieces.size())
                     .mapToObj(pieces::get)
                     .collect(Collectors.joining());
-            boolean isAccepted = text.matches(DurationText.PATTERN);
+            boolean isAccepted = text.matches(DurationText.RESOURCE_PATTERN);
 
-            assertThat(DurationText.parse(text).isPresent()).as(text).isEqualTo(isAccepted);
+            assertThat(DurationText.ofResource(text).isPresent()).as(text).isEqualTo(isAccepted);
             accepted += isAccepted ? 1 : 0;
         }
         assertThat(accepted).isGreaterThan(300);

@@ -1,0 +1,22 @@
+package dev.holdfast.contract;
+
+/** The reasons of a pod's {@linkplain PodContract#conditionType condition for a lock}. */
+public final class ConditionReasons {
+
+    /** The only reason with the status {@code True}. */
+    public static final String HELD = "Held";
+
+    /** The pod would acquire the lock if it were free. */
+    public static final String CAMPAIGNING = "Campaigning";
+
+    /** Too few Redis nodes vote. */
+    public static final String NO_QUORUM = "NoQuorum";
+
+    /** The pod neither holds nor campaigns. */
+    public static final String NOT_HELD = "NotHeld";
+
+    /** The operator has corrected a condition that wrongly said {@link #HELD}. */
+    public static final String SUPERSEDED = "Superseded";
+
+    private ConditionReasons() {}
+}

@@ -1,0 +1,157 @@
+package dev.holdfast.contract;
+
+import java.math.BigDecimal;
+import java.math.BigInteger;
+import java.time.Duration;
+import java.time.format.DateTimeParseException;
+import java.util.Map;
+import java.util.Optional;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/** Durations as Go and Kubernetes write them, such as {@code 250ms}, {@code 1.5s} or {@code 1h0m30s}. */
+public final class DurationText {
+
+    /** The texts that {@link #ofResource} reads, for the rules of the API server. */
+    public static final String RESOURCE_PATTERN = "^(0|(([0-9]+[.]?[0-9]*|[.][0-9]+)(ns|us|µs|ms|s|m|h))+)$";
+
+    /** A number with at least one digit, and the letters after it. */
+    private static final Pattern PART = Pattern.compile("(?=\\.?\\d)((\\d*)(?:\\.\\d*)?)(\\p{L}*)");
+
+    private static final Pattern SPACE = Pattern.compile("[\\s\\p{Z}\\p{Cf}]");
+
+    /** Before a number's point. The time to read a number grows with the square of its length. */
+    private static final int MOST_DIGITS = 12;
+
+    /** In characters. */
+    private static final int LONGEST_OF_RESOURCE = 64;
+
+    private static final BigInteger NANOS_OF_A_SECOND = BigInteger.valueOf(1_000_000_000);
+
+    /** Go prints the micro sign, and also reads this letter, which looks the same. */
+    private static final String GREEK_MU = "\u03bc";
+
+    private static final Map<String, Duration> UNITS = Map.of(
+            "h", Duration.ofHours(1),
+            "m", Duration.ofMinutes(1),
+            "s", Duration.ofSeconds(1),
+            "ms", Duration.ofMillis(1),
+            "us", Duration.ofNanos(1000),
+            "\u00b5s", Duration.ofNanos(1000),
+            "\u03bcs", Duration.ofNanos(1000),
+            "ns", Duration.ofNanos(1));
+
+    private DurationText() {}
+
+    /**
+     * Parses a duration of a request or a file. ISO 8601 is valid too, such as {@code PT10S}. It drops what is shorter
+     * than a nanosecond.
+     *
+     * @throws IllegalArgumentException if the text is no duration. The message says why, and shows valid ones
+     */
+    public static Duration parse(String text) {
+        if (text.startsWith("P") || text.startsWith("p")) {
+            return parseIso(text);
+        }
+        BigInteger[] seconds = nanos(text, MOST_DIGITS).divideAndRemainder(NANOS_OF_A_SECOND);
+        if (seconds[0].bitLength() >= Long.SIZE) {
+            throw mistake(text, "it is too long");
+        }
+        return Duration.ofSeconds(seconds[0].longValue(), seconds[1].longValue());
+    }
+
+    /**
+     * Parses a duration of a resource, as strictly as the API server. The result has whole milliseconds, because the
+     * files of locks have.
+     *
+     * @return empty if the text is not a duration, has a sign, or means more than Go's 292 years
+     */
+    public static Optional<Duration> ofResource(String text) {
+        if (text.length() > LONGEST_OF_RESOURCE || text.startsWith("+") || text.contains(GREEK_MU)) {
+            return Optional.empty();
+        }
+        try {
+            return Optional.of(
+                    Duration.ofMillis(nanos(text, LONGEST_OF_RESOURCE).longValueExact() / 1_000_000));
+        } catch (IllegalArgumentException | ArithmeticException _) {
+            return Optional.empty();
+        }
+    }
+
+    /** Adds up numbers with units. */
+    private static BigInteger nanos(String text, int mostDigits) {
+        if (text.equals("0")) {
+            return BigInteger.ZERO;
+        }
+        Matcher part = PART.matcher(text);
+        BigDecimal sum = BigDecimal.ZERO;
+        int next = text.startsWith("+") ? 1 : 0;
+        do {
+            if (!part.region(next, text.length()).lookingAt()) {
+                throw mistake(text, "it must consist of numbers with units");
+            }
+            Duration unit = unit(part.group(3), text);
+            if (part.group(2).length() > mostDigits) {
+                throw mistake(text, "a number has more than " + mostDigits + " digits");
+            }
+            sum = sum.add(new BigDecimal(part.group(1)).multiply(BigDecimal.valueOf(unit.toNanos())));
+            next = part.end();
+        } while (next < text.length());
+        return sum.toBigInteger();
+    }
+
+    private static Duration unit(String name, String text) {
+        Duration unit = UNITS.get(name);
+        if (unit == null) {
+            throw mistake(
+                    text,
+                    name.isEmpty()
+                            ? "a number lacks its unit"
+                            : "\"" + name + "\" is none of the units h, m, s, ms, us and ns");
+        }
+        return unit;
+    }
+
+    private static Duration parseIso(String text) {
+        try {
+            return Duration.parse(text);
+        } catch (DateTimeParseException _) {
+            throw mistake(text, "it does not follow ISO 8601, as PT1M30S does");
+        }
+    }
+
+    /** @param otherwise the cause, unless the text has a more obvious one */
+    private static IllegalArgumentException mistake(String text, String otherwise) {
+        String cause;
+        if (text.isEmpty()) {
+            cause = "it is empty";
+        } else if (SPACE.matcher(text).find()) {
+            cause = "it contains a space, a line break or an invisible character";
+        } else if (text.startsWith("-")) {
+            cause = "it is negative";
+        } else {
+            cause = text.contains(",") ? "it contains a comma" : otherwise;
+        }
+        return new IllegalArgumentException("\"" + text + "\" is not a duration, because " + cause
+                + "; write for example 250ms, 1.5s, 10s or 1m30s");
+    }
+
+    /** Writes whole numbers with units from large to small, which sidecars and operators of every version read. */
+    public static String format(Duration duration) {
+        if (duration.isZero()) {
+            return "0s";
+        }
+        var text = new StringBuilder();
+        append(text, duration.toHours(), "h");
+        append(text, duration.toMinutesPart(), "m");
+        append(text, duration.toSecondsPart(), "s");
+        append(text, duration.toMillisPart(), "ms");
+        return text.toString();
+    }
+
+    private static void append(StringBuilder text, long amount, String unit) {
+        if (amount > 0) {
+            text.append(amount).append(unit);
+        }
+    }
+}

@@ -1,0 +1,182 @@
+package dev.holdfast.contract;
+
+import java.time.Duration;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+
+/**
+ * The settings of a lock, which the operator writes as JSON and a sidecar reads from a mounted file.
+ *
+ * <p>To add a setting, add a component, and a line each to {@link #toJson} and {@link #ofJson}. It needs a default,
+ * because older operators do not write it. Older sidecars ignore it.
+ *
+ * @param namespace only for people who read the file; empty if it has none
+ * @param maxHold absent for no limit
+ * @param appHealth the health check that must succeed while a pod leads
+ */
+public record LockFile(
+        String lock,
+        String namespace,
+        LockMode mode,
+        int holders,
+        Duration leaseDuration,
+        Duration lockDelay,
+        Optional<Duration> maxHold,
+        Optional<AppHealth> appHealth,
+        Nodes nodeSet) {
+
+    /** The end of the name of each such file. */
+    public static final String SUFFIX = ".json";
+
+    /** The name of a lock's file, and its key in the lock's Secret. */
+    public static String name(String lock) {
+        return lock + SUFFIX;
+    }
+
+    /** The fields in their order, as maps, lists, texts, numbers and booleans. */
+    public Map<String, Object> toJson() {
+        Map<String, Object> json = new LinkedHashMap<>();
+        json.put("lock", lock);
+        json.put("namespace", namespace);
+        json.put("mode", mode.name());
+        json.put("holders", holders);
+        json.put("leaseDuration", DurationText.format(leaseDuration));
+        json.put("lockDelay", DurationText.format(lockDelay));
+        maxHold.ifPresent(longest -> json.put("maxHold", DurationText.format(longest)));
+        appHealth.ifPresent(health -> json.put("appHealth", health.toJson()));
+        json.put("nodeSet", nodeSet.toJson());
+        return json;
+    }
+
+    /**
+     * Reads a file of any version, and ignores unknown fields.
+     *
+     * @throws IllegalArgumentException with the name of a field that is missing or wrong
+     */
+    public static LockFile ofJson(Map<?, ?> fields) {
+        JsonMap json = new JsonMap(fields);
+        return new LockFile(
+                json.text("lock"),
+                json.textIfAny("namespace").orElse(""),
+                mode(json.text("mode")),
+                json.number("holders", 1),
+                json.duration("leaseDuration"),
+                json.has("lockDelay") ? json.duration("lockDelay") : Duration.ZERO,
+                json.has("maxHold") ? Optional.of(json.duration("maxHold")) : Optional.empty(),
+                json.object("appHealth").map(AppHealth::ofJson),
+                json.object("nodeSet")
+                        .map(Nodes::ofJson)
+                        .orElseThrow(() -> new IllegalArgumentException("nodeSet is missing")));
+    }
+
+    private static LockMode mode(String text) {
+        try {
+            return LockMode.valueOf(text);
+        } catch (IllegalArgumentException e) {
+            throw new IllegalArgumentException("mode is \"" + text + "\"; use Leader or Mutex", e);
+        }
+    }
+
+    /** The uid of the node set, also in a file that this version cannot read as a whole. */
+    public static Optional<String> uidIn(Map<?, ?> fields) {
+        return ofNodeSet(fields, "uid");
+    }
+
+    /** The longest lease on the nodes, also in a file that this version cannot read as a whole. */
+    public static Optional<Duration> maxLeaseIn(Map<?, ?> fields) {
+        return ofNodeSet(fields, "maxLeaseDuration").flatMap(DurationText::ofResource);
+    }
+
+    private static Optional<String> ofNodeSet(Map<?, ?> fields, String name) {
+        return fields.get("nodeSet") instanceof Map<?, ?> set ? new JsonMap(set).textIfAny(name) : Optional.empty();
+    }
+
+    /**
+     * The health check of the application.
+     *
+     * @param path of the request to 127.0.0.1; a status from 200 to 399 is healthy
+     * @param period from one request to the next. A written file has only its whole seconds
+     * @param failureThreshold how many failures in a row make the application unhealthy; one success makes it healthy
+     *     again
+     */
+    public record AppHealth(String path, int port, Duration period, int failureThreshold) {
+
+        private Map<String, Object> toJson() {
+            Map<String, Object> json = new LinkedHashMap<>();
+            json.put("path", path);
+            json.put("port", port);
+            json.put("period", period.toSeconds() + "s");
+            json.put("failureThreshold", failureThreshold);
+            return json;
+        }
+
+        /** Only the reader checks the ranges, because the operator must not fail on a stored lock. */
+        private static AppHealth ofJson(JsonMap json) {
+            AppHealth read = new AppHealth(
+                    json.text("path"),
+                    json.number("port", 0),
+                    json.duration("period"),
+                    json.number("failureThreshold", 0));
+            if (!read.path.startsWith("/")) {
+                throw new IllegalArgumentException("appHealth.path is \"" + read.path + "\"; begin it with /");
+            }
+            if (read.port < 1 || read.port > 65_535) {
+                throw new IllegalArgumentException("appHealth.port is " + read.port + "; set 1 to 65535");
+            }
+            if (!read.period.isPositive() || read.failureThreshold < 1) {
+                throw new IllegalArgumentException("appHealth.period and failureThreshold must be above 0");
+            }
+            return read;
+        }
+    }
+
+    /**
+     * The Redis nodes that vote on a lock.
+     *
+     * @param name of the node set, by which a sidecar finds its {@linkplain SidecarFiles#credentials credentials}
+     * @param uid the node set's uid, which no other set ever has
+     * @param durable whether the nodes keep everything through a restart
+     * @param functions whether sidecars call functions on the nodes, because they may not send scripts
+     * @param addresses host:port, in order
+     * @param external whether people run the nodes, so that an address may lead to another server, or to several
+     */
+    public record Nodes(
+            String name,
+            String uid,
+            Duration maxLeaseDuration,
+            boolean durable,
+            boolean tls,
+            boolean functions,
+            List<String> addresses,
+            boolean external) {
+
+        private Map<String, Object> toJson() {
+            Map<String, Object> json = new LinkedHashMap<>();
+            json.put("name", name);
+            json.put("uid", uid);
+            json.put("maxLeaseDuration", DurationText.format(maxLeaseDuration));
+            json.put("durable", durable);
+            json.put("tls", tls);
+            json.put("functions", functions);
+            if (external) {
+                json.put("external", true);
+            }
+            json.put("nodes", addresses);
+            return json;
+        }
+
+        private static Nodes ofJson(JsonMap json) {
+            return new Nodes(
+                    json.text("name"),
+                    json.text("uid"),
+                    json.duration("maxLeaseDuration"),
+                    json.flag("durable"),
+                    json.flag("tls"),
+                    json.flag("functions"),
+                    json.texts("nodes"),
+                    json.flag("external"));
+        }
+    }
+}

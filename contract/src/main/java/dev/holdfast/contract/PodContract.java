@@ -1,0 +1,100 @@
+package dev.holdfast.contract;
+
+/** The labels, annotations and objects that users, webhook, reconcilers and sidecars share. */
+public final class PodContract {
+
+    /** With the value {@code true}, the pod gets a sidecar. With {@code false}, it may name locks and run without. */
+    public static final String INJECT_LABEL = "holdfast.dev/inject";
+
+    /** The names of the pod's locks, separated by commas. */
+    public static final String LOCKS_ANNOTATION = "holdfast.dev/locks";
+
+    /** The maximum number of locks of a pod. */
+    public static final int MOST_LOCKS = 64;
+
+    /** A {@link Start}. */
+    public static final String START_ANNOTATION = "holdfast.dev/start";
+
+    /** {@code Stop} if the pod's containers end when it loses a lock, or {@code Continue}. */
+    public static final String ON_LOST_ANNOTATION = "holdfast.dev/on-lost";
+
+    /** The port of the sidecar's API on 127.0.0.1, from 1024 to 65535. */
+    public static final String PORT_ANNOTATION = "holdfast.dev/sidecar-port";
+
+    /** The port of the sidecar's probes and metrics, from 1024 to 65535. */
+    public static final String HEALTH_PORT_ANNOTATION = "holdfast.dev/sidecar-health-port";
+
+    /** The sidecar's request of CPU, as a quantity of Kubernetes. */
+    public static final String CPU_REQUEST_ANNOTATION = "holdfast.dev/sidecar-cpu-request";
+
+    /** The sidecar's limit of CPU, as a quantity of Kubernetes. */
+    public static final String CPU_LIMIT_ANNOTATION = "holdfast.dev/sidecar-cpu-limit";
+
+    /** The sidecar's request of memory, as a quantity of Kubernetes. */
+    public static final String MEMORY_REQUEST_ANNOTATION = "holdfast.dev/sidecar-memory-request";
+
+    /** The sidecar's limit of memory, as a quantity of Kubernetes. */
+    public static final String MEMORY_LIMIT_ANNOTATION = "holdfast.dev/sidecar-memory-limit";
+
+    /** The node set of each lock when the pod was created, as {@code lock=set}, separated by commas. */
+    public static final String NODE_SETS_ANNOTATION = "holdfast.dev/node-sets";
+
+    /** The name of the added container and of its volume. */
+    public static final String SIDECAR = "holdfast";
+
+    /** The RedisNodeSet of the cluster's Redis, which locks without {@code nodeSet} use. */
+    public static final String CLUSTER_NODE_SET = "cluster";
+
+    /**
+     * With the value {@link #OWN_NODE_SET} on a namespace, its new locks without {@code nodeSet} get that set. The
+     * webhook labels each such lock with the set that it got.
+     */
+    public static final String NODES_LABEL = "holdfast.dev/nodes";
+
+    /** The RedisNodeSet that the operator creates in a namespace with {@link #NODES_LABEL}. */
+    public static final String OWN_NODE_SET = "own";
+
+    /** The Secret with which a namespace's sidecars reach the cluster's Redis. */
+    public static final String CLUSTER_CREDENTIALS = "holdfast-cluster";
+
+    /** The prefix of {@link #holderLabel}. The lock's name follows. */
+    public static final String HOLDER_LABEL_PREFIX = "holder.holdfast.dev/";
+
+    /** The prefix of {@link #resignAnnotation}. The lock's name follows. */
+    public static final String RESIGN_ANNOTATION_PREFIX = "resign.holdfast.dev/";
+
+    private PodContract() {}
+
+    /** The type of the pod condition that shows whether the pod holds a lock, and of the readiness gate. */
+    public static String conditionType(String lock) {
+        return "holdfast.dev/" + lock;
+    }
+
+    /** The label of the pod that holds a lock. */
+    public static String holderLabel(String lock) {
+        return HOLDER_LABEL_PREFIX + lock;
+    }
+
+    /** The annotation with a {@link HoldReport}. The holder's sidecar writes it together with the condition. */
+    public static String fencingTokenAnnotation(String lock) {
+        return "fencing-token.holdfast.dev/" + lock;
+    }
+
+    /** The annotation with a {@link ResignRequest}. */
+    public static String resignAnnotation(String lock) {
+        return RESIGN_ANNOTATION_PREFIX + lock;
+    }
+
+    /**
+     * The Secret with a lock's configuration, and the RoleBinding of its pods. The configuration names the servers that
+     * sidecars send the nodes' password to, so writing it must need the same rights as writing the password.
+     */
+    public static String lockObject(String lock) {
+        return "holdfast-" + lock + "-lock";
+    }
+
+    /** The Secret with the credentials for the nodes that the operator created for a node set. */
+    public static String credentialsSecret(String nodeSet) {
+        return "holdfast-" + nodeSet + "-credentials";
+    }
+}

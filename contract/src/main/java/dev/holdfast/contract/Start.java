@@ -1,0 +1,16 @@
+package dev.holdfast.contract;
+
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/** When the application's containers start, as in the pod's annotation and in the sidecar's environment. */
+public enum Start {
+    Always,
+    /** When the pod holds all its locks. The sidecar's startup probe does not pass before that. */
+    WhenHeld;
+
+    /** Empty unless the text is exactly the name of a value. */
+    public static Optional<Start> parse(String text) {
+        return Stream.of(values()).filter(start -> start.name().equals(text)).findAny();
+    }
+}

@@ -1,0 +1,105 @@
+package dev.holdfast.contract;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.lang.reflect.ParameterizedType;
+import java.lang.reflect.RecordComponent;
+import java.lang.reflect.Type;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Random;
+import org.junit.jupiter.api.Test;
+
+class LockFileTest {
+
+    private static final Map<String, Object> NODES =
+            Map.of("name", "own", "uid", "u-1", "maxLeaseDuration", "1m", "nodes", List.of("a:6379"));
+    private static final Map<String, Object> LEAST =
+            Map.of("lock", "payments", "mode", "Leader", "leaseDuration", "10s", "nodeSet", NODES);
+
+    private final Random random = new Random(33);
+
+    /** The files come from the components of the records. So this fails for a new one that is not written or read. */
+    @Test
+    void readsWhatItWrites() throws Exception {
+        for (int i = 0; i < 500; i++) {
+            LockFile file = (LockFile) any(LockFile.class);
+
+            assertThat(LockFile.ofJson(file.toJson())).isEqualTo(file);
+        }
+    }
+
+    private Object any(Type type) throws ReflectiveOperationException {
+        if (type instanceof ParameterizedType generic) {
+            Type element = generic.getActualTypeArguments()[0];
+            if (generic.getRawType().equals(List.class)) {
+                return List.of(any(element), any(element));
+            }
+            return random.nextBoolean() ? Optional.of(any(element)) : Optional.empty();
+        }
+        Class<?> plain = (Class<?>) type;
+        if (plain.isRecord()) {
+            List<Object> values = new ArrayList<>();
+            for (RecordComponent component : plain.getRecordComponents()) {
+                values.add(any(component.getGenericType()));
+            }
+            return plain.getConstructors()[0].newInstance(values.toArray());
+        }
+        if (plain.isEnum()) {
+            return plain.getEnumConstants()[random.nextInt(plain.getEnumConstants().length)];
+        }
+        int number = random.nextInt(1, 5000);
+        return switch (plain.getSimpleName()) {
+            case "String" -> "/" + number;
+            case "int" -> number;
+            case "boolean" -> random.nextBoolean();
+            case "Duration" -> Duration.ofSeconds(number);
+            default -> throw new AssertionError("add a value for " + plain);
+        };
+    }
+
+    @Test
+    void hasDefaultsForWhatOlderOperatorsDoNotWrite() {
+        LockFile.Nodes nodes =
+                new LockFile.Nodes("own", "u-1", Duration.ofMinutes(1), false, false, false, List.of("a:6379"), false);
+
+        assertThat(LockFile.ofJson(with("ofANewerVersion", 1)))
+                .isEqualTo(new LockFile(
+                        "payments",
+                        "",
+                        LockMode.Leader,
+                        1,
+                        Duration.ofSeconds(10),
+                        Duration.ZERO,
+                        Optional.empty(),
+                        Optional.empty(),
+                        nodes));
+    }
+
+    @Test
+    void errorNamesTheField() {
+        Map<String, Object> health = Map.of("path", "healthz", "port", 80, "period", "5s", "failureThreshold", 3);
+        Map.<String, Object>of("mode", "Shards", "holders", "2", "maxHold", 30, "nodeSet", "own", "appHealth", health)
+                .forEach((field, value) -> assertThatThrownBy(() -> LockFile.ofJson(with(field, value)))
+                        .isInstanceOf(IllegalArgumentException.class)
+                        .hasMessageStartingWith(field));
+    }
+
+    @Test
+    void findsTheNodesInAFileOfAnUnknownMode() {
+        assertThat(LockFile.uidIn(with("mode", "Shards"))).contains("u-1");
+        assertThat(LockFile.maxLeaseIn(with("mode", "Shards"))).contains(Duration.ofMinutes(1));
+        assertThat(LockFile.uidIn(with("nodeSet", "own"))).isEmpty();
+    }
+
+    private static Map<String, Object> with(String field, Object value) {
+        Map<String, Object> json = new HashMap<>(LEAST);
+        json.put(field, value);
+        return json;
+    }
+}

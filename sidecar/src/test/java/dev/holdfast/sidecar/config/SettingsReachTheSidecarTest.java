@@ -1,0 +1,88 @@
+package dev.holdfast.sidecar.config;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.holdfast.contract.LockFile;
+import dev.holdfast.contract.LockMode;
+import java.lang.reflect.RecordComponent;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+
+/** The sidecar uses each setting of a lock's file. */
+class SettingsReachTheSidecarTest {
+
+    private static final LockFile ONE = file(1, LockMode.Leader, false);
+    private static final LockFile OTHER = file(2, LockMode.Mutex, true);
+
+    private static LockFile file(int number, LockMode mode, boolean flag) {
+        Duration seconds = Duration.ofSeconds(number);
+        return new LockFile(
+                "lock-" + number,
+                "namespace-" + number,
+                mode,
+                number,
+                seconds,
+                seconds,
+                Optional.of(seconds),
+                Optional.of(new LockFile.AppHealth("/" + number, number, seconds, number)),
+                new LockFile.Nodes(
+                        "set-" + number,
+                        "uid-" + number,
+                        seconds.multipliedBy(10),
+                        flag,
+                        flag,
+                        flag,
+                        List.of("redis-" + number + ":6379"),
+                        flag));
+    }
+
+    @Test
+    void eachSettingChangesTheConfiguration() throws Exception {
+        Map<String, Record> changed = changes(ONE, OTHER);
+        changed.remove("namespace"); // Only people read it.
+
+        assertThat(changed).containsKeys("holders", "nodeSet.tls");
+        changed.forEach((setting, file) -> assertThat(used((LockFile) file))
+                .as("use %s in LockConfig", setting)
+                .isNotEqualTo(used(ONE)));
+    }
+
+    /** Without the addresses of lambdas, which always differ. */
+    private static String used(LockFile file) {
+        return LockConfig.of(Path.of("/etc/holdfast"), file).toString().replaceAll("@\\p{XDigit}+", "");
+    }
+
+    /** For each setting, the first record with only that setting of the second. */
+    private static Map<String, Record> changes(Record one, Record other) throws ReflectiveOperationException {
+        Map<String, Record> changed = new LinkedHashMap<>();
+        for (RecordComponent setting : one.getClass().getRecordComponents()) {
+            Object value = setting.getAccessor().invoke(other);
+            if (setting.getAccessor().invoke(one) instanceof Record part) {
+                for (var inner : changes(part, (Record) value).entrySet()) {
+                    changed.put(setting.getName() + '.' + inner.getKey(), with(one, setting, inner.getValue()));
+                }
+            } else {
+                changed.put(setting.getName(), with(one, setting, value));
+            }
+        }
+        return changed;
+    }
+
+    private static Record with(Record record, RecordComponent setting, Object value)
+            throws ReflectiveOperationException {
+        List<Object> values = new ArrayList<>();
+        for (RecordComponent each : record.getClass().getRecordComponents()) {
+            values.add(
+                    each.getName().equals(setting.getName())
+                            ? value
+                            : each.getAccessor().invoke(record));
+        }
+        return (Record) record.getClass().getConstructors()[0].newInstance(values.toArray());
+    }
+}
