@@ -2,6 +2,7 @@ package dev.holdfast.operator;
 
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.RedisNodeSet;
+import dev.holdfast.operator.api.EventRecorder;
 import dev.holdfast.operator.lock.HolderSweep;
 import dev.holdfast.operator.lock.LockReconciler;
 import dev.holdfast.operator.nodeset.ClusterNodeSet;

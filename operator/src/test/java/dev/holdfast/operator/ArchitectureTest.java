@@ -19,6 +19,8 @@ class ArchitectureTest {
     @ArchTest
     static final ArchRule LAYERS = layeredArchitecture()
             .consideringOnlyDependenciesInLayers()
+            .layer("process")
+            .definedBy("dev.holdfast.operator")
             .layer("webhook")
             .definedBy("..webhook..")
             .layer("lock")
@@ -27,27 +29,29 @@ class ArchitectureTest {
             .definedBy("..nodeset..")
             .layer("certificates")
             .definedBy("..certificates..")
-            .whereLayer("webhook")
+            .layer("api")
+            .definedBy("dev.holdfast.operator.api..")
+            .whereLayer("process")
             .mayNotBeAccessedByAnyLayer()
+            .whereLayer("webhook")
+            .mayOnlyBeAccessedByLayers("process")
             .whereLayer("lock")
-            .mayOnlyBeAccessedByLayers("webhook")
+            .mayOnlyBeAccessedByLayers("process", "webhook")
             .whereLayer("nodeset")
-            .mayOnlyBeAccessedByLayers("webhook", "lock")
+            .mayOnlyBeAccessedByLayers("process", "webhook", "lock")
             .whereLayer("certificates")
-            .mayOnlyBeAccessedByLayers("nodeset");
+            .mayOnlyBeAccessedByLayers("process", "nodeset")
+            .whereLayer("api")
+            .mayNotAccessAnyLayer();
 
-    /** Only the wiring uses all packages. It is package-private, so none of them can use it. */
+    /** Trimming edits the trees that it reads. */
     @ArchTest
-    static final ArchRule SHARED_CLASSES_USE_NO_PACKAGE = noClasses()
+    static final ArchRule JSON_IS_WRITTEN_FROM_MAPS = noClasses()
             .that()
-            .resideInAPackage("dev.holdfast.operator")
-            .and()
-            .arePublic()
-            .and()
-            .haveSimpleNameNotEndingWith("Main")
+            .resideOutsideOfPackage("..trimming..")
             .should()
             .dependOnClassesThat()
-            .resideInAPackage("dev.holdfast.operator.*..");
+            .resideInAnyPackage("com.fasterxml.jackson.databind.node..", "io.vertx.core.json..");
 
     @ArchTest
     static final ArchRule THE_OPERATOR_USES_NO_SIDECAR_CLASSES =

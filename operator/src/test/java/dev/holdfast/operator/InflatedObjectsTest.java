@@ -6,7 +6,8 @@ import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.RedisNodeSet;
-import dev.holdfast.operator.nodeset.SecretStore;
+import dev.holdfast.operator.api.SecretStore;
+import dev.holdfast.operator.api.Trimmed;
 import io.fabric8.kubernetes.api.model.HasMetadata;
 import io.fabric8.kubernetes.api.model.Secret;
 import io.fabric8.kubernetes.api.model.Service;

@@ -5,6 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.crds.DistributedLock;
+import dev.holdfast.operator.api.EventRecorder;
+import dev.holdfast.operator.api.Labels;
+import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.operator.certificates.StoredCertificates;
 import dev.holdfast.operator.certificates.StoredCertificates.Purpose;
 import dev.holdfast.operator.nodeset.ClusterNodeSet;
@@ -15,7 +18,6 @@ import dev.holdfast.operator.nodeset.NodeSetReconciler;
 import dev.holdfast.operator.nodeset.Nodes;
 import dev.holdfast.operator.nodeset.Nodes.Patience;
 import dev.holdfast.operator.nodeset.Nodes.PatientNodes;
-import dev.holdfast.operator.nodeset.SecretStore;
 import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.Acquisition.Acquired;
 import dev.holdfast.redlock.Lock;

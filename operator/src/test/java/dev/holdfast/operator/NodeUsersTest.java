@@ -4,11 +4,11 @@ import static dev.holdfast.operator.TestNamespace.SOON;
 import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.crds.RedisNodeSetStatus.State;
+import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.operator.nodeset.ClusterRedis;
 import dev.holdfast.operator.nodeset.NodeSetReconciler;
 import dev.holdfast.operator.nodeset.Nodes;
 import dev.holdfast.operator.nodeset.RedisNodes;
-import dev.holdfast.operator.nodeset.SecretStore;
 import io.fabric8.kubernetes.api.model.Secret;
 import io.fabric8.kubernetes.client.dsl.base.PatchContext;
 import io.fabric8.kubernetes.client.dsl.base.PatchType;

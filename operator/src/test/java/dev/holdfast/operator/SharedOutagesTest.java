@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
-import dev.holdfast.operator.nodeset.SecretStore;
+import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.Acquisition.Acquired;
 import dev.holdfast.redlock.Acquisition.NoQuorum;

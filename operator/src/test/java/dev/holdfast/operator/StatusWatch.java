@@ -1,7 +1,7 @@
 package dev.holdfast.operator;
 
 import dev.holdfast.crds.DistributedLock;
-import dev.holdfast.operator.nodeset.SecretStore;
+import dev.holdfast.operator.api.SecretStore;
 import io.fabric8.kubernetes.api.model.Condition;
 import io.fabric8.kubernetes.api.model.HasMetadata;
 import io.fabric8.kubernetes.api.model.Secret;

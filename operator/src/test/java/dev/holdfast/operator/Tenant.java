@@ -4,8 +4,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.holdfast.contract.DurationText;
+import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.operator.nodeset.ClusterRedis;
-import dev.holdfast.operator.nodeset.SecretStore;
 import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.redlock.redis.NodeSet.Credentials;
 import dev.holdfast.redlock.redis.NodeSet.Security;

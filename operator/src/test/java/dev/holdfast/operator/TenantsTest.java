@@ -11,9 +11,9 @@ import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.RedisNodeSet;
+import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.operator.certificates.StoredCertificates;
 import dev.holdfast.operator.certificates.StoredCertificates.Purpose;
-import dev.holdfast.operator.nodeset.SecretStore;
 import dev.holdfast.redlock.Acquisition.Acquired;
 import dev.holdfast.redlock.Lease;
 import dev.holdfast.redlock.Lease.Renewal.Renewed;

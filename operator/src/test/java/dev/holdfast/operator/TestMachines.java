@@ -3,6 +3,7 @@ package dev.holdfast.operator;
 import static dev.holdfast.operator.TestNamespace.SOON;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.operator.api.Labels;
 import io.fabric8.kubernetes.api.model.Node;
 import io.fabric8.kubernetes.api.model.NodeBuilder;
 import io.fabric8.kubernetes.api.model.NodeSpec;

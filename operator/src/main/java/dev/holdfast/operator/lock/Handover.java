@@ -6,7 +6,7 @@ import dev.holdfast.contract.Start;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockSpec.Exposure;
 import dev.holdfast.crds.DistributedLockSpec.ReadinessGate;
-import dev.holdfast.operator.EventRecorder;
+import dev.holdfast.operator.api.EventRecorder;
 import dev.holdfast.operator.lock.LockHolders.Hold;
 import io.fabric8.kubernetes.api.model.HasMetadata;
 import io.fabric8.kubernetes.api.model.OwnerReference;

@@ -1,14 +1,13 @@
 package dev.holdfast.operator.lock;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.holdfast.contract.LockFile;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockSpec;
 import dev.holdfast.crds.DistributedLockSpec.HolderService;
-import dev.holdfast.operator.Labels;
-import dev.holdfast.operator.nodeset.SecretStore;
+import dev.holdfast.operator.api.Json;
+import dev.holdfast.operator.api.Labels;
+import dev.holdfast.operator.api.SecretStore;
 import io.fabric8.kubernetes.api.model.ContainerPort;
 import io.fabric8.kubernetes.api.model.IntOrString;
 import io.fabric8.kubernetes.api.model.Pod;
@@ -46,8 +45,6 @@ final class LockResources {
     private static final String HOLDER = "holder";
     private static final String SERVICE_NAME = "kubernetes.io/service-name";
 
-    private static final ObjectMapper JSON = new ObjectMapper();
-
     private final DistributedLockSpec spec;
     private final String name;
     private final String namespace;
@@ -67,17 +64,11 @@ final class LockResources {
                 .withLabels(Labels.ofLock(name))
                 .endMetadata()
                 .withType("Opaque")
-                .addToData(LockFile.name(name), SecretStore.encode(text(nodes)))
+                .addToData(
+                        LockFile.name(name),
+                        SecretStore.encode(
+                                Json.indented(spec.file(name, namespace, nodes).toJson())))
                 .build();
-    }
-
-    private String text(LockFile.Nodes nodes) {
-        try {
-            return JSON.writerWithDefaultPrettyPrinter()
-                    .writeValueAsString(spec.file(name, namespace, nodes).toJson());
-        } catch (JsonProcessingException e) {
-            throw new IllegalStateException(e);
-        }
     }
 
     /** The Service of the holders. It has no selector, because the operator writes its EndpointSlice. */

@@ -1,12 +1,11 @@
 package dev.holdfast.operator.lock;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.holdfast.contract.DurationText;
 import dev.holdfast.contract.LockFile;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockSpec;
+import dev.holdfast.operator.api.Json;
 import dev.holdfast.operator.nodeset.LockNodes;
 import dev.holdfast.operator.nodeset.LockNodes.Ready;
 import dev.holdfast.operator.nodeset.LockNodes.Waiting;
@@ -30,7 +29,6 @@ final class NodeSetMigration {
     /** The reason in the lock's status. Another replica reads it there, so no other reason may hide it. */
     static final String REPLACED = "NodeSetReplaced";
 
-    private static final ObjectMapper JSON = new ObjectMapper();
     /** Waits are this much longer than the lease, because clocks may run up to 5 % wrong. */
     private static final double DRIFT = 1.06;
 
@@ -62,9 +60,10 @@ final class NodeSetMigration {
             LockHolders lockHolders) {
         String uid = lock.getMetadata().getUid();
         String set = Objects.requireNonNullElse(lock.getSpec().nodeSet(), PodContract.CLUSTER_NODE_SET);
+        // A configuration that a user has damaged names no nodes. The operator writes it again when no pod uses it.
         boolean mustMove = configuration
                 .map(text -> found instanceof Ready ready
-                        && !LockFile.uidIn(fields(text))
+                        && !LockFile.uidIn(Json.fieldsOf(text))
                                 .equals(Optional.of(ready.nodes().uid())))
                 // The old configuration is gone. A sidecar may use other nodes if its pod names another set or is older
                 // than this set.
@@ -87,7 +86,7 @@ final class NodeSetMigration {
                 uid, OptionalLong.of(now), (before, _) -> before.isPresent() ? before : OptionalLong.of(now));
         // The new set does not know the longest lease on the old nodes.
         Duration longest = configuration
-                .map(NodeSetMigration::fields)
+                .map(Json::fieldsOf)
                 .flatMap(LockFile::maxLeaseIn)
                 .orElse(DistributedLockSpec.LONGEST_LEASE);
         if (now - since.orElse(now) < (long) (longest.toNanos() * DRIFT)) {
@@ -112,13 +111,5 @@ final class NodeSetMigration {
         return lock.getStatus() != null
                 && lock.getStatus().conditions().stream()
                         .anyMatch(condition -> condition.getReason().equals(REPLACED));
-    }
-
-    private static Map<?, ?> fields(String configuration) {
-        try {
-            return JSON.readValue(configuration, Object.class) instanceof Map<?, ?> fields ? fields : Map.of();
-        } catch (JsonProcessingException _) {
-            return Map.of(); // A user changed it. The operator writes it again when no pod uses it.
-        }
     }
 }

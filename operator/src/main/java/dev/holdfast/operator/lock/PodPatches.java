@@ -1,7 +1,10 @@
 package dev.holdfast.operator.lock;
 
+import static dev.holdfast.operator.api.Json.object;
+
 import dev.holdfast.contract.ConditionReasons;
 import dev.holdfast.contract.PodContract;
+import dev.holdfast.operator.api.Json;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import io.fabric8.kubernetes.client.KubernetesClientException;
@@ -9,7 +12,11 @@ import io.fabric8.kubernetes.client.dsl.base.PatchContext;
 import io.fabric8.kubernetes.client.dsl.base.PatchType;
 import java.time.Clock;
 import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
 import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -26,10 +33,6 @@ final class PodPatches {
     /** No user writes this number by hand, so the operator can remove it from any pod. */
     private static final String HOLDERS_COST = "1000000007";
 
-    private static final String CONDITION =
-            "{\"type\":\"%s\",\"status\":\"False\",\"reason\":\"%s\",\"message\":\"%s\",\"lastTransitionTime\":\"%s\"}";
-    private static final String ANNOTATION = ",\"annotations\":{\"%s\":%s}";
-
     private final Logger log = LoggerFactory.getLogger(PodPatches.class);
     private final KubernetesClient client;
     private final Clock wallClock;
@@ -42,11 +45,20 @@ final class PodPatches {
     /** Sets the label and the deletion cost on a holder, and removes them from another pod. */
     void label(String lock, Pod pod, boolean holds) {
         String label = PodContract.holderLabel(lock);
-        String cost = deletionCost(pod, label, holds);
+        var cost = deletionCost(pod, label, holds);
         if (pod.getMetadata().getLabels().containsKey(label) != holds || !cost.isEmpty()) {
-            patch(pod, """
-                    {"metadata":{"uid":"%s","labels":{"%s":%s}%s}}""".formatted(pod.getMetadata().getUid(), label, holds ? "\"true\"" : "null", cost));
+            var metadata = metadata(pod);
+            metadata.put("labels", object(label, holds ? "true" : null));
+            if (!cost.isEmpty()) {
+                metadata.put("annotations", cost);
+            }
+            patch(pod, object("metadata", metadata));
         }
+    }
+
+    /** With the uid, the API server refuses the patch if another pod has the name now. */
+    private static Map<String, @Nullable Object> metadata(Pod pod) {
+        return object("uid", pod.getMetadata().getUid());
     }
 
     /**
@@ -55,21 +67,22 @@ final class PodPatches {
      * <p>The annotation may be wrong even if the label is right. If a pod loses two locks at once, each reconciliation
      * still sees the other lock's label.
      */
-    private static String deletionCost(Pod pod, String label, boolean holds) {
+    private static Map<String, @Nullable Object> deletionCost(Pod pod, String label, boolean holds) {
         String cost = pod.getMetadata().getAnnotations().get(DELETION_COST);
         boolean isHolder = holds
                 || pod.getMetadata().getLabels().keySet().stream()
                         .anyMatch(other -> other.startsWith(PodContract.HOLDER_LABEL_PREFIX) && !other.equals(label));
         if (isHolder && cost == null) {
-            return ANNOTATION.formatted(DELETION_COST, '"' + HOLDERS_COST + '"');
+            return object(DELETION_COST, HOLDERS_COST);
         }
-        return !isHolder && HOLDERS_COST.equals(cost) ? ANNOTATION.formatted(DELETION_COST, "null") : "";
+        return !isHolder && HOLDERS_COST.equals(cost) ? object(DELETION_COST, null) : object();
     }
 
     /** Sets an annotation. False if the pod is gone or another pod has its name now. */
     boolean annotate(Pod pod, String name, String value) {
-        return patch(pod, """
-                {"metadata":{"uid":"%s","annotations":{"%s":"%s"}}}""".formatted(pod.getMetadata().getUid(), name, value));
+        var metadata = metadata(pod);
+        metadata.put("annotations", object(name, value));
+        return patch(pod, object("metadata", metadata));
     }
 
     /**
@@ -79,27 +92,29 @@ final class PodPatches {
      */
     void withdraw(String lock, Pod pod) {
         String now = wallClock.instant().truncatedTo(ChronoUnit.SECONDS).toString();
-        String patch = """
-                {"metadata":{"uid":"%s","resourceVersion":"%s","annotations":{"%s":null}},\
-                "status":{"conditions":[%s%s]}}""".formatted(
-                pod.getMetadata().getUid(),
-                pod.getMetadata().getResourceVersion(),
-                PodContract.fencingTokenAnnotation(lock),
-                CONDITION.formatted(
-                        PodContract.conditionType(lock),
-                        ConditionReasons.SUPERSEDED,
-                        "the sidecar has ended, or another pod has a later fencing token",
-                        now),
-                isGated(lock, pod)
-                        ? ',' + CONDITION.formatted("Ready", "ReadinessGatesNotReady", "it does not hold " + lock, now)
-                        : "");
-        if (patch(pod, patch)) {
+        var metadata = metadata(pod);
+        metadata.put("resourceVersion", pod.getMetadata().getResourceVersion());
+        metadata.put("annotations", object(PodContract.fencingTokenAnnotation(lock), null));
+        List<Object> conditions = new ArrayList<>();
+        conditions.add(unmet(
+                PodContract.conditionType(lock),
+                ConditionReasons.SUPERSEDED,
+                "the sidecar has ended, or another pod has a later fencing token",
+                now));
+        if (isGated(lock, pod)) {
+            conditions.add(unmet("Ready", "ReadinessGatesNotReady", "it does not hold " + lock, now));
+        }
+        if (patch(pod, object("metadata", metadata, "status", object("conditions", conditions)))) {
             log.atInfo()
                     .addKeyValue("lock", lock)
                     .addKeyValue("namespace", pod.getMetadata().getNamespace())
                     .addKeyValue("pod", pod.getMetadata().getName())
                     .log("corrected the condition of a pod that no longer holds the lock");
         }
+    }
+
+    private static Object unmet(String type, String reason, String message, String now) {
+        return object("type", type, "status", "False", "reason", reason, "message", message, "lastTransitionTime", now);
     }
 
     private static boolean isGated(String lock, Pod pod) {
@@ -112,10 +127,12 @@ final class PodPatches {
      * also accepts labels and annotations, and never changes the spec. So the operator needs no right to patch the pods
      * themselves.
      */
-    private boolean patch(Pod pod, String patch) {
+    private boolean patch(Pod pod, Object patch) {
         try {
             // By name instead of by pod, the client would read the pod first.
-            client.resource(pod).subresource("status").patch(PatchContext.of(PatchType.STRATEGIC_MERGE), patch);
+            client.resource(pod)
+                    .subresource("status")
+                    .patch(PatchContext.of(PatchType.STRATEGIC_MERGE), Json.text(patch));
             return true;
         } catch (KubernetesClientException e) {
             boolean isAnotherPod = e.getCode() == INVALID

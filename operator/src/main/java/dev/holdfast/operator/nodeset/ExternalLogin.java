@@ -4,6 +4,7 @@ import static dev.holdfast.contract.SidecarFiles.PASSWORD;
 import static dev.holdfast.contract.SidecarFiles.USERNAME;
 
 import dev.holdfast.crds.RedisNodeSetStatus.Node;
+import dev.holdfast.operator.api.SecretStore;
 import io.fabric8.kubernetes.api.model.Secret;
 import java.util.List;
 import java.util.Optional;

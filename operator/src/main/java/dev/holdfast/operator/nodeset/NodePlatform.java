@@ -1,6 +1,6 @@
 package dev.holdfast.operator.nodeset;
 
-import dev.holdfast.operator.Trimmed;
+import dev.holdfast.operator.api.Trimmed;
 import io.fabric8.kubernetes.api.model.Container;
 import io.fabric8.kubernetes.api.model.PodTemplateSpec;
 import io.fabric8.kubernetes.api.model.apps.StatefulSet;

@@ -1,10 +1,13 @@
 package dev.holdfast.operator.nodeset;
 
+import static dev.holdfast.operator.api.Json.object;
+
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.crds.RedisNodeSetStatus.Node;
 import dev.holdfast.crds.RedisNodeSetStatus.State;
-import dev.holdfast.operator.ApplyErrors;
-import dev.holdfast.operator.EventRecorder;
+import dev.holdfast.operator.api.ApplyErrors;
+import dev.holdfast.operator.api.EventRecorder;
+import dev.holdfast.operator.api.Json;
 import io.fabric8.kubernetes.api.model.DeleteOptionsBuilder;
 import io.fabric8.kubernetes.api.model.ObjectMeta;
 import io.fabric8.kubernetes.api.model.Pod;
@@ -103,13 +106,13 @@ final class NodeReplacement {
     }
 
     private void showVote(StatefulSet node, boolean votes) {
+        var condition = object("type", "holdfast.dev/votes", "status", votes ? "True" : "False");
         try {
             pod(node.getMetadata())
                     .subresource("status")
                     .patch(
                             PatchContext.of(PatchType.STRATEGIC_MERGE),
-                            "{\"status\":{\"conditions\":[{\"type\":\"holdfast.dev/votes\",\"status\":\""
-                                    + (votes ? "True" : "False") + "\"}]}}");
+                            Json.text(object("status", object("conditions", List.of(condition)))));
         } catch (KubernetesClientException e) {
             if (e.getCode() != GONE) {
                 throw e;

@@ -7,7 +7,7 @@ import dev.holdfast.crds.RedisNodeSetSpec;
 import dev.holdfast.crds.RedisNodeSetSpec.Scheduling;
 import dev.holdfast.crds.RedisNodeSetSpec.Storage;
 import dev.holdfast.crds.RedisNodeSetSpec.Tls;
-import dev.holdfast.operator.Labels;
+import dev.holdfast.operator.api.Labels;
 import dev.holdfast.redlock.redis.NodeUser;
 import io.fabric8.kubernetes.api.model.Container;
 import io.fabric8.kubernetes.api.model.KeyToPath;

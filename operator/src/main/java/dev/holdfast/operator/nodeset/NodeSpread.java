@@ -1,8 +1,11 @@
 package dev.holdfast.operator.nodeset;
 
+import static dev.holdfast.operator.api.Json.object;
+
 import dev.holdfast.crds.RedisNodeSet;
-import dev.holdfast.operator.ApplyErrors;
-import dev.holdfast.operator.EventRecorder;
+import dev.holdfast.operator.api.ApplyErrors;
+import dev.holdfast.operator.api.EventRecorder;
+import dev.holdfast.operator.api.Json;
 import dev.holdfast.operator.nodeset.Machines.Remedy;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.apps.StatefulSet;
@@ -130,10 +133,9 @@ final class NodeSpread {
      * @param moves null removes the record
      */
     private void note(StatefulSet first, @Nullable String moves) {
-        String patch = """
-                {"metadata":{"resourceVersion":"%s","annotations":{"%s":%s}}}""".formatted(
-                first.getMetadata().getResourceVersion(), Moves.ANNOTATION, moves == null ? "null" : '"' + moves + '"');
-        client.resource(first).patch(PatchContext.of(PatchType.JSON_MERGE), patch);
+        String version = first.getMetadata().getResourceVersion();
+        var metadata = object("resourceVersion", version, "annotations", object(Moves.ANNOTATION, moves));
+        client.resource(first).patch(PatchContext.of(PatchType.JSON_MERGE), Json.text(object("metadata", metadata)));
     }
 
     private static void unlessOutdated(Runnable write) {

@@ -3,6 +3,7 @@ package dev.holdfast.operator.nodeset;
 import static dev.holdfast.contract.SidecarFiles.PASSWORD;
 import static dev.holdfast.contract.SidecarFiles.USERNAME;
 
+import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.redlock.redis.NodeUser;
 import io.fabric8.kubernetes.api.model.Secret;
 import java.time.Duration;

@@ -2,7 +2,7 @@ package dev.holdfast.operator.nodeset;
 
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.crds.RedisNodeSetSpec.Spread;
-import dev.holdfast.operator.Conditions;
+import dev.holdfast.operator.api.Conditions;
 import dev.holdfast.operator.nodeset.Machines.Remedy;
 import dev.holdfast.operator.nodeset.NodeSpread.Survey;
 import java.time.Instant;

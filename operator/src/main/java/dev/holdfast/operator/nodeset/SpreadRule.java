@@ -2,7 +2,7 @@ package dev.holdfast.operator.nodeset;
 
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.crds.RedisNodeSetSpec.Spread;
-import dev.holdfast.operator.Labels;
+import dev.holdfast.operator.api.Labels;
 import io.fabric8.kubernetes.api.model.AffinityBuilder;
 import io.fabric8.kubernetes.api.model.LabelSelector;
 import io.fabric8.kubernetes.api.model.PodAffinityTermBuilder;

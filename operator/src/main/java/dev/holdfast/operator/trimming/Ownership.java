@@ -4,7 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.RedisNodeSet;
-import dev.holdfast.operator.Labels;
+import dev.holdfast.operator.api.Labels;
 import java.util.regex.Pattern;
 
 /**

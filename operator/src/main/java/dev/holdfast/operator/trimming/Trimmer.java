@@ -6,7 +6,7 @@ import static dev.holdfast.operator.trimming.Shape.text;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import dev.holdfast.operator.SecretView;
+import dev.holdfast.operator.api.SecretView;
 import dev.holdfast.operator.trimming.Kinds.Kind;
 import java.net.URI;
 import java.nio.ByteBuffer;

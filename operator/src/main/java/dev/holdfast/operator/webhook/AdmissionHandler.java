@@ -1,5 +1,7 @@
 package dev.holdfast.operator.webhook;
 
+import static dev.holdfast.operator.api.Json.object;
+
 import com.fasterxml.jackson.core.JsonFactory;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.core.StreamReadConstraints;
@@ -7,7 +9,7 @@ import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.json.JsonMapper;
-import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.holdfast.operator.api.Json;
 import dev.holdfast.operator.trimming.ProxyView;
 import dev.holdfast.operator.webhook.Injection.Addition;
 import dev.holdfast.operator.webhook.Injection.Deny;
@@ -27,6 +29,7 @@ import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.BiConsumer;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -104,10 +107,9 @@ public final class AdmissionHandler {
                 .addKeyValue("decision", LockBinding.DECISION)
                 .addKeyValue("reason", binding.reasonName())
                 .log("lock admission decided");
-        ObjectNode review = json.createObjectNode();
-        ObjectNode response = respond(review, uid, true, LockBinding.DECISION + ' ' + binding.reasonName());
+        var response = response(uid, true, LockBinding.DECISION + ' ' + binding.reasonName());
         addPatch(response, binding.patch(request.path("object")));
-        return review.toString();
+        return review(response);
     }
 
     private static boolean isNewPod(JsonNode request) {
@@ -170,43 +172,40 @@ public final class AdmissionHandler {
                 "Holdfast could not decide about this pod, and its operator's log says why; create the pod again");
     }
 
-    private String write(String uid, Injection injection) {
-        ObjectNode review = json.createObjectNode();
-        ObjectNode response =
-                respond(review, uid, !(injection instanceof Deny), injection.decision() + ' ' + injection.reasonName());
+    private static String write(String uid, Injection injection) {
+        var response = response(uid, !(injection instanceof Deny), injection.decision() + ' ' + injection.reasonName());
         switch (injection) {
             case Inject inject -> {
                 addPatch(response, inject.patch());
                 if (!inject.warnings().isEmpty()) {
-                    inject.warnings().forEach(response.putArray("warnings")::add);
+                    response.put("warnings", inject.warnings());
                 }
             }
             case Skip _ -> {}
-            case Deny deny -> {
-                boolean ours = deny.reason() == Deny.Reason.FAILURE;
-                response.putObject("status")
-                        .put("status", "Failure")
-                        .put("message", deny.message())
-                        .put("reason", ours ? "InternalError" : "Forbidden")
-                        .put("code", ours ? 500 : 403);
-            }
+            case Deny deny -> response.put("status", status(deny));
         }
-        return review.toString();
+        return review(response);
     }
 
-    /** Fills in what every answer has, and returns its response. */
-    private static ObjectNode respond(ObjectNode review, String uid, boolean allowed, String decision) {
-        review.put("apiVersion", API_VERSION).put("kind", "AdmissionReview");
-        ObjectNode response = review.putObject("response");
-        response.put("uid", uid).put("allowed", allowed);
-        response.putObject("auditAnnotations").put("decision", decision);
-        return response;
+    private static Object status(Deny deny) {
+        boolean ours = deny.reason() == Deny.Reason.FAILURE;
+        String reason = ours ? "InternalError" : "Forbidden";
+        return object("status", "Failure", "message", deny.message(), "reason", reason, "code", ours ? 500 : 403);
     }
 
-    private void addPatch(ObjectNode response, List<Addition> additions) {
-        String patch = json.valueToTree(additions).toString();
-        // Jackson writes bytes as Base64, which the API server expects.
-        response.put("patchType", "JSONPatch").put("patch", patch.getBytes(StandardCharsets.UTF_8));
+    /** What every response has. */
+    private static Map<String, @Nullable Object> response(String uid, boolean allowed, String decision) {
+        return object("uid", uid, "allowed", allowed, "auditAnnotations", object("decision", decision));
+    }
+
+    private static void addPatch(Map<String, @Nullable Object> response, List<Addition> additions) {
+        response.put("patchType", "JSONPatch");
+        // Bytes become Base64, which the API server expects.
+        response.put("patch", Json.text(additions).getBytes(StandardCharsets.UTF_8));
+    }
+
+    private static String review(Object response) {
+        return Json.text(object("apiVersion", API_VERSION, "kind", "AdmissionReview", "response", response));
     }
 
     /** What the webhook needs to know about the cluster. */

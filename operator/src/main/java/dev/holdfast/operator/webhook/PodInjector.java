@@ -7,7 +7,7 @@ import dev.holdfast.crds.DistributedLockSpec;
 import dev.holdfast.crds.DistributedLockSpec.Mode;
 import dev.holdfast.crds.DistributedLockSpec.ReadinessGate;
 import dev.holdfast.crds.RedisNodeSet;
-import dev.holdfast.operator.UnknownValues;
+import dev.holdfast.operator.api.UnknownValues;
 import dev.holdfast.operator.nodeset.OwnNodeSet;
 import dev.holdfast.operator.webhook.AdmissionHandler.Lookup;
 import dev.holdfast.operator.webhook.Injection.Addition;

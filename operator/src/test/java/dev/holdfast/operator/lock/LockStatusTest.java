@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockStatus;
-import dev.holdfast.operator.EventRecorder;
 import dev.holdfast.operator.RealApiServer;
+import dev.holdfast.operator.api.EventRecorder;
 import dev.holdfast.operator.nodeset.LockNodes;
 import io.fabric8.kubernetes.api.model.ObjectMetaBuilder;
 import io.fabric8.kubernetes.api.model.Pod;

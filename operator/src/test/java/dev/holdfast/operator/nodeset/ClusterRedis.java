@@ -1,5 +1,6 @@
 package dev.holdfast.operator.nodeset;
 
+import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
 import dev.holdfast.redlock.redis.RedisProcess;
 import io.fabric8.kubernetes.api.model.Secret;

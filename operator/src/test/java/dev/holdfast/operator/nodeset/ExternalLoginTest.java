@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.crds.RedisNodeSetStatus.Node;
 import dev.holdfast.crds.RedisNodeSetStatus.State;
+import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.redlock.redis.RedisProcess;
 import io.fabric8.kubernetes.client.utils.Serialization;
 import java.io.IOException;

@@ -6,7 +6,7 @@ import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.crds.RedisNodeSetStatus;
 import dev.holdfast.crds.RedisNodeSetStatus.Node;
 import dev.holdfast.crds.RedisNodeSetStatus.State;
-import dev.holdfast.operator.Conditions;
+import dev.holdfast.operator.api.Conditions;
 import dev.holdfast.operator.nodeset.NodeBootstrap.Progress;
 import io.fabric8.kubernetes.api.model.Condition;
 import io.fabric8.kubernetes.client.utils.Serialization;

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.crds.RedisNodeSetStatus;
-import dev.holdfast.operator.Conditions;
 import dev.holdfast.operator.Released;
+import dev.holdfast.operator.api.Conditions;
 import dev.holdfast.operator.nodeset.NodeBootstrap.Progress;
 import io.fabric8.kubernetes.api.model.Condition;
 import io.fabric8.kubernetes.api.model.ConditionBuilder;

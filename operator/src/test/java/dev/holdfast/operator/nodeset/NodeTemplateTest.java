@@ -4,8 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.crds.RedisNodeSetSpec;
-import dev.holdfast.operator.Labels;
 import dev.holdfast.operator.Released;
+import dev.holdfast.operator.api.Labels;
+import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.operator.nodeset.NodeBootstrap.Progress;
 import io.fabric8.kubernetes.api.model.PodSpec;
 import io.fabric8.kubernetes.api.model.PodTemplateSpec;

@@ -3,6 +3,7 @@ package dev.holdfast.operator.nodeset;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.operator.Released;
+import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.redlock.redis.NodeUser;
 import dev.holdfast.redlock.redis.NodeUser.Rights;
 import io.fabric8.kubernetes.api.model.Secret;

@@ -1,4 +1,4 @@
-package dev.holdfast.operator;
+package dev.holdfast.operator.api;
 
 import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.JsonToken;
@@ -49,7 +49,7 @@ public final class UnknownValues {
                         + "; upgrade the operator, or change the value");
     }
 
-    static Module module() {
+    public static Module module() {
         return new SimpleModule("unknown-values").setDeserializerModifier(new BeanDeserializerModifier() {
             @Override
             public JsonDeserializer<?> modifyDeserializer(
@@ -92,7 +92,7 @@ public final class UnknownValues {
     }
 
     /** Reads a value as absent if its type does not know it. */
-    static final class AsAbsent extends DeserializationProblemHandler {
+    public static final class AsAbsent extends DeserializationProblemHandler {
 
         @Override
         public @Nullable Object handleWeirdStringValue(

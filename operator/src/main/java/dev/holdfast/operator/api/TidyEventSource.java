@@ -1,4 +1,4 @@
-package dev.holdfast.operator;
+package dev.holdfast.operator.api;
 
 import io.fabric8.kubernetes.api.model.HasMetadata;
 import io.javaoperatorsdk.operator.api.config.informer.InformerEventSourceConfiguration;

@@ -1,4 +1,4 @@
-package dev.holdfast.operator;
+package dev.holdfast.operator.api;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 

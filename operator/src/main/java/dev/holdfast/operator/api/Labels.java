@@ -1,4 +1,4 @@
-package dev.holdfast.operator;
+package dev.holdfast.operator.api;
 
 import java.util.Map;
 

@@ -1,4 +1,6 @@
-package dev.holdfast.operator;
+package dev.holdfast.operator.api;
+
+import static dev.holdfast.operator.api.Json.object;
 
 import io.fabric8.kubernetes.api.model.HasMetadata;
 import io.fabric8.kubernetes.client.KubernetesClient;
@@ -6,7 +8,6 @@ import io.fabric8.kubernetes.client.dsl.base.PatchContext;
 import io.fabric8.kubernetes.client.dsl.base.PatchType;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 
 /**
  * Replaces the status of a custom resource. The API server refuses this if another resource has the name now. In a
@@ -27,9 +28,9 @@ public final class StatusPatch {
         patch(client, read, List.of(add("/metadata/resourceVersion", version), add("/status", status)));
     }
 
-    private static void patch(KubernetesClient client, HasMetadata read, List<Map<String, Object>> additions) {
-        List<Map<String, Object>> operations = new ArrayList<>();
-        operations.add(Map.of(
+    private static void patch(KubernetesClient client, HasMetadata read, List<Object> additions) {
+        List<Object> operations = new ArrayList<>();
+        operations.add(object(
                 "op",
                 "test",
                 "path",
@@ -37,11 +38,12 @@ public final class StatusPatch {
                 "value",
                 read.getMetadata().getUid()));
         operations.addAll(additions);
+        // The client knows how to write the operator's resources.
         String patch = client.getKubernetesSerialization().asJson(operations);
         client.resource(read).subresource("status").patch(PatchContext.of(PatchType.JSON), patch);
     }
 
-    private static Map<String, Object> add(String path, Object value) {
-        return Map.of("op", "add", "path", path, "value", value);
+    private static Object add(String path, Object value) {
+        return object("op", "add", "path", path, "value", value);
     }
 }

@@ -1,11 +1,8 @@
-package dev.holdfast.operator.nodeset;
+package dev.holdfast.operator.api;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.holdfast.crds.RedisNodeSet;
-import dev.holdfast.operator.Labels;
-import dev.holdfast.operator.SecretView;
-import dev.holdfast.operator.Trimmed;
 import io.fabric8.kubernetes.api.model.HasMetadata;
 import io.fabric8.kubernetes.api.model.Namespace;
 import io.fabric8.kubernetes.api.model.OwnerReference;
@@ -40,14 +37,14 @@ public record SecretStore(
     private static final int SERVER_ERROR = 500;
 
     /** Empty also for a Secret that the operator did not create. */
-    Optional<Secret> find(String namespace, String name) {
+    public Optional<Secret> find(String namespace, String name) {
         return cache.get(new ResourceID(name, namespace))
                 .filter(secret -> !Trimmed.isIncomplete(secret) || !namespace.equals(operatorNamespace))
                 .or(() -> read(namespace, name));
     }
 
     /** The same, but always from the API server. */
-    Optional<Secret> read(String namespace, String name) {
+    public Optional<Secret> read(String namespace, String name) {
         return get(namespace, name, SecretView.CACHED)
                 .filter(secret ->
                         Labels.HOLDFAST.equals(secret.getMetadata().getLabels().get(Labels.MANAGED_BY)));
@@ -59,7 +56,7 @@ public record SecretStore(
      *
      * @throws IllegalStateException if the API server cannot read it now. That is no refusal, so no status shows it
      */
-    Optional<Secret> get(String namespace, String name, SecretView view) {
+    public Optional<Secret> get(String namespace, String name, SecretView view) {
         try {
             return view == SecretView.CACHED && namespace.equals(operatorNamespace)
                     ? Optional.ofNullable(client.secrets()
@@ -79,7 +76,7 @@ public record SecretStore(
     }
 
     /** The Secret has changed since it was read. The next reconciliation reads it again. */
-    static final class ChangedMeanwhile extends IllegalStateException {
+    public static final class ChangedMeanwhile extends IllegalStateException {
         private static final long serialVersionUID = 1;
 
         ChangedMeanwhile(String message, Throwable cause) {
@@ -88,7 +85,7 @@ public record SecretStore(
     }
 
     /** Whether a namespace can have Secrets. */
-    enum Place {
+    public enum Place {
         OPEN,
         /** The operator does not watch it any more. Its pods may still run. */
         NOT_WATCHED,
@@ -97,7 +94,7 @@ public record SecretStore(
         GONE
     }
 
-    Place place(String namespace) {
+    public Place place(String namespace) {
         try {
             Namespace found = client.namespaces().withName(namespace).get();
             if (found == null) {
@@ -117,7 +114,7 @@ public record SecretStore(
      *
      * @param before the Secret as it was read; the API server refuses the change if the Secret has changed since
      */
-    void write(Optional<Secret> before, Secret wanted) {
+    public void write(Optional<Secret> before, Secret wanted) {
         ResourceID id = ResourceID.fromResource(wanted);
         if (before.isEmpty()) {
             cache.handleRecentResourceCreate(id, client.resource(wanted).create());
@@ -179,7 +176,7 @@ public record SecretStore(
     }
 
     /** A Secret of a node set with these texts. */
-    static SecretBuilder secret(String set, String namespace, String name, Map<String, String> texts) {
+    public static SecretBuilder secret(String set, String namespace, String name, Map<String, String> texts) {
         Map<String, String> data = new TreeMap<>();
         texts.forEach((key, text) -> data.put(key, encode(text)));
         return new SecretBuilder()
@@ -202,11 +199,11 @@ public record SecretStore(
         return Base64.getEncoder().encodeToString(text.getBytes(UTF_8));
     }
 
-    static String annotation(HasMetadata resource, String name) {
+    public static String annotation(HasMetadata resource, String name) {
         return resource.getMetadata().getAnnotations().getOrDefault(name, "");
     }
 
-    static Optional<Instant> instant(Secret secret, String annotation) {
+    public static Optional<Instant> instant(Secret secret, String annotation) {
         try {
             return Optional.of(Instant.parse(annotation(secret, annotation)));
         } catch (DateTimeException _) {

@@ -1,0 +1,4 @@
+@NullMarked
+package dev.holdfast.operator.api;
+
+import org.jspecify.annotations.NullMarked;
