@@ -2,11 +2,12 @@ package dev.holdfast.operator;
 
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.RedisNodeSet;
+import dev.holdfast.operator.access.NamespaceNodeSets;
+import dev.holdfast.operator.access.TenantDirectory;
 import dev.holdfast.operator.api.EventRecorder;
 import dev.holdfast.operator.lock.HolderSweep;
 import dev.holdfast.operator.lock.LockReconciler;
 import dev.holdfast.operator.nodeset.ClusterNodeSet;
-import dev.holdfast.operator.nodeset.NamespaceNodeSets;
 import dev.holdfast.operator.nodeset.NodeSetReconciler;
 import dev.holdfast.operator.nodeset.Nodes;
 import dev.holdfast.operator.nodeset.Nodes.PatientNodes;
@@ -97,7 +98,12 @@ final class Reconciliation implements AutoCloseable {
                 client, wallClock, System::nanoTime, settings, namespaces::provide, new OwnNodeSet(client, ownNodeSet));
         this.locks = register(lockReconciler, served);
         this.nodeSets = register(
-                new NodeSetReconciler(client, patient, namespaces, wallClock, settings),
+                new NodeSetReconciler(
+                        client,
+                        patient,
+                        sources -> new TenantDirectory(sources, patient, namespaces, wallClock, settings),
+                        wallClock,
+                        settings),
                 served.isEmpty() ? served : settings.watched(served));
     }
 

@@ -25,6 +25,8 @@ class ArchitectureTest {
             .definedBy("..webhook..")
             .layer("lock")
             .definedBy("..operator.lock..")
+            .layer("access")
+            .definedBy("..operator.access..")
             .layer("nodeset")
             .definedBy("..nodeset..")
             .layer("certificates")
@@ -37,8 +39,10 @@ class ArchitectureTest {
             .mayOnlyBeAccessedByLayers("process")
             .whereLayer("lock")
             .mayOnlyBeAccessedByLayers("process", "webhook")
+            .whereLayer("access")
+            .mayOnlyBeAccessedByLayers("process")
             .whereLayer("nodeset")
-            .mayOnlyBeAccessedByLayers("process", "webhook", "lock")
+            .mayOnlyBeAccessedByLayers("process", "webhook", "lock", "access")
             .whereLayer("certificates")
             .mayOnlyBeAccessedByLayers("process", "nodeset")
             .whereLayer("api")
@@ -58,9 +62,9 @@ class ArchitectureTest {
             noClasses().should().dependOnClassesThat().resideInAPackage("dev.holdfast.sidecar..");
 
     @ArchTest
-    static final ArchRule ONLY_NODESET_USES_REDIS = noClasses()
+    static final ArchRule ONLY_NODESET_AND_ACCESS_USE_REDIS = noClasses()
             .that()
-            .resideOutsideOfPackage("dev.holdfast.operator.nodeset")
+            .resideOutsideOfPackages("..operator.nodeset", "..operator.access")
             .should()
             .dependOnClassesThat()
             .resideInAPackage("dev.holdfast.redlock..");
@@ -84,7 +88,7 @@ class ArchitectureTest {
     @ArchTest
     static final ArchRule ONLY_HTTP_CODE_USES_VERTX = noClasses()
             .that()
-            .resideInAnyPackage("..operator.lock..", "..nodeset..", "..certificates..")
+            .resideInAnyPackage("..operator.lock..", "..nodeset..", "..access..", "..certificates..")
             .should()
             .dependOnClassesThat()
             .resideInAPackage("io.vertx..");

@@ -88,7 +88,7 @@ class GuidesTest {
     /** The code that reports conditions, reasons and Events. */
     private static String reconcilers() throws IOException {
         StringBuilder code = new StringBuilder();
-        for (String folder : List.of("lock", "nodeset")) {
+        for (String folder : List.of("lock", "nodeset", "access")) {
             try (Stream<Path> files = Files.list(OPERATOR.resolve(folder))) {
                 for (Path file : files.toList()) {
                     if (!MANIFESTS.contains(file.getFileName().toString())) {

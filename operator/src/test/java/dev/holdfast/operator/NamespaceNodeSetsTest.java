@@ -8,8 +8,8 @@ import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.operator.api.EventRecorder;
 import dev.holdfast.operator.api.Labels;
 import dev.holdfast.operator.api.SecretStore;
-import dev.holdfast.operator.certificates.StoredCertificates;
-import dev.holdfast.operator.certificates.StoredCertificates.Purpose;
+import dev.holdfast.operator.certificates.CertificateRenewal;
+import dev.holdfast.operator.certificates.CertificateRenewal.Purpose;
 import dev.holdfast.operator.nodeset.ClusterNodeSet;
 import dev.holdfast.operator.nodeset.ClusterRedis;
 import dev.holdfast.operator.nodeset.LockNodes;
@@ -542,7 +542,7 @@ class NamespaceNodeSetsTest {
         String authorities = authorities(bank);
         Secret certificates = Objects.requireNonNull(operator.secret("holdfast-cluster-tls"));
         String foreign = Objects.requireNonNull(
-                StoredCertificates.current(Purpose.NODES, Map.of(), "", List.of("foreign"), Instant.now())
+                CertificateRenewal.current(Purpose.NODES, Map.of(), "", List.of("foreign"), Instant.now())
                         .texts()
                         .get("ca.crt"));
 

@@ -12,8 +12,8 @@ import static org.awaitility.Awaitility.await;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.api.SecretStore;
-import dev.holdfast.operator.certificates.StoredCertificates;
-import dev.holdfast.operator.certificates.StoredCertificates.Purpose;
+import dev.holdfast.operator.certificates.CertificateRenewal;
+import dev.holdfast.operator.certificates.CertificateRenewal.Purpose;
 import dev.holdfast.redlock.Acquisition.Acquired;
 import dev.holdfast.redlock.Lease;
 import dev.holdfast.redlock.Lease.Renewal.Renewed;
@@ -234,7 +234,7 @@ class TenantsTest {
         NodeSet nodes = a.nodes("payments");
         Endpoint node = nodes.nodes().getFirst();
         Optional<Supplier<byte[]>> authority = nodes.security().certificateAuthority();
-        String foreign = StoredCertificates.current(Purpose.NODES, Map.of(), "", List.of(node.host()), Instant.now())
+        String foreign = CertificateRenewal.current(Purpose.NODES, Map.of(), "", List.of(node.host()), Instant.now())
                 .authorities();
 
         logIn(node, a.login("password"), authority).close();

@@ -4,13 +4,7 @@ import dev.holdfast.operator.certificates.ServingCertificate.Pair;
 import java.security.GeneralSecurityException;
 import java.security.cert.CertificateException;
 import java.security.cert.X509Certificate;
-import java.time.Duration;
-import java.time.Instant;
-import java.util.List;
 import java.util.Map;
-import java.util.stream.Collectors;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * The operator's CA and the certificate that it signed, in the text form of a Secret.
@@ -19,77 +13,10 @@ import org.slf4j.LoggerFactory;
  */
 public record StoredCertificates(String authorities, String authorityKey, String leaf, String leafKey) {
 
-    private static final Logger log = LoggerFactory.getLogger(StoredCertificates.class);
-
     private static final String AUTHORITIES = "ca.crt";
     private static final String AUTHORITY_KEY = "ca.key";
     private static final String LEAF = "tls.crt";
     private static final String LEAF_KEY = "tls.key";
-
-    private static final int MOST_FORMER = 4;
-    /** A certificate is renewed when a third of its life is left. */
-    private static final int PART_LEFT = 3;
-
-    /** What certificates are for. */
-    public enum Purpose {
-        /** The operator loads a renewed certificate without a restart. */
-        WEBHOOK("webhook", Duration.ofDays(30)),
-        /** Redis nodes must be replaced to load a renewed certificate, so theirs is valid as long as the CA. */
-        NODES("nodes", CertificateAuthority.LIFE);
-
-        private final String text;
-        private final Duration leafLife;
-
-        Purpose(String text, Duration leafLife) {
-            this.text = text;
-            this.leafLife = leafLife;
-        }
-    }
-
-    /**
-     * The stored certificates if they are still good, otherwise new ones. Clients must trust a new CA before a server
-     * presents a certificate from it.
-     *
-     * @param stored the content of the Secret; empty if there is none
-     * @param trusted PEM of the CAs that clients already trust; they stay trusted if the Secret is lost
-     * @param names the DNS names of the servers
-     */
-    public static StoredCertificates current(
-            Purpose purpose, Map<String, String> stored, String trusted, List<String> names, Instant now) {
-        StoredCertificates before = of(stored);
-        CertificateAuthority authority;
-        boolean isLeafDue;
-        try {
-            authority = before.authority();
-            X509Certificate leaf = before.leafOf(authority);
-            isLeafDue = isDue(leaf, now) || !CertificateAuthority.dnsNames(leaf).containsAll(names);
-        } catch (GeneralSecurityException e) {
-            if (!stored.isEmpty()) {
-                log.atWarn()
-                        .addKeyValue("of", purpose.text)
-                        .addKeyValue("reason", e.getClass().getSimpleName())
-                        .log("a Secret holds no certificates of Holdfast; its content is replaced");
-            }
-            return create(purpose, names, now).trusting(readable(trusted));
-        }
-        if (isDue(authority.certificate(), now)) {
-            log.atInfo().addKeyValue("of", purpose.text).log("a CA is renewed");
-            return create(purpose, names, now).trusting(Pem.write(authority.certificate()));
-        }
-        if (isLeafDue) {
-            log.atInfo().addKeyValue("of", purpose.text).log("a certificate is renewed");
-            Pair next = authority.issue(names, now, purpose.leafLife);
-            return new StoredCertificates(before.authorities, before.authorityKey, next.chain(), next.key());
-        }
-        return before;
-    }
-
-    private static StoredCertificates create(Purpose purpose, List<String> names, Instant now) {
-        CertificateAuthority authority = CertificateAuthority.create(purpose.text, now);
-        Pair leaf = authority.issue(names, now, purpose.leafLife);
-        return new StoredCertificates(
-                Pem.write(authority.certificate()), Pem.write(authority.key()), leaf.chain(), leaf.key());
-    }
 
     static StoredCertificates of(Map<String, String> texts) {
         return new StoredCertificates(
@@ -108,11 +35,11 @@ public record StoredCertificates(String authorities, String authorityKey, String
         return new Pair(leaf, leafKey);
     }
 
-    private StoredCertificates trusting(String former) {
+    StoredCertificates trusting(String former) {
         return new StoredCertificates(authorities + former, authorityKey, leaf, leafKey);
     }
 
-    private CertificateAuthority authority() throws GeneralSecurityException {
+    CertificateAuthority authority() throws GeneralSecurityException {
         CertificateAuthority authority =
                 new CertificateAuthority(Pem.certificates(authorities).getFirst(), Pem.key(authorityKey));
         if (authority.certificate().getBasicConstraints() < 0
@@ -122,32 +49,13 @@ public record StoredCertificates(String authorities, String authorityKey, String
         return authority;
     }
 
-    private X509Certificate leafOf(CertificateAuthority authority) throws GeneralSecurityException {
+    X509Certificate leafOf(CertificateAuthority authority) throws GeneralSecurityException {
         X509Certificate certificate = Pem.certificates(leaf).getFirst();
         certificate.verify(authority.certificate().getPublicKey());
         if (!CertificateAuthority.isPair(certificate, Pem.key(leafKey))) {
             throw new CertificateException("the certificate and its key do not belong together");
         }
         return certificate;
-    }
-
-    /** The latest of the earlier CAs. Clients may need them until all servers present a new certificate. */
-    private static String readable(String authorities) {
-        try {
-            return Pem.certificates(authorities).stream()
-                    .limit(MOST_FORMER)
-                    .map(Pem::write)
-                    .collect(Collectors.joining());
-        } catch (GeneralSecurityException _) {
-            return ""; // Clients cannot read it either.
-        }
-    }
-
-    private static boolean isDue(X509Certificate certificate, Instant now) {
-        Instant start = certificate.getNotBefore().toInstant();
-        Instant end = certificate.getNotAfter().toInstant();
-        return now.isBefore(start)
-                || now.isAfter(end.minus(Duration.between(start, end).dividedBy(PART_LEFT)));
     }
 
     @Override

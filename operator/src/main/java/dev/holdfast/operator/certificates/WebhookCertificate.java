@@ -1,6 +1,6 @@
 package dev.holdfast.operator.certificates;
 
-import dev.holdfast.operator.certificates.StoredCertificates.Purpose;
+import dev.holdfast.operator.certificates.CertificateRenewal.Purpose;
 import io.fabric8.kubernetes.api.model.Secret;
 import io.fabric8.kubernetes.api.model.SecretBuilder;
 import io.fabric8.kubernetes.api.model.admissionregistration.v1.MutatingWebhookConfiguration;
@@ -108,7 +108,7 @@ public final class WebhookCertificate extends ServingCertificate {
                     .get();
             Map<String, String> texts = found == null ? Map.of() : decoded(found);
             StoredCertificates current =
-                    StoredCertificates.current(Purpose.WEBHOOK, texts, trusted, place.names(), clock.instant());
+                    CertificateRenewal.current(Purpose.WEBHOOK, texts, trusted, place.names(), clock.instant());
             if (current.equals(StoredCertificates.of(texts)) || write(found, current)) {
                 return current;
             }

@@ -3,8 +3,11 @@ package dev.holdfast.operator.nodeset;
 import static dev.holdfast.contract.SidecarFiles.PASSWORD;
 import static dev.holdfast.contract.SidecarFiles.USERNAME;
 
+import dev.holdfast.crds.RedisNodeSet;
+import dev.holdfast.crds.RedisNodeSetSpec.External;
 import dev.holdfast.crds.RedisNodeSetStatus.Node;
 import dev.holdfast.operator.api.SecretStore;
+import dev.holdfast.operator.api.SecretView;
 import io.fabric8.kubernetes.api.model.Secret;
 import java.util.List;
 import java.util.Optional;
@@ -23,6 +26,14 @@ final class ExternalLogin {
     ExternalLogin(String name, Optional<Secret> secret) {
         this.name = name;
         this.secret = secret;
+    }
+
+    /** Reads the Secret that a set names from the API server. */
+    static ExternalLogin of(RedisNodeSet set, SecretStore store) {
+        Optional<String> name = Optional.ofNullable(set.getSpec().external()).map(External::credentialsSecret);
+        return new ExternalLogin(
+                name.orElse(""),
+                name.flatMap(it -> store.get(set.getMetadata().getNamespace(), it, SecretView.CREDENTIALS)));
     }
 
     /** Without white space around user and password, as sidecars read them. {@code echo} adds a line break. */

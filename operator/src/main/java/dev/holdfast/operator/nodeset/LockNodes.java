@@ -20,7 +20,7 @@ public sealed interface LockNodes {
     /** The nodes of a node set in the lock's own namespace. */
     static LockNodes of(RedisNodeSet set) {
         String name = set.getMetadata().getName();
-        if (!NodeSetStatus.isAdmitted(set)) {
+        if (!NodeBootstrap.isAdmitted(set)) {
             return new Waiting("NodeSetStarting", "the nodes of RedisNodeSet \"" + name + "\" are starting");
         }
         return ready(set, set.getMetadata().getUid(), false, set.getStatus().voting());

@@ -23,7 +23,7 @@ import java.util.stream.Stream;
  * operator records that the bootstrap begins, admits the nodes, and only then gives their addresses to sidecars. If the
  * operator finds such a record of an earlier process, it leaves the nodes to their quarantine.
  */
-final class NodeBootstrap {
+public final class NodeBootstrap {
 
     private final KubernetesClient client;
     private final Nodes nodes;
@@ -35,6 +35,11 @@ final class NodeBootstrap {
         this.nodes = nodes;
         this.wallClock = wallClock;
         this.events = events;
+    }
+
+    /** Whether the nodes are admitted. Sidecars get their addresses only then. */
+    public static boolean isAdmitted(RedisNodeSet set) {
+        return Progress.recorded(set).filter(Progress::isOver).isPresent();
     }
 
     /** Admits the nodes if that is allowed. Returns how far the bootstrap has come. */

@@ -24,9 +24,9 @@ import java.util.TreeMap;
  * @param functions the file with the nodes' functions, in Base64; empty if sidecars send scripts
  * @param tls the CA and the nodes' certificate, if the nodes use TLS
  */
-record NodeFiles(String password, List<NodeUser> users, String functions, Optional<Tls> tls) {
+public record NodeFiles(String password, List<NodeUser> users, String functions, Optional<Tls> tls) {
 
-    static final String AUTHORITIES = SidecarFiles.NODE_AUTHORITY;
+    public static final String AUTHORITIES = SidecarFiles.NODE_AUTHORITY;
     static final String USERS = "users.acl";
     static final String FUNCTIONS = "functions.rdb";
     static final String CERTIFICATE = "tls.crt";
@@ -39,7 +39,7 @@ record NodeFiles(String password, List<NodeUser> users, String functions, Option
     private static final String TRUSTED_SINCE = "holdfast.dev/trusted-since";
     private static final int PASSWORD_BYTES = 32;
 
-    NodeFiles {
+    public NodeFiles {
         users = List.copyOf(users);
     }
 
@@ -49,12 +49,12 @@ record NodeFiles(String password, List<NodeUser> users, String functions, Option
      * @param texts by file: {@code ca.crt}, {@code ca.key}, {@code tls.crt}, {@code tls.key}
      * @param trustedSince since when the Secrets of all sidecars have these CAs
      */
-    record Tls(Map<String, String> texts, Instant trustedSince) {
-        Tls {
+    public record Tls(Map<String, String> texts, Instant trustedSince) {
+        public Tls {
             texts = Map.copyOf(texts);
         }
 
-        String authorities() {
+        public String authorities() {
             return texts.getOrDefault(AUTHORITIES, "");
         }
 
@@ -83,7 +83,7 @@ record NodeFiles(String password, List<NodeUser> users, String functions, Option
      * Reads the nodes' Secret. Creates a password if it is missing. The nodes do not know the new password, so the
      * operator replaces them.
      */
-    static NodeFiles read(Optional<Secret> nodes) {
+    public static NodeFiles read(Optional<Secret> nodes) {
         String password =
                 nodes.map(secret -> SecretStore.value(secret, PASSWORD)).orElse("");
         List<NodeUser> users =
@@ -96,12 +96,12 @@ record NodeFiles(String password, List<NodeUser> users, String functions, Option
     }
 
     /** The same with other users and functions. */
-    NodeFiles with(List<NodeUser> otherUsers, String otherFunctions) {
+    public NodeFiles with(List<NodeUser> otherUsers, String otherFunctions) {
         return new NodeFiles(password, otherUsers, otherFunctions, tls);
     }
 
     /** The Secret that nodes mount. */
-    Secret nodes(RedisNodeSet set) {
+    public Secret nodes(RedisNodeSet set) {
         NodeSetNames names = NodeSetNames.of(set);
         SecretBuilder secret = SecretStore.secret(
                 names.set(),
@@ -122,7 +122,7 @@ record NodeFiles(String password, List<NodeUser> users, String functions, Option
         return secret.build();
     }
 
-    List<NodeUser> allUsers() {
+    public List<NodeUser> allUsers() {
         List<NodeUser> all = new ArrayList<>(users);
         all.addFirst(operator());
         return all;
@@ -133,7 +133,7 @@ record NodeFiles(String password, List<NodeUser> users, String functions, Option
     }
 
     /** What the operator logs in with. */
-    Nodes.Credentials credentials() {
+    public Nodes.Credentials credentials() {
         return new Nodes.Credentials(
                 OPERATOR, password, tls.map(Tls::authorities).orElse(""));
     }
@@ -144,7 +144,7 @@ record NodeFiles(String password, List<NodeUser> users, String functions, Option
                 password + tls.map(files -> files.texts().get(CERTIFICATE)).orElse(""));
     }
 
-    static String newPassword() {
+    public static String newPassword() {
         byte[] bytes = new byte[PASSWORD_BYTES];
         new SecureRandom().nextBytes(bytes);
         return Base64.getUrlEncoder().withoutPadding().encodeToString(bytes);

@@ -12,8 +12,6 @@ import java.util.stream.Stream;
 public record NodeSetNames(String set, String namespace) {
 
     public static final int PORT = 6379;
-    /** The user of the sidecars, on nodes that belong to one namespace. */
-    static final String USER = "holdfast";
 
     public static NodeSetNames of(RedisNodeSet set) {
         return new NodeSetNames(set.getMetadata().getName(), set.getMetadata().getNamespace());

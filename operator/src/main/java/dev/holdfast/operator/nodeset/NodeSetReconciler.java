@@ -48,6 +48,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -82,7 +83,7 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
 
     private final KubernetesClient client;
     private final Nodes nodes;
-    private final NamespaceNodeSets namespaces;
+    private final Function<Tenants.Sources, Tenants.Directory> openDirectory;
     private final Clock wallClock;
     private final Settings settings;
     private final EventRecorder events;
@@ -100,21 +101,25 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
             new ManagedResources<>(NetworkPolicy.class);
 
     /** Null before event sources are prepared, which is before the first reconciliation. */
-    private volatile @Nullable NodeSetSecrets nodeSetSecrets;
+    private volatile @Nullable SecretStore store;
 
-    private volatile @Nullable InformerEventSource<DistributedLock, RedisNodeSet> locks;
+    private volatile Tenants.@Nullable Directory directory;
 
     /**
      * Reconciles all node sets, on many threads.
      *
-     * @param namespaces the node sets of namespaces on the cluster's Redis
+     * @param openDirectory is called once, when the caches exist
      * @param wallClock for times in a status, and for how long a changed Secret takes to reach pods
      */
     public NodeSetReconciler(
-            KubernetesClient client, Nodes nodes, NamespaceNodeSets namespaces, Clock wallClock, Settings settings) {
+            KubernetesClient client,
+            Nodes nodes,
+            Function<Tenants.Sources, Tenants.Directory> openDirectory,
+            Clock wallClock,
+            Settings settings) {
         this.client = client;
         this.nodes = nodes;
-        this.namespaces = namespaces;
+        this.openDirectory = openDirectory;
         this.wallClock = wallClock;
         this.settings = settings;
         this.events = new EventRecorder(client, wallClock);
@@ -144,7 +149,8 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
                             .collect(Collectors.toSet());
         }
 
-        boolean isForAll(RedisNodeSet set) {
+        /** Whether the set is the cluster's Redis. */
+        public boolean isForAll(RedisNodeSet set) {
             return set.getMetadata().getName().equals(PodContract.CLUSTER_NODE_SET)
                     && set.getMetadata().getNamespace().equals(operatorNamespace);
         }
@@ -159,17 +165,10 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
                         .withSecondaryToPrimaryMapper(this::nodeSetOf)
                         .build(),
                 context);
-        nodeSetSecrets = new NodeSetSecrets(
-                context.getPrimaryCache()::list,
-                new SecretStore(client, secrets, settings.operatorNamespace()),
-                nodes,
-                events,
-                wallClock,
-                settings.secretPropagationTimeout());
         List<EventSource<?, RedisNodeSet>> sources = new ArrayList<>(
                 EventSourceUtils.dependentEventSources(context, services, statefulSets, budgets, networkPolicies));
         sources.add(secrets);
-        locks = new TidyEventSource<>(
+        InformerEventSource<DistributedLock, RedisNodeSet> locks = new TidyEventSource<>(
                 InformerEventSourceConfiguration.from(DistributedLock.class, RedisNodeSet.class)
                         .withInformerListLimit(PAGE_SIZE)
                         .withSecondaryToPrimaryMapper(lock -> Optional.ofNullable(
@@ -182,6 +181,9 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
                         .build(),
                 context);
         sources.add(locks);
+        SecretStore opened = new SecretStore(client, secrets, settings.operatorNamespace());
+        store = opened;
+        directory = openDirectory.apply(new Tenants.Sources(context.getPrimaryCache()::list, locks, opened, events));
         sources.add(new TidyEventSource<>(
                 InformerEventSourceConfiguration.from(Pod.class, RedisNodeSet.class)
                         .withLabelSelector(Labels.SELECTOR + ',' + Labels.NODE_SET)
@@ -227,23 +229,24 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
             events.warning(set, "UnknownValue", "", unknown.get() + "; until then, it leaves this node set as it is");
             return UpdateControl.noUpdate();
         }
-        return show(set.getSpec().external() == null ? keep(set, context) : watch(set, context));
+        Tenants tenants = Objects.requireNonNull(directory).of(set);
+        return show(set.getSpec().external() == null ? keep(set, tenants, context) : watch(set, tenants), tenants);
     }
 
     /** Inspects external nodes, which the operator does not run. */
-    private NodeSetStatus watch(RedisNodeSet set, Context<RedisNodeSet> context) {
-        ExternalLogin login = nodeSetSecrets().external(set);
+    private NodeSetStatus watch(RedisNodeSet set, Tenants tenants) {
+        ExternalLogin login = ExternalLogin.of(set, Objects.requireNonNull(store));
         Nodes.Credentials credentials = login.credentials();
         Progress admitted = NodeBootstrap.external(set);
         List<Node> seen =
                 nodes.inspect(set, credentials).stream().map(login::explain).toList();
-        watchQuarantine(set, seen, credentials);
+        watchQuarantine(set, tenants, seen, credentials);
         return new NodeSetStatus(
                 set,
                 admitted,
                 seen,
                 Optional.empty(),
-                usage(set, context),
+                tenants.usage(),
                 false,
                 "",
                 Optional.empty(),
@@ -251,28 +254,25 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
                 login.defect());
     }
 
-    private NodeSetStatus keep(RedisNodeSet set, Context<RedisNodeSet> context) {
+    private NodeSetStatus keep(RedisNodeSet set, Tenants tenants, Context<RedisNodeSet> context) {
         ApplyErrors errors = new ApplyErrors();
-        Optional<NodeFiles> kept = errors.attempt(
-                "Secret",
-                () -> settings.isForAll(set)
-                        ? namespaces.keep(set, nodeSetSecrets())
-                        : nodeSetSecrets().keepOwn(set, errors));
+        Optional<NodeFiles> kept = errors.attempt("Secret", () -> tenants.updateUsers(errors));
         if (kept.isEmpty()) {
-            return NodeSetStatus.refused(set, usage(set, context), errors);
+            return NodeSetStatus.refused(set, tenants.usage(), errors);
         }
         NodeFiles files = kept.get();
         Survey survey = spread.survey(set, nodesOf(set, context), context.getSecondaryResources(Pod.class));
-        apply(set, new NodeSetResources(set, files), survey, context, errors);
+        apply(set, tenants, new NodeSetResources(set, files), survey, context, errors);
         // Read the StatefulSets before the nodes are inspected. Otherwise a pod that is replaced in between would seem
         // to vote.
         List<StatefulSet> before = nodesOf(set, context);
         Progress admitted = bootstrap.admit(set, files.credentials(), errors);
         // Before the bootstrap, no node votes. So the operator can replace a node that does not start.
-        Supplier<List<Node>> inspection = () -> admitted.isOver() ? inspect(set, files, before) : List.of();
+        Supplier<List<Node>> inspection = () -> admitted.isOver() ? inspect(set, tenants, files, before) : List.of();
         List<Node> seen = inspection.get();
         errors.applyOrThrow("Pod", () -> replacement.showVotes(before, seen));
-        Optional<Instant> heldUntil = nodeSetSecrets().heldUntil(files);
+        Optional<Instant> heldUntil =
+                NodeCertificates.heldUntil(files, settings.secretPropagationTimeout(), wallClock.instant());
         Plan plan = replacement.advance(set, before, seen, heldUntil, inspection, errors);
         Optional<SpreadCondition> placed = spread.advance(
                 survey,
@@ -283,18 +283,16 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
                         && allowsEviction(set, context)
                         && allVote(set, inspection.get()),
                 errors);
-        watchQuarantine(set, seen, files.credentials());
+        watchQuarantine(set, tenants, seen, files.credentials());
         return new NodeSetStatus(
                 set,
                 admitted,
                 seen,
                 admitted.isOver() ? Optional.of(plan) : Optional.empty(),
-                usage(set, context),
-                nodeSetSecrets().isPasswordChanging(set, files),
+                tenants.usage(),
+                tenants.isPasswordChanging(files),
                 errors.text(),
-                admitted.isOver() && settings.isForAll(set)
-                        ? Optional.of(namespaces.connections() <= set.getSpec().pods())
-                        : Optional.empty(),
+                admitted.isOver() ? tenants.fit() : Optional.empty(),
                 placed,
                 Optional.empty());
     }
@@ -324,11 +322,12 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
 
     private void apply(
             RedisNodeSet set,
+            Tenants tenants,
             NodeSetResources resources,
             Survey survey,
             Context<RedisNodeSet> context,
             ApplyErrors errors) {
-        NetworkPolicy policy = resources.networkPolicy(settings.operatorNamespace(), settings.isForAll(set));
+        NetworkPolicy policy = resources.networkPolicy(settings.operatorNamespace(), tenants.areInAllNamespaces());
         errors.collect("Service", () -> services.apply(set, resources.services(), context));
         errors.collect("NetworkPolicy", () -> networkPolicies.apply(set, List.of(policy), context));
         errors.collect("PodDisruptionBudget", () -> budgets.apply(set, List.of(resources.budget()), context));
@@ -338,48 +337,25 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
                         set, resources.statefulSets(assignsUsers, survey.present(), survey::ruleOf), context));
     }
 
-    private List<Node> inspect(RedisNodeSet set, NodeFiles files, List<StatefulSet> before) {
+    private List<Node> inspect(RedisNodeSet set, Tenants tenants, NodeFiles files, List<StatefulSet> before) {
         List<Node> seen = nodes.inspect(set, files.credentials());
-        if (!settings.isForAll(set)) {
-            return seen;
-        }
         Set<String> ready = before.stream()
                 .filter(NodeReplacement::isReady)
                 .map(node -> node.getMetadata().getName())
                 .collect(Collectors.toSet());
-        return namespaces.inspect(seen, ready);
+        return tenants.addVotes(seen, ready);
     }
 
-    private void watchQuarantine(RedisNodeSet set, List<Node> seen, Nodes.Credentials credentials) {
-        Set<String> uids = new HashSet<>();
+    private void watchQuarantine(RedisNodeSet set, Tenants tenants, List<Node> seen, Nodes.Credentials credentials) {
+        Set<String> uids = new HashSet<>(tenants.withoutAllVotes());
         if (seen.stream().anyMatch(node -> node.state() == State.Quarantined)) {
             uids.add(set.getMetadata().getUid());
-        }
-        if (settings.isForAll(set)) {
-            uids.addAll(namespaces.withoutAllVotes());
         }
         nodes.watchQuarantine(set, uids, credentials);
     }
 
-    private String usage(RedisNodeSet set, Context<RedisNodeSet> context) {
-        return settings.isForAll(set)
-                ? NodeSetStatus.usage(Objects.requireNonNull(locks)
-                        .list(lock -> lock.getSpec().nodeSet() == null)
-                        .map(lock -> lock.getMetadata().getNamespace())
-                        .distinct()
-                        .count())
-                : NodeSetStatus.usage(context.getSecondaryResourcesAsStream(DistributedLock.class)
-                        .map(lock -> lock.getMetadata().getName())
-                        .sorted()
-                        .toList());
-    }
-
-    private NodeSetSecrets nodeSetSecrets() {
-        return Objects.requireNonNull(nodeSetSecrets);
-    }
-
-    private UpdateControl<RedisNodeSet> show(NodeSetStatus view) {
-        boolean isSettled = view.isWell() && (!settings.isForAll(view.set()) || namespaces.isSettled());
+    private UpdateControl<RedisNodeSet> show(NodeSetStatus view, Tenants tenants) {
+        boolean isSettled = view.isWell() && tenants.isSettled();
         Duration weak = view.bootstrap().isOver() ? LOOK_WHEN_WEAK : LOOK_WHEN_STARTING;
         Duration well =
                 view.spread().filter(SpreadCondition::awaitsMachine).isPresent() ? LOOK_WHEN_CROWDED : LOOK_WHEN_WELL;

@@ -12,7 +12,6 @@ import io.fabric8.kubernetes.api.model.Condition;
 import java.time.Clock;
 import java.util.List;
 import java.util.Optional;
-import java.util.stream.Collectors;
 
 /**
  * What a reconciliation has found out about a node set, and the status that follows from it.
@@ -37,13 +36,6 @@ record NodeSetStatus(
         Optional<Boolean> isLargeEnough,
         Optional<SpreadCondition> spread,
         Optional<String> secretDefect) {
-
-    private static final int NAMED = 10;
-
-    /** Whether the nodes are admitted. Sidecars get their addresses only then. */
-    static boolean isAdmitted(RedisNodeSet set) {
-        return Progress.recorded(set).filter(Progress::isOver).isPresent();
-    }
 
     /** The status before the nodes are inspected. */
     static NodeSetStatus of(RedisNodeSet set, Progress bootstrap) {
@@ -155,23 +147,5 @@ record NodeSetStatus(
                         + (isPasswordChanging
                                 ? "; nodes accept an old password until all sidecars have the new one"
                                 : ""));
-    }
-
-    /** @param namespaces how many have locks on the cluster's Redis */
-    static String usage(long namespaces) {
-        return namespaces == 0
-                ? ""
-                : "locks of " + namespaces + (namespaces == 1 ? " namespace" : " namespaces") + " use it";
-    }
-
-    /** @param locks by name, in order */
-    static String usage(List<String> locks) {
-        if (locks.isEmpty()) {
-            return "";
-        }
-        String named = locks.stream().limit(NAMED).collect(Collectors.joining(", "));
-        return locks.size() > NAMED
-                ? "locks " + named + " and " + (locks.size() - NAMED) + " more use it"
-                : (locks.size() == 1 ? "lock " : "locks ") + named + (locks.size() == 1 ? " uses it" : " use it");
     }
 }

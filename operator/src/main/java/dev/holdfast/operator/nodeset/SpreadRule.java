@@ -63,7 +63,7 @@ enum SpreadRule {
     private static boolean mayRequire(RedisNodeSet set, Collection<StatefulSet> present, Placement placement) {
         return present.stream().anyMatch(node -> of(node) == APART_REQUIRED)
                 || placement.isSpread()
-                || (!NodeSetStatus.isAdmitted(set) && placement.shared().isEmpty());
+                || (!NodeBootstrap.isAdmitted(set) && placement.shared().isEmpty());
     }
 
     /** The rule in the template of a node. */

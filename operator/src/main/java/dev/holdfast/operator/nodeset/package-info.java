@@ -1,4 +1,7 @@
-/** Creates, admits, inspects and replaces the Redis nodes of node sets. */
+/**
+ * The Redis pods of node sets: creates, admits, inspects, spreads and replaces them. Read {@code NodeSetReconciler} first.
+ * Those who may use the nodes are behind {@code Tenants}.
+ */
 @NullMarked
 package dev.holdfast.operator.nodeset;
 

@@ -1,7 +1,7 @@
 package dev.holdfast.operator.certificates;
 
+import dev.holdfast.operator.certificates.CertificateRenewal.Purpose;
 import dev.holdfast.operator.certificates.ServingCertificate.Pair;
-import dev.holdfast.operator.certificates.StoredCertificates.Purpose;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -16,7 +16,7 @@ public final class IssuedCertificates {
     private final StoredCertificates stored = current(Map.of(), Instant.now().minus(Duration.ofDays(25)));
 
     private StoredCertificates current(Map<String, String> texts, Instant now) {
-        return StoredCertificates.current(Purpose.WEBHOOK, texts, "", names, now);
+        return CertificateRenewal.current(Purpose.WEBHOOK, texts, "", names, now);
     }
 
     public String authority() {

@@ -2,7 +2,7 @@ package dev.holdfast.operator.certificates;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.holdfast.operator.certificates.StoredCertificates.Purpose;
+import dev.holdfast.operator.certificates.CertificateRenewal.Purpose;
 import java.security.cert.X509Certificate;
 import java.time.Duration;
 import java.time.Instant;
@@ -20,7 +20,7 @@ class NodeCertificatesTest {
 
     private static Map<String, String> current(
             Map<String, String> stored, String trusted, List<String> names, Instant now) {
-        return StoredCertificates.current(Purpose.NODES, stored, trusted, names, now)
+        return CertificateRenewal.current(Purpose.NODES, stored, trusted, names, now)
                 .texts();
     }
 

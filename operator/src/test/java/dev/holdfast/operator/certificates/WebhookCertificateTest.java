@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.operator.RealApiServer;
+import dev.holdfast.operator.certificates.CertificateRenewal.Purpose;
 import dev.holdfast.operator.certificates.ServingCertificate.Pair;
-import dev.holdfast.operator.certificates.StoredCertificates.Purpose;
 import dev.holdfast.operator.certificates.WebhookCertificate.Place;
 import io.fabric8.kubernetes.api.model.Secret;
 import io.fabric8.kubernetes.api.model.SecretBuilder;
@@ -288,7 +288,7 @@ class WebhookCertificateTest {
     }
 
     private void assertThatGoodCertificatesAreStored() {
-        assertThat(StoredCertificates.current(Purpose.WEBHOOK, stored().texts(), "", place.names(), NOW))
+        assertThat(CertificateRenewal.current(Purpose.WEBHOOK, stored().texts(), "", place.names(), NOW))
                 .isEqualTo(stored());
     }
 

@@ -48,7 +48,7 @@ class NodeBootstrapTest {
     @MethodSource("releasedSets")
     void theNodesOfAReleasedVersionAreNotNew(RedisNodeSet set) {
         assertThat(stage(set)).isEqualTo("over");
-        assertThat(NodeSetStatus.isAdmitted(set)).isTrue();
+        assertThat(NodeBootstrap.isAdmitted(set)).isTrue();
     }
 
     @Test

@@ -12,8 +12,8 @@ import dev.holdfast.crds.RedisNodeSetSpec.Storage;
 import dev.holdfast.crds.RedisNodeSetSpec.Tls;
 import dev.holdfast.crds.RedisNodeSetStatus.Node;
 import dev.holdfast.crds.RedisNodeSetStatus.State;
-import dev.holdfast.operator.certificates.StoredCertificates;
-import dev.holdfast.operator.certificates.StoredCertificates.Purpose;
+import dev.holdfast.operator.certificates.CertificateRenewal;
+import dev.holdfast.operator.certificates.CertificateRenewal.Purpose;
 import dev.holdfast.operator.nodeset.Nodes.Credentials;
 import dev.holdfast.redlock.redis.ExternalServers;
 import dev.holdfast.redlock.redis.Functions;
@@ -122,7 +122,7 @@ class RedisNodesTest {
                 tls == Tls.Off
                         ? Optional.empty()
                         : Optional.of(new NodeFiles.Tls(
-                                StoredCertificates.current(
+                                CertificateRenewal.current(
                                                 Purpose.NODES, Map.of(), "", List.of("localhost"), Instant.now())
                                         .texts(),
                                 Instant.EPOCH)));

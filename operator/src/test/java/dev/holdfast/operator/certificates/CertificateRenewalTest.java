@@ -3,7 +3,7 @@ package dev.holdfast.operator.certificates;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 
-import dev.holdfast.operator.certificates.StoredCertificates.Purpose;
+import dev.holdfast.operator.certificates.CertificateRenewal.Purpose;
 import java.security.cert.CertPathValidator;
 import java.security.cert.CertificateFactory;
 import java.security.cert.PKIXParameters;
@@ -25,7 +25,7 @@ import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-class StoredCertificatesTest {
+class CertificateRenewalTest {
     private static final Instant NOW = Instant.parse("2026-11-23T12:00:00Z");
     private static final List<String> NAMES = List.of("holdfast-webhook.holdfast.svc", "holdfast-webhook.holdfast");
 
@@ -71,7 +71,7 @@ class StoredCertificatesTest {
     }
 
     private static StoredCertificates current(Map<String, String> texts, List<String> names, Instant now) {
-        return StoredCertificates.current(Purpose.WEBHOOK, texts, "", names, now);
+        return CertificateRenewal.current(Purpose.WEBHOOK, texts, "", names, now);
     }
 
     @Test

@@ -1,5 +1,6 @@
-package dev.holdfast.operator.nodeset;
+package dev.holdfast.operator.access;
 
+import dev.holdfast.operator.nodeset.NodeFiles;
 import dev.holdfast.redlock.redis.NodeUser;
 import dev.holdfast.redlock.redis.NodeUser.Rights;
 import java.util.ArrayList;

@@ -1,4 +1,4 @@
-package dev.holdfast.operator.nodeset;
+package dev.holdfast.operator.access;
 
 import static org.assertj.core.api.Assertions.assertThat;
 

@@ -1,4 +1,4 @@
-package dev.holdfast.operator.nodeset;
+package dev.holdfast.operator.access;
 
 import dev.holdfast.crds.RedisNodeSetStatus.Node;
 import dev.holdfast.crds.RedisNodeSetStatus.State;

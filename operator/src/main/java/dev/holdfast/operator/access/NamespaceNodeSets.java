@@ -1,11 +1,15 @@
-package dev.holdfast.operator.nodeset;
+package dev.holdfast.operator.access;
 
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.crds.RedisNodeSetStatus.Node;
 import dev.holdfast.operator.api.ApplyErrors;
 import dev.holdfast.operator.api.SecretStore.Place;
+import dev.holdfast.operator.nodeset.LockNodes;
 import dev.holdfast.operator.nodeset.LockNodes.Waiting;
+import dev.holdfast.operator.nodeset.NodeBootstrap;
+import dev.holdfast.operator.nodeset.NodeFiles;
+import dev.holdfast.operator.nodeset.Nodes;
 import dev.holdfast.operator.nodeset.Nodes.Patience;
 import dev.holdfast.redlock.redis.Functions;
 import dev.holdfast.redlock.redis.NodeUser;
@@ -236,7 +240,7 @@ public final class NamespaceNodeSets {
                 new ApplyErrors()); // A namespace may refuse its Secret forever, so this set's status does not show it.
         Cluster before = latest;
         // The status may not show yet that the set was admitted.
-        boolean isAdmitted = NodeSetStatus.isAdmitted(set)
+        boolean isAdmitted = NodeBootstrap.isAdmitted(set)
                 || (before != null
                         && before.isAdmitted
                         && before.set

@@ -1,20 +1,19 @@
-package dev.holdfast.operator.nodeset;
+package dev.holdfast.operator.access;
 
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.RedisNodeSet;
-import dev.holdfast.crds.RedisNodeSetSpec.External;
 import dev.holdfast.operator.api.ApplyErrors;
 import dev.holdfast.operator.api.EventRecorder;
 import dev.holdfast.operator.api.Labels;
 import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.operator.api.SecretStore.ChangedMeanwhile;
 import dev.holdfast.operator.api.SecretStore.Place;
-import dev.holdfast.operator.api.SecretView;
-import dev.holdfast.operator.certificates.StoredCertificates;
-import dev.holdfast.operator.certificates.StoredCertificates.Purpose;
+import dev.holdfast.operator.nodeset.NodeCertificates;
+import dev.holdfast.operator.nodeset.NodeFiles;
 import dev.holdfast.operator.nodeset.NodeFiles.Tls;
+import dev.holdfast.operator.nodeset.NodeSetNames;
+import dev.holdfast.operator.nodeset.Nodes;
 import dev.holdfast.redlock.redis.NodeUser;
-import dev.holdfast.redlock.redis.NodeUser.Rights;
 import dev.holdfast.redlock.redis.SharedNodes.Outcome;
 import io.fabric8.kubernetes.api.model.Secret;
 import java.time.Clock;
@@ -90,25 +89,6 @@ final class NodeSetSecrets {
         this.propagation = propagation;
     }
 
-    /** Updates the Secrets of a set that belongs to one namespace. All its sidecars have the same user. */
-    NodeFiles keepOwn(RedisNodeSet set, ApplyErrors errors) {
-        return keep(
-                set,
-                record -> {
-                    List<String> hashes = record.users().stream()
-                            .flatMap(user -> user.passwordHashes().stream())
-                            .toList();
-                    return record.with(
-                            List.of(new NodeUser(
-                                    NodeSetNames.USER,
-                                    Rights.SCRIPTS,
-                                    set.getMetadata().getUid(),
-                                    hashes)),
-                            "");
-                },
-                errors);
-    }
-
     /**
      * Updates the nodes' Secret, then the running nodes, then the Secrets of sidecars. The nodes' Secret is the record
      * of all users.
@@ -133,7 +113,9 @@ final class NodeSetSecrets {
                 wanted.password(),
                 after.stream().map(SidecarLogin::user).toList(),
                 wanted.functions(),
-                NodeSetNames.usesTls(set) ? Optional.of(tls(set, record, before, now)) : Optional.empty());
+                NodeSetNames.usesTls(set)
+                        ? Optional.of(NodeCertificates.current(set, store, trusted(set, record, before), now))
+                        : Optional.empty());
 
         String uid = set.getMetadata().getUid();
         undelivered.put(
@@ -296,18 +278,13 @@ final class NodeSetSecrets {
         return secret;
     }
 
-    /**
-     * The present certificates, renewed if they are due. Sidecars must trust a new CA for a while before nodes present
-     * a certificate from it.
-     */
-    private Tls tls(RedisNodeSet set, Optional<Secret> record, List<SidecarLogin> logins, Instant now) {
-        NodeSetNames names = NodeSetNames.of(set);
-        Optional<Secret> secret = store.find(names.namespace(), names.certificates());
+    /** The CAs that sidecars may have now. */
+    private List<String> trusted(RedisNodeSet set, Optional<Secret> record, List<SidecarLogin> logins) {
         // Ignore the Secrets of namespaces that share the nodes, because their users could add a CA there.
         Stream<Secret> told = logins.stream()
                 .filter(login -> namespace(login.user()).isEmpty())
                 .flatMap(login -> login.secret().stream());
-        List<String> trusted = Stream.concat(
+        return Stream.concat(
                         Optional.ofNullable(latest.get(set.getMetadata().getUid()))
                                 .flatMap(NodeFiles::tls)
                                 .map(Tls::authorities)
@@ -316,34 +293,6 @@ final class NodeSetSecrets {
                                 .map(known -> SecretStore.value(known, NodeFiles.AUTHORITIES)))
                 .distinct()
                 .toList();
-        Optional<Tls> stored = secret.map(Tls::read);
-        Map<String, String> texts = StoredCertificates.current(
-                        Purpose.NODES,
-                        stored.map(Tls::texts).orElse(Map.of()),
-                        trusted.stream().findFirst().orElse(""),
-                        names.certified(set.getSpec().nodes()),
-                        now)
-                .texts();
-        String authorities = texts.getOrDefault(NodeFiles.AUTHORITIES, "");
-        boolean isTrusted = trusted.stream().allMatch(authorities::equals);
-        Tls tls = new Tls(
-                texts,
-                stored.filter(_ -> isTrusted)
-                        .map(Tls::trustedSince)
-                        // Sidecars do not use the nodes before the bootstrap, so they need no time to trust the CA.
-                        .orElse(NodeSetStatus.isAdmitted(set) ? now : Instant.EPOCH));
-        store.write(secret, owned(set, tls.secret(names)));
-        return tls;
-    }
-
-    /**
-     * Until when the operator must not replace a node. A new pod could present a certificate that sidecars do not trust
-     * yet.
-     */
-    Optional<Instant> heldUntil(NodeFiles files) {
-        return files.tls()
-                .map(tls -> tls.trustedSince().plus(propagation))
-                .filter(time -> wallClock.instant().isBefore(time));
     }
 
     private void announce(RedisNodeSet set, String request, List<SidecarLogin> before, List<SidecarLogin> after) {
@@ -365,13 +314,5 @@ final class NodeSetSecrets {
                         .anyMatch(login -> login.user().passwordHashes().size() > 1)) {
             events.normal(set, "PasswordChanged", occasion, "nodes accept the new passwords only");
         }
-    }
-
-    /** The login of external nodes. */
-    ExternalLogin external(RedisNodeSet set) {
-        Optional<String> name = Optional.ofNullable(set.getSpec().external()).map(External::credentialsSecret);
-        return new ExternalLogin(
-                name.orElse(""),
-                name.flatMap(it -> store.get(set.getMetadata().getNamespace(), it, SecretView.CREDENTIALS)));
     }
 }

@@ -1,0 +1,66 @@
+package dev.holdfast.operator.access;
+
+import dev.holdfast.crds.DistributedLock;
+import dev.holdfast.crds.RedisNodeSet;
+import dev.holdfast.crds.RedisNodeSetStatus.Node;
+import dev.holdfast.operator.api.ApplyErrors;
+import dev.holdfast.operator.nodeset.NodeFiles;
+import dev.holdfast.operator.nodeset.Tenants;
+import io.javaoperatorsdk.operator.processing.event.source.informer.InformerEventSource;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+
+/** The pods of all namespaces on the cluster's Redis. Each namespace has its own user, and its own logical set. */
+record AllNamespaces(
+        RedisNodeSet set,
+        NodeSetSecrets secrets,
+        InformerEventSource<DistributedLock, RedisNodeSet> locks,
+        NamespaceNodeSets namespaces)
+        implements Tenants {
+
+    /** Collects no error, because a namespace may refuse its Secret forever. */
+    @Override
+    public NodeFiles updateUsers(ApplyErrors errors) {
+        return namespaces.keep(set, secrets);
+    }
+
+    @Override
+    public boolean isPasswordChanging(NodeFiles files) {
+        return secrets.isPasswordChanging(set, files);
+    }
+
+    @Override
+    public boolean areInAllNamespaces() {
+        return true;
+    }
+
+    @Override
+    public List<Node> addVotes(List<Node> seen, Set<String> ready) {
+        return namespaces.inspect(seen, ready);
+    }
+
+    @Override
+    public Set<String> withoutAllVotes() {
+        return namespaces.withoutAllVotes();
+    }
+
+    @Override
+    public Optional<Boolean> fit() {
+        return Optional.of(namespaces.connections() <= set.getSpec().pods());
+    }
+
+    @Override
+    public String usage() {
+        long count = locks.list(lock -> lock.getSpec().nodeSet() == null)
+                .map(lock -> lock.getMetadata().getNamespace())
+                .distinct()
+                .count();
+        return count == 0 ? "" : "locks of " + count + (count == 1 ? " namespace" : " namespaces") + " use it";
+    }
+
+    @Override
+    public boolean isSettled() {
+        return namespaces.isSettled();
+    }
+}

@@ -1,0 +1,83 @@
+package dev.holdfast.operator.access;
+
+import dev.holdfast.crds.DistributedLock;
+import dev.holdfast.crds.RedisNodeSet;
+import dev.holdfast.crds.RedisNodeSetStatus.Node;
+import dev.holdfast.operator.api.ApplyErrors;
+import dev.holdfast.operator.nodeset.NodeFiles;
+import dev.holdfast.operator.nodeset.Tenants;
+import dev.holdfast.redlock.redis.NodeUser;
+import dev.holdfast.redlock.redis.NodeUser.Rights;
+import io.javaoperatorsdk.operator.processing.event.source.informer.InformerEventSource;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
+
+/** The pods of a set's own namespace. All their sidecars have the same user, and vote on the set itself. */
+record OneNamespace(RedisNodeSet set, NodeSetSecrets secrets, InformerEventSource<DistributedLock, RedisNodeSet> locks)
+        implements Tenants {
+
+    private static final String USER = "holdfast";
+
+    /** How many locks the status names. */
+    private static final int NAMED = 10;
+
+    @Override
+    public NodeFiles updateUsers(ApplyErrors errors) {
+        return secrets.keep(set, this::withOneUser, errors);
+    }
+
+    private NodeFiles withOneUser(NodeFiles record) {
+        List<String> hashes = record.users().stream()
+                .flatMap(user -> user.passwordHashes().stream())
+                .toList();
+        return record.with(
+                List.of(new NodeUser(USER, Rights.SCRIPTS, set.getMetadata().getUid(), hashes)), "");
+    }
+
+    @Override
+    public boolean isPasswordChanging(NodeFiles files) {
+        return secrets.isPasswordChanging(set, files);
+    }
+
+    @Override
+    public boolean areInAllNamespaces() {
+        return false;
+    }
+
+    @Override
+    public List<Node> addVotes(List<Node> seen, Set<String> ready) {
+        return seen;
+    }
+
+    @Override
+    public Set<String> withoutAllVotes() {
+        return Set.of();
+    }
+
+    @Override
+    public Optional<Boolean> fit() {
+        return Optional.empty();
+    }
+
+    @Override
+    public String usage() {
+        List<String> names = locks.getSecondaryResources(set).stream()
+                .map(lock -> lock.getMetadata().getName())
+                .sorted()
+                .toList();
+        String named = names.stream().limit(NAMED).collect(Collectors.joining(", "));
+        return switch (names.size()) {
+            case 0 -> "";
+            case 1 -> "lock " + named + " uses it";
+            default ->
+                "locks " + named + (names.size() > NAMED ? " and " + (names.size() - NAMED) + " more" : "") + " use it";
+        };
+    }
+
+    @Override
+    public boolean isSettled() {
+        return true;
+    }
+}

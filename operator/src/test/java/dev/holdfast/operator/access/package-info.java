@@ -1,0 +1,4 @@
+@NullMarked
+package dev.holdfast.operator.access;
+
+import org.jspecify.annotations.NullMarked;
