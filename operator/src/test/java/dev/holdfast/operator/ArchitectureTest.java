@@ -1,5 +1,8 @@
 package dev.holdfast.operator;
 
+import static com.tngtech.archunit.core.domain.JavaCall.Predicates.target;
+import static com.tngtech.archunit.core.domain.JavaClass.Predicates.simpleName;
+import static com.tngtech.archunit.core.domain.properties.HasOwner.Predicates.With.owner;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.fields;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static com.tngtech.archunit.library.Architectures.layeredArchitecture;
@@ -47,6 +50,13 @@ class ArchitectureTest {
             .mayOnlyBeAccessedByLayers("process", "nodeset")
             .whereLayer("api")
             .mayNotAccessAnyLayer();
+
+    @ArchTest
+    static final ArchRule REFUSALS_OF_A_POD_ARE_IN_ONE_FILE = noClasses()
+            .that()
+            .doNotHaveSimpleName("Refusals")
+            .should()
+            .callConstructorWhere(target(owner(simpleName("Refusal"))));
 
     /** Trimming edits the trees that it reads. */
     @ArchTest

@@ -11,10 +11,8 @@ import dev.holdfast.operator.api.UnknownValues;
 import dev.holdfast.operator.nodeset.OwnNodeSet;
 import dev.holdfast.operator.webhook.AdmissionHandler.Lookup;
 import dev.holdfast.operator.webhook.Injection.Addition;
-import dev.holdfast.operator.webhook.Injection.Deny;
 import dev.holdfast.operator.webhook.Injection.Inject;
 import dev.holdfast.operator.webhook.Injection.Skip;
-import dev.holdfast.operator.webhook.PodValidation.LockNames;
 import dev.holdfast.operator.webhook.SidecarVolumes.WantedCredentials;
 import io.fabric8.kubernetes.api.model.Container;
 import io.fabric8.kubernetes.api.model.Pod;
@@ -35,11 +33,6 @@ import java.util.stream.Collectors;
 /** Decides about a new pod. The decision depends only on the pod, the settings and what the lookup finds. */
 final class PodInjector {
     private static final String MIRROR_ANNOTATION = "kubernetes.io/config.mirror";
-    /**
-     * These controllers wait longer after each refused pod. {@code kubectl rollout restart} makes them try again at
-     * once.
-     */
-    private static final List<String> RESTARTABLE = List.of("ReplicaSet", "StatefulSet", "DaemonSet");
 
     /** With {@link #BETWEEN_LOOKS}, half of the time that a decision may take. */
     private static final int MORE_LOOKS = 8;
@@ -67,33 +60,31 @@ final class PodInjector {
         if (annotations.containsKey(MIRROR_ANNOTATION)) {
             return new Skip(Skip.Reason.MIRROR_POD);
         }
-        return switch (LockNames.parse(annotations.get(PodContract.LOCKS_ANNOTATION))) {
-            case LockNames.Invalid invalid -> invalid.denial();
-            case LockNames.Valid valid -> decide(pod, namespace, valid.names());
-        };
+        try {
+            return decide(pod, namespace, Refusals.checkedLocks(annotations.get(PodContract.LOCKS_ANNOTATION)));
+        } catch (Refusal refusal) {
+            return refusal.denial();
+        }
     }
 
-    private Injection decide(Pod pod, String namespace, List<String> names) {
-        Optional<Deny> denial = PodValidation.check(pod.getSpec(), Set.copyOf(names));
-        if (denial.isPresent()) {
-            return denial.get();
-        }
+    private Injection decide(Pod pod, String namespace, List<String> names) throws Refusal {
+        Refusals.check(pod.getSpec(), Set.copyOf(names));
         List<WantedLock> wanted = new ArrayList<>();
         Set<WantedCredentials> credentials = new LinkedHashSet<>();
         Map<String, Optional<RedisNodeSet>> nodeSets = new HashMap<>();
         for (String name : names) {
             Optional<DistributedLock> found = lookup.find(DistributedLock.class, namespace, name);
             if (found.isEmpty()) {
-                return unknown(pod, namespace, name);
+                throw Refusals.unknownLock(pod, namespace, name);
             }
             Optional<String> unknown = UnknownValues.in(found.get());
             if (unknown.isPresent()) {
-                return withUnknownValue(pod, "DistributedLock", name, unknown.get());
+                throw Refusals.withUnknownValue(pod, "DistributedLock", name, unknown.get());
             }
             WantedLock lock = new WantedLock(name, found.get().getSpec());
             if (lock.nodeSet().equals(PodContract.CLUSTER_NODE_SET)) {
                 if (!settings.hasClusterRedis()) {
-                    return withoutClusterRedis(pod, namespace, lock);
+                    throw Refusals.withoutClusterRedis(pod, namespace, lock);
                 }
                 credentials.addAll(WantedCredentials.OF_CLUSTER);
             } else {
@@ -102,11 +93,13 @@ final class PodInjector {
                 Optional<RedisNodeSet> nodeSet =
                         nodeSets.computeIfAbsent(lock.nodeSet(), set -> nodeSet(namespace, set, isComing));
                 if (nodeSet.isEmpty()) {
-                    return isBound ? withoutOwnNodes(pod, namespace, lock) : withoutNodeSet(pod, namespace, lock);
+                    throw isBound
+                            ? Refusals.withoutOwnNodes(pod, namespace, lock)
+                            : Refusals.withoutNodeSet(pod, namespace, lock, settings.hasClusterRedis());
                 }
                 unknown = UnknownValues.in(nodeSet.get());
                 if (unknown.isPresent()) {
-                    return withUnknownValue(pod, "RedisNodeSet", lock.nodeSet(), unknown.get());
+                    throw Refusals.withUnknownValue(pod, "RedisNodeSet", lock.nodeSet(), unknown.get());
                 }
                 WantedCredentials.of(nodeSet.get()).ifPresent(credentials::add);
             }
@@ -114,24 +107,7 @@ final class PodInjector {
         }
         String asked = orEmpty(pod.getMetadata().getAnnotations())
                 .getOrDefault(PodContract.START_ANNOTATION, Start.Always.name());
-        Optional<Start> start = Start.parse(asked);
-        if (start.isEmpty()) {
-            return new Deny(
-                    Deny.Reason.BAD_START,
-                    "the annotation holdfast.dev/start is \"" + asked
-                            + "\"; write Always or WhenHeld, or leave it out");
-        }
-        if (start.get() == Start.WhenHeld && wanted.stream().anyMatch(WantedLock::isMutex)) {
-            return new Deny(
-                    Deny.Reason.BAD_START,
-                    "the annotation holdfast.dev/start is WhenHeld, but a lock of mode Mutex is held on demand only; name"
-                            + " locks of mode Leader, or remove the annotation");
-        }
-        try {
-            return inject(pod, namespace, start.get(), wanted, credentials);
-        } catch (Refusal refusal) {
-            return refusal.denial();
-        }
+        return inject(pod, namespace, Refusals.checkedStart(asked, wanted), wanted, credentials);
     }
 
     private Injection inject(
@@ -139,10 +115,7 @@ final class PodInjector {
             throws Refusal {
         Map<Integer, String> declared = DeclaredPorts.of(pod.getSpec(), wanted);
         SidecarPorts ports = SidecarPorts.of(pod, declared);
-        Optional<Deny> denial = StopOnLoss.check(pod, start, ports, wanted);
-        if (denial.isPresent()) {
-            return denial.get();
-        }
+        StopOnLoss.check(pod, start, ports, wanted);
         Container sidecar = ports.setIn(SidecarContainer.of(settings, start, pod.getSpec()));
         // A sidecar that is there keeps its resources, because an autoscaler's webhook may have chosen them.
         if (SidecarContainer.in(pod.getSpec()).isEmpty()) {
@@ -181,57 +154,6 @@ final class PodInjector {
             set = lookup.find(RedisNodeSet.class, namespace, name);
         }
         return set;
-    }
-
-    private static Deny withoutOwnNodes(Pod pod, String namespace, WantedLock lock) {
-        return new Deny(
-                Deny.Reason.UNKNOWN_NODE_SET,
-                "lock \"" + lock.name() + "\" uses the own nodes of namespace \"" + namespace
-                        + "\", and the operator has not created their RedisNodeSet yet; if this lasts, kubectl describe dlock "
-                        + lock.name() + " says why" + andAgain(pod));
-    }
-
-    /** Does not list the names of other locks, because any pod in the cluster can call the webhook. */
-    private static Deny unknown(Pod pod, String namespace, String name) {
-        return new Deny(
-                Deny.Reason.UNKNOWN_LOCK,
-                "no DistributedLock \"" + name + "\" in namespace \"" + namespace
-                        + "\"; apply it, or correct the annotation holdfast.dev/locks (kubectl get distributedlocks"
-                        + " lists all locks)" + andAgain(pod));
-    }
-
-    private Deny withoutNodeSet(Pod pod, String namespace, WantedLock lock) {
-        String otherwise = settings.hasClusterRedis()
-                ? ", or delete the lock and apply it again without nodeSet to use the cluster's Redis"
-                : "";
-        return new Deny(
-                Deny.Reason.UNKNOWN_NODE_SET,
-                "lock \"" + lock.name() + "\" uses RedisNodeSet \"" + lock.nodeSet()
-                        + "\", which does not exist in namespace \"" + namespace + "\"; apply it" + otherwise
-                        + andAgain(pod));
-    }
-
-    /** Otherwise the pod would start with other settings than its lock has. */
-    private static Deny withUnknownValue(Pod pod, String kind, String name, String problem) {
-        return new Deny(Deny.Reason.UNKNOWN_VALUE, kind + " \"" + name + "\": " + problem + andAgain(pod));
-    }
-
-    /** Without this denial, the pod would wait forever for the Secret of the cluster's Redis. */
-    private static Deny withoutClusterRedis(Pod pod, String namespace, WantedLock lock) {
-        return new Deny(
-                Deny.Reason.UNKNOWN_NODE_SET,
-                "lock \"" + lock.name() + "\" names no nodeSet, and the cluster's Redis is switched off"
-                        + " (clusterNodeSet.enabled of the chart); delete the lock, and apply it with a RedisNodeSet of"
-                        + " namespace \"" + namespace + "\" as its nodeSet" + andAgain(pod));
-    }
-
-    private static String andAgain(Pod pod) {
-        return RESTARTABLE.stream()
-                .filter(kind -> PodValidation.isOwnedBy(pod, kind))
-                .map(kind ->
-                        "; the " + kind + " tries again within 17 minutes, and at once after kubectl rollout restart")
-                .findFirst()
-                .orElse("");
     }
 
     private static Map<String, String> orEmpty(Map<String, String> texts) {

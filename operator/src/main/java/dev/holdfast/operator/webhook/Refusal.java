@@ -2,7 +2,7 @@ package dev.holdfast.operator.webhook;
 
 import dev.holdfast.operator.webhook.Injection.Deny;
 
-/** Ends the building of a sidecar that cannot be as its pod asks. */
+/** Ends the decision about a pod. Only {@link Refusals} creates one. */
 final class Refusal extends Exception {
     private static final long serialVersionUID = 1;
 

@@ -1,12 +1,10 @@
 package dev.holdfast.operator.webhook;
 
-import dev.holdfast.operator.webhook.Injection.Deny;
 import io.fabric8.kubernetes.api.model.Pod;
 import java.util.Optional;
 
 /** An annotation with which a pod adjusts its sidecar. The text has no spaces around it. */
 record Setting(String key, String text) {
-    private static final int SHOWN = 80;
 
     /** Empty also for an empty annotation, which templates write for a value that is not set. */
     static Optional<Setting> of(Pod pod, String key) {
@@ -15,11 +13,5 @@ record Setting(String key, String text) {
                 .map(text -> text.replace('\u00a0', ' ').strip())
                 .filter(text -> !text.isEmpty())
                 .map(text -> new Setting(key, text));
-    }
-
-    /** @param why continues the sentence that quotes the annotation */
-    Refusal refusal(Deny.Reason reason, String why) {
-        String shown = text.length() <= SHOWN ? text : text.substring(0, SHOWN) + "...";
-        return new Refusal(reason, "the annotation " + key + " is \"" + shown + "\", " + why);
     }
 }

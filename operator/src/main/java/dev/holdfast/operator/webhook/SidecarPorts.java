@@ -1,7 +1,5 @@
 package dev.holdfast.operator.webhook;
 
-import static dev.holdfast.operator.webhook.Injection.Deny.Reason.BAD_PORT;
-
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.contract.SidecarVariables;
 import io.fabric8.kubernetes.api.model.Container;
@@ -49,8 +47,8 @@ record SidecarPorts(int api, int health) {
         Optional<Integer> askedHealth = asked(health, declared);
         Optional<Integer> askedApi = asked(api, declared);
         if (askedApi.isPresent() && askedApi.equals(askedHealth)) {
-            throw health.orElseThrow()
-                    .refusal(BAD_PORT, "as is " + PodContract.PORT_ANNOTATION + "; the sidecar needs two ports");
+            throw Refusals.badPort(
+                    health.orElseThrow(), "as is " + PodContract.PORT_ANNOTATION + "; the sidecar needs two ports");
         }
         IntPredicate isFree = port -> !declared.containsKey(port) && port != askedHealth.orElse(0);
         int chosen = askedApi.isPresent() ? askedApi.get() : first(USUAL_API, SPARE, isFree);
@@ -75,11 +73,10 @@ record SidecarPorts(int api, int health) {
         }
         int port = number(setting.get());
         if (declared.containsKey(port)) {
-            throw setting.get()
-                    .refusal(
-                            BAD_PORT,
-                            "but " + declared.get(port) + " uses that port; write a free one for the sidecar, or"
-                                    + " remove the annotation");
+            throw Refusals.badPort(
+                    setting.get(),
+                    "but " + declared.get(port) + " uses that port; write a free one for the sidecar, or"
+                            + " remove the annotation");
         }
         return Optional.of(port);
     }
@@ -87,8 +84,8 @@ record SidecarPorts(int api, int health) {
     private static int number(Setting setting) throws Refusal {
         int port = NUMBER.matcher(setting.text()).matches() ? Integer.parseInt(setting.text()) : 0;
         if (port < LEAST || port > GREATEST) {
-            throw setting.refusal(
-                    BAD_PORT,
+            throw Refusals.badPort(
+                    setting,
                     "which is no port for the sidecar; write one number from " + LEAST + " to " + GREATEST
                             + ", such as \"" + SPARE + '"');
         }
@@ -97,11 +94,10 @@ record SidecarPorts(int api, int health) {
 
     private static void requireSame(Optional<Setting> setting, int port) throws Refusal {
         if (setting.isPresent() && number(setting.get()) != port) {
-            throw setting.get()
-                    .refusal(
-                            BAD_PORT,
-                            "but the pod is a copy of one whose sidecar has port " + port
-                                    + "; remove the init container \"holdfast\" from the copy");
+            throw Refusals.badPort(
+                    setting.get(),
+                    "but the pod is a copy of one whose sidecar has port " + port
+                            + "; remove the init container \"holdfast\" from the copy");
         }
     }
 

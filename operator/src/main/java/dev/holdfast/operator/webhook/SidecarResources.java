@@ -1,7 +1,5 @@
 package dev.holdfast.operator.webhook;
 
-import static dev.holdfast.operator.webhook.Injection.Deny.Reason.BAD_RESOURCES;
-
 import io.fabric8.kubernetes.api.model.Container;
 import io.fabric8.kubernetes.api.model.LimitRange;
 import io.fabric8.kubernetes.api.model.Pod;
@@ -53,17 +51,17 @@ final class SidecarResources {
         Resource resource = bounds.resource();
         String example = "; write for example " + resource.format(resource.usualLimit);
         long amount = resource.parse(setting.text())
-                .orElseThrow(() -> setting.refusal(BAD_RESOURCES, "which is no quantity of " + resource.key + example));
+                .orElseThrow(() -> Refusals.badResources(setting, "which is no quantity of " + resource.key + example));
         if (amount > resource.most || (amount > 0 && amount < resource.step)) {
-            throw setting.refusal(BAD_RESOURCES, "so its unit is wrong or missing" + example);
+            throw Refusals.badResources(setting, "so its unit is wrong or missing" + example);
         }
         if (setting.key().equals(resource.limitAnnotation) && amount < resource.leastLimit) {
-            throw setting.refusal(
-                    BAD_RESOURCES, "but the sidecar needs at least " + resource.format(resource.leastLimit) + example);
+            throw Refusals.badResources(
+                    setting, "but the sidecar needs at least " + resource.format(resource.leastLimit) + example);
         }
         if (amount != bounds.nearest(amount)) {
-            throw setting.refusal(
-                    BAD_RESOURCES,
+            throw Refusals.badResources(
+                    setting,
                     "but " + bounds.source() + (amount < bounds.min() ? " demands at least " : " allows at most ")
                             + resource.format(bounds.nearest(amount)) + "; write that, or remove the annotation");
         }
@@ -101,11 +99,7 @@ final class SidecarResources {
     private Optional<Long> limitFor(long request) throws Refusal {
         Optional<Long> ofChart = resource.in(configured.getLimits());
         if (ofChart.isPresent() && bounds.max() < Math.min(ofChart.get(), resource.leastLimit)) {
-            throw new Refusal(
-                    BAD_RESOURCES,
-                    bounds.source() + " allows a container at most " + resource.format(bounds.max()) + " of "
-                            + resource.key + ", but Holdfast's sidecar needs " + resource.format(resource.leastLimit)
-                            + "; raise its max to " + resource.format(resource.usualLimit));
+            throw Refusals.tooNarrow(bounds, resource);
         }
         return ofChart.or(() -> demandedLimit(request)).map(wanted -> {
             long limit = Math.min(wanted, limitIn(pod.getResources()).orElse(wanted));
@@ -131,14 +125,14 @@ final class SidecarResources {
 
     private void requireFit(Asked request, long limit) throws Refusal {
         if (request.amount > limit) {
-            throw request.setting.refusal(
-                    BAD_RESOURCES,
+            throw Refusals.badResources(
+                    request.setting,
                     "which is more than the " + resource.format(limit) + " of " + resource.limitAnnotation
                             + "; lower the one or raise the other");
         }
         if (!bounds.allowsRatio(request.amount, limit)) {
-            throw request.setting.refusal(
-                    BAD_RESOURCES,
+            throw Refusals.badResources(
+                    request.setting,
                     "but maxLimitRequestRatio of " + bounds.source() + " demands at least "
                             + resource.format(bounds.leastRequest(limit)) + " for a limit of " + resource.format(limit)
                             + "; write that, or remove the annotation");

@@ -5,7 +5,6 @@ import dev.holdfast.contract.ProbePaths;
 import dev.holdfast.contract.SidecarVariables;
 import dev.holdfast.contract.Start;
 import dev.holdfast.operator.webhook.Injection.Addition;
-import dev.holdfast.operator.webhook.Injection.Deny;
 import dev.holdfast.operator.webhook.PodInjector.WantedLock;
 import io.fabric8.kubernetes.api.model.Container;
 import io.fabric8.kubernetes.api.model.ContainerBuilder;
@@ -79,7 +78,7 @@ final class StopOnLoss {
     }
 
     /** Refuses an unknown value, and a pod whose work the kubelet would not end in time. */
-    static Optional<Deny> check(Pod pod, Start start, SidecarPorts ports, List<WantedLock> locks) {
+    static void check(Pod pod, Start start, SidecarPorts ports, List<WantedLock> locks) throws Refusal {
         String asked = asked(pod);
         Optional<String> problem = switch (asked) {
             case CONTINUE -> Optional.empty();
@@ -87,7 +86,9 @@ final class StopOnLoss {
                 new StopOnLoss(pod.getSpec(), ports).obstacle(start, locks).map(why -> "Stop, but " + why);
             default -> Optional.of('"' + asked + "\"; write Stop or Continue, or leave it out");
         };
-        return problem.map(text -> new Deny(Deny.Reason.BAD_ON_LOST, "the annotation holdfast.dev/on-lost is " + text));
+        if (problem.isPresent()) {
+            throw Refusals.badOnLost(problem.get());
+        }
     }
 
     private static String asked(Pod pod) {
