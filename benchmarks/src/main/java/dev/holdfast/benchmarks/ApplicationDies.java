@@ -38,8 +38,8 @@ record ApplicationDies(Contestants all) implements Row {
         var lines = new ArrayList<List<String>>();
         var verdicts = new ArrayList<Verdict>();
         if (present.contains(all.holdfast)) {
-            try (var holding = Sidecar.start(testbed, "pod-a", LEASE);
-                    var waiting = Sidecar.start(testbed, "pod-b", LEASE)) {
+            try (var holding = MeasuredSidecar.start(testbed, "pod-a", LEASE);
+                    var waiting = MeasuredSidecar.start(testbed, "pod-b", LEASE)) {
                 var nanos = new long[kills];
                 new Kill(holding, waiting, testbed).run(); // Warms up.
                 for (var i = 0; i < kills; i++) {
@@ -67,7 +67,7 @@ record ApplicationDies(Contestants all) implements Row {
     }
 
     /** One measurement, with an application that is killed and a waiter. */
-    private record Kill(Sidecar holding, Sidecar waiting, Testbed testbed) {
+    private record Kill(MeasuredSidecar holding, MeasuredSidecar waiting, Testbed testbed) {
         long run() throws Exception {
             var key = "key-" + ThreadLocalRandom.current().nextInt(Integer.MAX_VALUE);
             var application = startApplication(holding.uri("keys/" + key + "/hold"));

@@ -11,13 +11,13 @@ import java.util.Set;
 
 /** Runs the rows and prints the report. See README.md. */
 final class BenchmarksMain {
-    private final Options options;
+    private final BenchmarkOptions options;
     private final Report report;
     private final Testbed testbed;
     private final Set<Contestant> prepared = new HashSet<>();
     private final Set<Contestant> absent = new HashSet<>();
 
-    private BenchmarksMain(Options options, Report report, Testbed testbed) {
+    private BenchmarksMain(BenchmarkOptions options, Report report, Testbed testbed) {
         this.options = options;
         this.report = report;
         this.testbed = testbed;
@@ -25,7 +25,7 @@ final class BenchmarksMain {
 
     public static void main(String[] arguments) throws Exception {
         try {
-            run(Options.parse(List.of(arguments)));
+            run(BenchmarkOptions.parse(List.of(arguments)));
             System.exit(0); // Some clients leave threads behind.
         } catch (IllegalArgumentException e) {
             System.err.println(e.getMessage());
@@ -36,11 +36,11 @@ final class BenchmarksMain {
         }
     }
 
-    private static void run(Options options) throws Exception {
+    private static void run(BenchmarkOptions options) throws Exception {
         var target = Files.createDirectories(options.home().resolve("target"));
         var folder = Files.createTempDirectory(target, "run-").toAbsolutePath();
-        try (var processes = new Processes()) {
-            var servers = new Servers(options, folder, processes);
+        try (var processes = new StartedProcesses()) {
+            var servers = new RedisServers(options, folder, processes);
             var main = new BenchmarksMain(options, new Report(servers.redisServer()), servers.start());
             for (var row : new Contestants(options.home()).rows()) {
                 if (options.wants(row)) {

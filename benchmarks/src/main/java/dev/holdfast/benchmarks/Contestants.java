@@ -11,7 +11,7 @@ final class Contestants {
     final Contestant redissonLock = new Redisson(Redisson.Kind.RLOCK_ON_ONE_NODE);
     final Contestant redissonRedLock = new Redisson(Redisson.Kind.RED_LOCK);
     final Contestant etcd = new Etcd();
-    final Contestant holdfast = new Holdfast();
+    final Contestant holdfast = new HoldfastLibrary();
     final Contestant overHttp = new OverHttp();
     final SidecarImage image;
     final Contestant nodeRedlock;
@@ -30,7 +30,7 @@ final class Contestants {
                 new Pair(this),
                 new Callers(this),
                 new Http(this),
-                new Handover(this),
+                new HandoverTimes(this),
                 new Waiters(this),
                 new TakeOver(this),
                 new ApplicationDies(this),

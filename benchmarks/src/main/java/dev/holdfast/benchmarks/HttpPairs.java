@@ -20,9 +20,9 @@ import java.util.List;
  * thread with plain sockets, so that no HTTP library affects the results.
  */
 final class HttpPairs implements PairLoop {
-    private final Sidecar sidecar;
+    private final MeasuredSidecar sidecar;
 
-    HttpPairs(Sidecar sidecar) {
+    HttpPairs(MeasuredSidecar sidecar) {
         this.sidecar = sidecar;
     }
 
@@ -42,11 +42,11 @@ final class HttpPairs implements PairLoop {
     }
 
     private void run(int count, Duration time, List<Long> nanos) throws IOException {
-        var callers = new ArrayList<Caller>();
+        var callers = new ArrayList<HttpCaller>();
         try (var selector = Selector.open()) {
             var end = System.nanoTime() + time.toNanos();
             for (var i = 0; i < count; i++) {
-                var caller = new Caller(i);
+                var caller = new HttpCaller(i);
                 callers.add(caller);
                 caller.socket.configureBlocking(false).register(selector, SelectionKey.OP_READ, caller);
                 caller.acquire();
@@ -54,7 +54,7 @@ final class HttpPairs implements PairLoop {
             for (var busy = count; busy > 0; ) {
                 selector.select();
                 for (var key : selector.selectedKeys()) {
-                    if (((Caller) key.attachment()).read(nanos, end)) {
+                    if (((HttpCaller) key.attachment()).read(nanos, end)) {
                         busy--;
                     }
                 }
@@ -73,7 +73,7 @@ final class HttpPairs implements PairLoop {
     }
 
     /** One connection, and its key. */
-    private final class Caller {
+    private final class HttpCaller {
         private static final String LEASE_ID = "\"leaseId\":\"";
 
         private final SocketChannel socket;
@@ -82,7 +82,7 @@ final class HttpPairs implements PairLoop {
         private boolean holds;
         private long began;
 
-        Caller(int number) throws IOException {
+        HttpCaller(int number) throws IOException {
             socket = SocketChannel.open(new InetSocketAddress(InetAddress.getLoopbackAddress(), sidecar.port()));
             socket.setOption(StandardSocketOptions.TCP_NODELAY, true);
             var path = sidecar.uri("keys/key-" + number + "/acquire").getPath();

@@ -8,10 +8,10 @@ import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 
 /** Callers that all ask one sidecar for the same key, and release it at once. */
-record HttpWaiters(Sidecar sidecar, HttpClient client) implements AutoCloseable {
+record HttpWaiters(MeasuredSidecar sidecar, HttpClient client) implements AutoCloseable {
     private static final String LEASE_ID = "\"leaseId\":\"";
 
-    HttpWaiters(Sidecar sidecar) {
+    HttpWaiters(MeasuredSidecar sidecar) {
         this(
                 sidecar,
                 HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build());

@@ -18,6 +18,6 @@ final class OverHttp implements Contestant {
 
     @Override
     public PairLoop pairs(Testbed testbed) throws Exception {
-        return new HttpPairs(Sidecar.start(testbed, "pod", LEASE));
+        return new HttpPairs(MeasuredSidecar.start(testbed, "pod", LEASE));
     }
 }

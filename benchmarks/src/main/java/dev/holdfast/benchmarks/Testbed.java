@@ -10,7 +10,11 @@ import java.util.List;
  * @param setUid the uid of Holdfast's node set on the Redis nodes; new for each run
  */
 record Testbed(
-        List<Integer> redisPorts, List<Integer> spareRedisPorts, int etcdPort, String setUid, Processes processes) {
+        List<Integer> redisPorts,
+        List<Integer> spareRedisPorts,
+        int etcdPort,
+        String setUid,
+        StartedProcesses processes) {
     /** Kills the process at the end of the run, even if the run fails. */
     void killAtEnd(Process process) {
         processes.add(process);
@@ -29,6 +33,6 @@ record Testbed(
         var words = Arrays.asList(text.split(","));
         var ports =
                 words.subList(2, words.size()).stream().map(Integer::valueOf).toList();
-        return new Testbed(ports, List.of(), Integer.parseInt(words.get(1)), words.getFirst(), new Processes());
+        return new Testbed(ports, List.of(), Integer.parseInt(words.get(1)), words.getFirst(), new StartedProcesses());
     }
 }

@@ -90,11 +90,11 @@ record Waiters(Contestants all) implements Row {
     private static List<List<Cost>> measure(Testbed testbed, Rounds rounds) throws IOException, InterruptedException {
         var most = CROWDS.stream().mapToInt(Crowd::clients).max().orElseThrow();
         var clients = IntStream.range(0, most)
-                .mapToObj(i -> Holdfast.nodeSet(testbed).open("pod-" + i))
+                .mapToObj(i -> HoldfastLibrary.nodeSet(testbed).open("pod-" + i))
                 .toList();
         var costs = CROWDS.stream().<List<Cost>>map(_ -> new ArrayList<>()).toList();
         try (var node = new Jedis("127.0.0.1", testbed.redisPorts().getFirst());
-                var byHttp = new HttpWaiters(Sidecar.start(testbed, "sidecar", KEY.leaseDuration()))) {
+                var byHttp = new HttpWaiters(MeasuredSidecar.start(testbed, "sidecar", KEY.leaseDuration()))) {
             for (var turn = -rounds.warmUps(); turn < rounds.measured(); turn++) {
                 for (var i = 0; i < CROWDS.size(); i++) {
                     var crowd = CROWDS.get(i);

@@ -18,12 +18,12 @@ import org.junit.jupiter.params.provider.MethodSource;
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class ContestantsTest {
     private final Contestants all = new Contestants(Path.of("."));
-    private final Processes processes = new Processes();
+    private final StartedProcesses processes = new StartedProcesses();
     private Testbed testbed = new Testbed(List.of(), List.of(), 0, "", processes);
 
     @BeforeAll
     void startServers(@TempDir Path folder) throws Exception {
-        testbed = new Servers(Options.parse(List.of()), folder, processes).start();
+        testbed = new RedisServers(BenchmarkOptions.parse(List.of()), folder, processes).start();
     }
 
     @AfterAll

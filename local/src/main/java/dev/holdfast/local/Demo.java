@@ -29,7 +29,7 @@ final class Demo {
 
     private final Screen screen;
     private final LocalCluster cluster;
-    private final Resources.Lock lock;
+    private final DeclaredResources.DeclaredLock lock;
     private final Duration lease;
     private final HolderWatch watch = new HolderWatch();
     private final Ledger ledger = new Ledger();

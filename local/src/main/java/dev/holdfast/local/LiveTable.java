@@ -1,6 +1,6 @@
 package dev.holdfast.local;
 
-import dev.holdfast.local.SidecarApi.LockState;
+import dev.holdfast.local.SidecarApi.LockAnswer;
 import java.time.LocalTime;
 import java.time.ZoneId;
 import java.time.temporal.ChronoUnit;
@@ -23,7 +23,7 @@ final class LiveTable {
     }
 
     /** One pod's view of one lock. A pod that does not answer has no state. */
-    record Row(String pod, String lock, @Nullable LockState state) {
+    record TableRow(String pod, String lock, @Nullable LockAnswer state) {
         private List<String> cells() {
             if (state == null) {
                 return List.of(pod, lock, "no answer", "-", "-", "-");
@@ -44,7 +44,7 @@ final class LiveTable {
         }
     }
 
-    synchronized void show(List<Row> rows) {
+    synchronized void show(List<TableRow> rows) {
         if (screen.terminal()) {
             redraw("", table(rows));
             return;
@@ -67,7 +67,7 @@ final class LiveTable {
         }
     }
 
-    private List<String> table(List<Row> rows) {
+    private List<String> table(List<TableRow> rows) {
         var cells = new ArrayList<>(List.of(HEADER));
         rows.forEach(row -> cells.add(row.cells()));
         var lines = new ArrayList<String>();

@@ -1,7 +1,7 @@
 package dev.holdfast.local;
 
 import dev.holdfast.contract.DurationText;
-import dev.holdfast.local.LiveTable.Row;
+import dev.holdfast.local.LiveTable.TableRow;
 import dev.holdfast.local.LocalCluster.Pod;
 import dev.holdfast.local.LocalFailure.Usage;
 import java.io.IOException;
@@ -74,24 +74,24 @@ final class Local {
     }
 
     /** Polls all pods at once, so that a frozen pod does not delay the others. */
-    private List<Row> rows() {
+    private List<TableRow> rows() {
         var answers = cluster.pods().stream()
                 .map(pod -> CompletableFuture.supplyAsync(() -> rows(pod), Thread::startVirtualThread))
                 .toList();
         return answers.stream()
                 .flatMap(answer -> answer.join().stream())
-                .sorted(Comparator.comparing(Row::lock))
+                .sorted(Comparator.comparing(TableRow::lock))
                 .toList();
     }
 
-    private List<Row> rows(Pod pod) {
+    private List<TableRow> rows(Pod pod) {
         try {
             return pod.api().locks(REPLY).stream()
-                    .map(state -> new Row(pod.name(), state.lock(), state))
+                    .map(state -> new TableRow(pod.name(), state.lock(), state))
                     .toList();
         } catch (IOException _) {
             return cluster.resources().locks().stream()
-                    .map(lock -> new Row(pod.name(), lock.name(), null))
+                    .map(lock -> new TableRow(pod.name(), lock.name(), null))
                     .toList();
         }
     }

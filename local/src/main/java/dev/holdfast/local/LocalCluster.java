@@ -5,7 +5,7 @@ import static java.util.Objects.requireNonNull;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.holdfast.contract.LockFile;
 import dev.holdfast.contract.SidecarVariables;
-import dev.holdfast.local.Resources.NodeSet;
+import dev.holdfast.local.DeclaredResources.DeclaredNodeSet;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
 import dev.holdfast.redlock.redis.NodeSet.Security;
 import dev.holdfast.redlock.redis.NodeSetAdmin;
@@ -30,12 +30,12 @@ final class LocalCluster implements AutoCloseable {
 
     private final Processes processes;
     private final RedisServer.Binary redis;
-    private final Resources resources;
+    private final DeclaredResources resources;
     private final Options options;
     private final Ports ports = new Ports();
     private final List<RedisServer> nodes = new CopyOnWriteArrayList<>();
     private final List<Pod> pods = new CopyOnWriteArrayList<>();
-    private final Map<NodeSet, LockFile.Nodes> voters = new HashMap<>();
+    private final Map<DeclaredNodeSet, LockFile.Nodes> voters = new HashMap<>();
     private volatile boolean closed;
 
     /** One sidecar, as a pod would run it. Probes and metrics have their own port. */
@@ -60,7 +60,7 @@ final class LocalCluster implements AutoCloseable {
         }
     }
 
-    LocalCluster(Processes processes, RedisServer.Binary redis, Resources resources, Options options) {
+    LocalCluster(Processes processes, RedisServer.Binary redis, DeclaredResources resources, Options options) {
         this.processes = processes;
         this.redis = redis;
         this.resources = resources;
@@ -79,7 +79,7 @@ final class LocalCluster implements AutoCloseable {
         return pods.stream().filter(pod -> pod.name().equals(name)).findFirst().orElseThrow();
     }
 
-    Resources resources() {
+    DeclaredResources resources() {
         return resources;
     }
 
@@ -121,7 +121,7 @@ final class LocalCluster implements AutoCloseable {
      * Admits the nodes, with the code that the operator uses. This is safe, because the nodes are new and no sidecar
      * knows them yet.
      */
-    private static LockFile.Nodes admit(NodeSet set, List<RedisServer> servers) throws LocalFailure {
+    private static LockFile.Nodes admit(DeclaredNodeSet set, List<RedisServer> servers) throws LocalFailure {
         var uid = UUID.randomUUID().toString();
         var longest = set.spec().maxLeaseDuration();
         var endpoints = servers.stream()

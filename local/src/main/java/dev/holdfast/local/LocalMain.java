@@ -33,7 +33,7 @@ public final class LocalMain {
 
     private void run(Options options) throws LocalFailure {
         var example = Path.of(System.getProperty("holdfast.home", "."), "examples", "leader-election", "lock.yaml");
-        var declared = Resources.read(options.files().isEmpty() ? List.of(example) : options.files());
+        var declared = DeclaredResources.read(options.files().isEmpty() ? List.of(example) : options.files());
         var resources = options.command() == Command.DEMO ? declared.withShortQuarantine() : declared;
         if (options.command() == Command.LOCAL) {
             Local.requireFreePorts(options);

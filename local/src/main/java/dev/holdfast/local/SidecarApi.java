@@ -20,7 +20,7 @@ record SidecarApi(int port) {
     private static final ObjectMapper JSON = new ObjectMapper();
 
     /** The state of one lock, as a sidecar reports it. */
-    record LockState(
+    record LockAnswer(
             String lock,
             String state,
             boolean held,
@@ -29,10 +29,10 @@ record SidecarApi(int port) {
             @Nullable String holder,
             int nodesReachable) {
 
-        private static LockState of(JsonNode json) {
+        private static LockAnswer of(JsonNode json) {
             var token = json.path("fencingToken");
             var holder = json.path("holder").path("pod");
-            return new LockState(
+            return new LockAnswer(
                     json.path("lock").asText(),
                     json.path("state").asText(),
                     json.path("held").asBoolean(),
@@ -47,13 +47,13 @@ record SidecarApi(int port) {
         return "http://127.0.0.1:" + port;
     }
 
-    List<LockState> locks(Duration timeout) throws IOException {
+    List<LockAnswer> locks(Duration timeout) throws IOException {
         var answer = JSON.readTree(send("/v1/locks", null, timeout));
-        return answer.valueStream().map(LockState::of).toList();
+        return answer.valueStream().map(LockAnswer::of).toList();
     }
 
-    LockState lock(String lock, Duration timeout) throws IOException {
-        return LockState.of(JSON.readTree(send("/v1/locks/" + lock, null, timeout)));
+    LockAnswer lock(String lock, Duration timeout) throws IOException {
+        return LockAnswer.of(JSON.readTree(send("/v1/locks/" + lock, null, timeout)));
     }
 
     /** Makes the pod hand over. It releases the lock when its last promise expires. */

@@ -32,7 +32,7 @@ final class ExampleCluster implements AutoCloseable {
     }
 
     static ExampleCluster of(Path lockFile, int pods) throws Exception {
-        var resources = Resources.read(List.of(lockFile));
+        var resources = DeclaredResources.read(List.of(lockFile));
         var options =
                 new Options(Options.Command.DEMO, List.of(), pods, OptionalInt.empty(), OptionalInt.empty(), null);
         var processes = new Processes();

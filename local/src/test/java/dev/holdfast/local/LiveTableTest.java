@@ -2,8 +2,8 @@ package dev.holdfast.local;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.holdfast.local.LiveTable.Row;
-import dev.holdfast.local.SidecarApi.LockState;
+import dev.holdfast.local.LiveTable.TableRow;
+import dev.holdfast.local.SidecarApi.LockAnswer;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
@@ -18,9 +18,9 @@ class LiveTableTest {
     void printsEachChangeOnceWithoutATerminal() {
         var table = new LiveTable(screen(false, 100));
 
-        table.show(List.of(leading("pod-0", 42, 900), new Row("pod-1", "payments", null)));
-        table.show(List.of(leading("pod-0", 42, 800), new Row("pod-1", "payments", null)));
-        table.show(List.of(leading("pod-0", 43, 800), new Row("pod-1", "payments", null)));
+        table.show(List.of(leading("pod-0", 42, 900), new TableRow("pod-1", "payments", null)));
+        table.show(List.of(leading("pod-0", 42, 800), new TableRow("pod-1", "payments", null)));
+        table.show(List.of(leading("pod-0", 43, 800), new TableRow("pod-1", "payments", null)));
 
         assertThat(shown().lines().map(line -> line.replaceFirst("^[0-9:]+ +", "")))
                 .containsExactly(
@@ -40,11 +40,11 @@ class LiveTableTest {
         assertThat(shown()).isEqualTo(drawing + "\u001b[2A" + drawing);
     }
 
-    private static Row leading(String pod, long token, long validFor) {
-        return new Row(
+    private static TableRow leading(String pod, long token, long validFor) {
+        return new TableRow(
                 pod,
                 "payments",
-                new LockState("payments", "Leading", true, token, Duration.ofMillis(validFor), pod, 3));
+                new LockAnswer("payments", "Leading", true, token, Duration.ofMillis(validFor), pod, 3));
     }
 
     private Screen screen(boolean terminal, int columns) {

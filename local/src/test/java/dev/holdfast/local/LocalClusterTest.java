@@ -3,7 +3,7 @@ package dev.holdfast.local;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import dev.holdfast.local.SidecarApi.LockState;
+import dev.holdfast.local.SidecarApi.LockAnswer;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -58,8 +58,8 @@ class LocalClusterTest {
         assertThat(run).doesNotExist();
     }
 
-    private static List<LockState> holders(ExampleCluster cluster, String lock) throws IOException {
-        var holders = new ArrayList<LockState>();
+    private static List<LockAnswer> holders(ExampleCluster cluster, String lock) throws IOException {
+        var holders = new ArrayList<LockAnswer>();
         for (var pod : cluster.pods()) {
             var state = pod.api().lock(lock, Duration.ofSeconds(2));
             if (state.held()) {

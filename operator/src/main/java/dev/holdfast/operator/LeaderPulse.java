@@ -43,7 +43,7 @@ final class LeaderPulse {
                 versionSince = now;
             }
             followsAnother = true;
-            isMissed = Objects.equals(lease.getSpec().getLeaseDurationSeconds(), Leadership.RELEASED_SECONDS)
+            isMissed = Objects.equals(lease.getSpec().getLeaseDurationSeconds(), LeaderElection.RELEASED_SECONDS)
                     || now - versionSince >= SILENCE.toNanos();
         }
     }

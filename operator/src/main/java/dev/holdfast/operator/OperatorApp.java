@@ -2,11 +2,11 @@ package dev.holdfast.operator;
 
 import dev.holdfast.operator.certificates.MountedCertificate;
 import dev.holdfast.operator.certificates.ServingCertificate;
-import dev.holdfast.operator.certificates.ServingCertificate.Pair;
+import dev.holdfast.operator.certificates.ServingCertificate.ChainAndKey;
 import dev.holdfast.operator.certificates.WebhookCertificate;
-import dev.holdfast.operator.http.Port;
+import dev.holdfast.operator.http.HttpPort;
+import dev.holdfast.operator.nodeset.NodeClient;
 import dev.holdfast.operator.nodeset.NodeSetReconciler;
-import dev.holdfast.operator.nodeset.Nodes;
 import dev.holdfast.operator.webhook.AdmissionHandler;
 import dev.holdfast.operator.webhook.ApiLookup;
 import dev.holdfast.operator.webhook.WebhookServer;
@@ -38,20 +38,20 @@ final class OperatorApp implements AutoCloseable {
 
     private final OperatorConfig config;
     private final KubernetesClient client;
-    private final Nodes nodes;
+    private final NodeClient nodes;
     private final OperatorMetrics metrics = new OperatorMetrics();
     private final Vertx vertx = Vertx.vertx(
             new VertxOptions().setEventLoopPoolSize(1).setWorkerPoolSize(1).setInternalBlockingPoolSize(1));
     private final WebhookServer webhook;
     private final ServingCertificate certificate;
-    private final Leadership leadership;
+    private final LeaderElection leadership;
     private final HttpServer health;
     private volatile boolean leaving;
     /** Null before the first campaign. */
     private volatile @Nullable Reconciliation newestLoops;
 
     /** @param nodes connects to the Redis nodes */
-    OperatorApp(OperatorConfig config, KubernetesClient client, Nodes nodes) {
+    OperatorApp(OperatorConfig config, KubernetesClient client, NodeClient nodes) {
         this.config = config;
         this.client = client;
         this.nodes = nodes;
@@ -64,9 +64,9 @@ final class OperatorApp implements AutoCloseable {
                         metrics::countAdmission));
         this.certificate = certificate(served -> webhook.present(served.chain(), served.key()));
         this.leadership =
-                new Leadership(client, config.namespace(), config.pod() + '_' + UUID.randomUUID(), this::loops);
+                new LeaderElection(client, config.namespace(), config.pod() + '_' + UUID.randomUUID(), this::loops);
         metrics.showLeading(leadership::isLeading);
-        this.health = Port.forProbes(vertx, probesAndMetrics());
+        this.health = HttpPort.forProbes(vertx, probesAndMetrics());
     }
 
     private boolean hasPodsOnClusterRedis(String namespace, String lock) {
@@ -74,7 +74,7 @@ final class OperatorApp implements AutoCloseable {
         return loops != null && loops.hasPodsOnClusterRedis(namespace, lock);
     }
 
-    private ServingCertificate certificate(Consumer<Pair> server) {
+    private ServingCertificate certificate(Consumer<ChainAndKey> server) {
         // The chart gives the Service and the MutatingWebhookConfiguration these names.
         WebhookCertificate.Place place =
                 new WebhookCertificate.Place(config.namespace(), "holdfast-webhook", "holdfast");

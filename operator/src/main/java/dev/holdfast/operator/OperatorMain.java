@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import dev.holdfast.operator.nodeset.RedisNodes;
+import dev.holdfast.operator.nodeset.RedisNodeClient;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import java.security.Security;
 import java.time.Duration;
@@ -29,7 +29,7 @@ public final class OperatorMain {
         try {
             OperatorConfig config = OperatorConfig.read(System.getenv());
             KubernetesClient client = OperatorClient.builder().build();
-            OperatorApp replica = new OperatorApp(config, client, new RedisNodes());
+            OperatorApp replica = new OperatorApp(config, client, new RedisNodeClient());
             Runtime.getRuntime().addShutdownHook(new Thread(() -> stop(replica), "holdfast-stop"));
             replica.start();
         } catch (IllegalArgumentException e) {

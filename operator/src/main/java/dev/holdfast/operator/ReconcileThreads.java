@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import dev.holdfast.operator.nodeset.Nodes.Patience;
+import dev.holdfast.operator.nodeset.NodeClient.Yielding;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Semaphore;
@@ -11,7 +11,7 @@ import java.util.function.Supplier;
  * Runs each reconciliation on a virtual thread. Only a limited number run at a time. Otherwise a thousand resources
  * would call the API server at once. A reconciliation releases its permit while it waits for Redis. Thread-safe.
  */
-final class ReconcileThreads implements Patience {
+final class ReconcileThreads implements Yielding {
 
     private final ThreadFactory threads =
             Thread.ofVirtual().name("reconcile-", 0).factory();

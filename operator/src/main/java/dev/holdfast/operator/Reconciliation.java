@@ -8,9 +8,9 @@ import dev.holdfast.operator.api.EventRecorder;
 import dev.holdfast.operator.lock.HolderSweep;
 import dev.holdfast.operator.lock.LockReconciler;
 import dev.holdfast.operator.nodeset.ClusterNodeSet;
+import dev.holdfast.operator.nodeset.NodeClient;
+import dev.holdfast.operator.nodeset.NodeClient.YieldingClient;
 import dev.holdfast.operator.nodeset.NodeSetReconciler;
-import dev.holdfast.operator.nodeset.Nodes;
-import dev.holdfast.operator.nodeset.Nodes.PatientNodes;
 import dev.holdfast.operator.nodeset.OwnNodeSet;
 import io.fabric8.kubernetes.api.model.HasMetadata;
 import io.fabric8.kubernetes.api.model.ListOptionsBuilder;
@@ -54,7 +54,7 @@ final class Reconciliation implements AutoCloseable {
     /** The own nodes of namespaces get the defaults of a RedisNodeSet. */
     Reconciliation(
             KubernetesClient client,
-            Nodes nodes,
+            NodeClient nodes,
             Set<String> watched,
             NodeSetReconciler.Settings settings,
             Metrics metrics,
@@ -72,7 +72,7 @@ final class Reconciliation implements AutoCloseable {
      */
     Reconciliation(
             KubernetesClient client,
-            Nodes nodes,
+            NodeClient nodes,
             Set<String> watched,
             NodeSetReconciler.Settings settings,
             Map<String, Object> ownNodeSet,
@@ -83,7 +83,7 @@ final class Reconciliation implements AutoCloseable {
         Set<String> served = served(watched);
         this.settings = settings;
         Clock wallClock = Clock.systemUTC();
-        Nodes patient = new PatientNodes(nodes, threads);
+        NodeClient patient = new YieldingClient(nodes, threads);
         this.namespaces = new NamespaceNodeSets(patient, threads, System::nanoTime);
         this.operator = new Operator(overrides -> overrides
                 .withKubernetesClient(client)

@@ -3,8 +3,8 @@ package dev.holdfast.operator;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.crds.RedisNodeSetStatus.Node;
 import dev.holdfast.crds.RedisNodeSetStatus.State;
+import dev.holdfast.operator.nodeset.NodeClient;
 import dev.holdfast.operator.nodeset.NodeSetNames;
-import dev.holdfast.operator.nodeset.Nodes;
 import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.redlock.redis.SharedNodes;
 import java.util.List;
@@ -18,14 +18,14 @@ import java.util.function.Predicate;
 import java.util.stream.IntStream;
 
 /** Fake Redis nodes, on which every running node votes. */
-final class FakeNodes implements Nodes {
+final class FakeNodes implements NodeClient {
 
     final List<String> admitted = new CopyOnWriteArrayList<>();
     final List<String> recordedBefore = new CopyOnWriteArrayList<>();
     volatile boolean crashWhileBootstrapping;
     private final Map<String, Integer> reconciliations = new ConcurrentHashMap<>();
     private final Function<RedisNodeSet, String> recorded;
-    private final Optional<Nodes> clusterRedis;
+    private final Optional<NodeClient> clusterRedis;
     /** Whether a node of this name runs. */
     volatile Predicate<String> runs = _ -> true;
 
@@ -35,12 +35,12 @@ final class FakeNodes implements Nodes {
     }
 
     /** @param clusterRedis real nodes for the cluster's Redis */
-    FakeNodes(Function<RedisNodeSet, String> recorded, Optional<Nodes> clusterRedis) {
+    FakeNodes(Function<RedisNodeSet, String> recorded, Optional<NodeClient> clusterRedis) {
         this.recorded = recorded;
         this.clusterRedis = clusterRedis;
     }
 
-    private Optional<Nodes> real(RedisNodeSet set) {
+    private Optional<NodeClient> real(RedisNodeSet set) {
         return clusterRedis.filter(_ -> set.getMetadata().getName().equals("cluster"));
     }
 

@@ -44,7 +44,8 @@ class LeaderPulseTest {
 
     @Test
     void leaderThatHasLeftIsMissedAtOnce() {
-        assertThat(isMissed(0, lease("other", 1, Leadership.RELEASED_SECONDS))).isTrue();
+        assertThat(isMissed(0, lease("other", 1, LeaderElection.RELEASED_SECONDS)))
+                .isTrue();
     }
 
     /** The leader could not renew either, and the caches may be behind. */

@@ -14,10 +14,10 @@ import dev.holdfast.operator.nodeset.ClusterNodeSet;
 import dev.holdfast.operator.nodeset.ClusterRedis;
 import dev.holdfast.operator.nodeset.LockNodes;
 import dev.holdfast.operator.nodeset.LockNodes.Ready;
+import dev.holdfast.operator.nodeset.NodeClient;
+import dev.holdfast.operator.nodeset.NodeClient.Yielding;
+import dev.holdfast.operator.nodeset.NodeClient.YieldingClient;
 import dev.holdfast.operator.nodeset.NodeSetReconciler;
-import dev.holdfast.operator.nodeset.Nodes;
-import dev.holdfast.operator.nodeset.Nodes.Patience;
-import dev.holdfast.operator.nodeset.Nodes.PatientNodes;
 import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.Acquisition.Acquired;
 import dev.holdfast.redlock.Lock;
@@ -101,7 +101,7 @@ class NamespaceNodeSetsTest {
         operator.awaitNodeSet("cluster", "Ready", "Ready");
     }
 
-    private Reconciliation loops(Nodes nodes) {
+    private Reconciliation loops(NodeClient nodes) {
         Reconciliation started = new Reconciliation(
                 client,
                 nodes,
@@ -439,7 +439,7 @@ class NamespaceNodeSetsTest {
                 .withHttpClientBuilderConsumer(http -> http.addOrReplaceInterceptor("stale", new NoSecretEvents()))
                 .build();
         AtomicInteger calls = new AtomicInteger();
-        loops = loops(new PatientNodes(redis.nodes(), new Patience() {
+        loops = loops(new YieldingClient(redis.nodes(), new Yielding() {
             @Override
             public <T> T whileOthersGoOn(Supplier<T> waiting) {
                 T answer = waiting.get();

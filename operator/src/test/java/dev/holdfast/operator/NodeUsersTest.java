@@ -6,9 +6,9 @@ import static org.awaitility.Awaitility.await;
 import dev.holdfast.crds.RedisNodeSetStatus.State;
 import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.operator.nodeset.ClusterRedis;
+import dev.holdfast.operator.nodeset.NodeClient;
 import dev.holdfast.operator.nodeset.NodeSetReconciler;
-import dev.holdfast.operator.nodeset.Nodes;
-import dev.holdfast.operator.nodeset.RedisNodes;
+import dev.holdfast.operator.nodeset.RedisNodeClient;
 import io.fabric8.kubernetes.api.model.Secret;
 import io.fabric8.kubernetes.client.dsl.base.PatchContext;
 import io.fabric8.kubernetes.client.dsl.base.PatchType;
@@ -35,7 +35,7 @@ class NodeUsersTest {
     void aNodeThatRestartsWithOldFilesGetsTheNewPassword(ApiServer server) throws Exception {
         TestNamespace namespace = TestNamespace.create(server.client());
         try (ClusterRedis redis = new ClusterRedis(server.client(), namespace.name());
-                RedisNodes nodes = redis.nodes();
+                RedisNodeClient nodes = redis.nodes();
                 Reconciliation loops = new Reconciliation(
                         server.client(),
                         nodes,
@@ -69,8 +69,8 @@ class NodeUsersTest {
         return SecretStore.value(Objects.requireNonNull(namespace.secret("holdfast-default-credentials")), "password");
     }
 
-    private static boolean accepts(RedisNodes nodes, TestNamespace namespace, String password) {
-        return nodes.inspect(namespace.nodeSet("default"), new Nodes.Credentials("holdfast", password, ""))
+    private static boolean accepts(RedisNodeClient nodes, TestNamespace namespace, String password) {
+        return nodes.inspect(namespace.nodeSet("default"), new NodeClient.Credentials("holdfast", password, ""))
                         .getFirst()
                         .state()
                 != State.Unreachable;

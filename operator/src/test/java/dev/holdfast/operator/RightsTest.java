@@ -8,7 +8,7 @@ import static org.awaitility.Awaitility.await;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.operator.nodeset.ClusterRedis;
-import dev.holdfast.operator.nodeset.Nodes;
+import dev.holdfast.operator.nodeset.NodeClient;
 import io.fabric8.kubernetes.api.model.HasMetadata;
 import io.fabric8.kubernetes.api.model.Secret;
 import io.fabric8.kubernetes.api.model.discovery.v1.EndpointSlice;
@@ -64,7 +64,7 @@ class RightsTest {
         }
     }
 
-    private static Nodes nodes(ClusterRedis redis) {
+    private static NodeClient nodes(ClusterRedis redis) {
         return new FakeNodes(_ -> "", Optional.of(redis.nodes()));
     }
 

@@ -6,7 +6,7 @@ import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.operator.nodeset.ClusterRedis;
-import dev.holdfast.operator.nodeset.RedisNodes;
+import dev.holdfast.operator.nodeset.RedisNodeClient;
 import dev.holdfast.redlock.redis.FreePorts;
 import io.fabric8.kubernetes.api.model.Secret;
 import io.fabric8.kubernetes.api.model.admissionregistration.v1.MutatingWebhookConfiguration;
@@ -120,7 +120,7 @@ final class SharedInstallation implements AutoCloseable {
 
     void startOperator() throws InterruptedException {
         Account account = new Account(server);
-        RedisNodes nodes = redis.nodes();
+        RedisNodeClient nodes = redis.nodes();
         OperatorApp replica = new OperatorApp(config, account.client(), nodes);
         endsOfOperator.addAll(List.of(account::close, nodes::close, replica::close));
         replica.start();

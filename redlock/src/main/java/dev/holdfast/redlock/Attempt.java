@@ -43,7 +43,7 @@ final class Attempt {
     private final RedlockObserver observer;
     private final Claim claim;
     private final LeaseTiming timing;
-    private final Witness witness;
+    private final RecordWatch witness;
     private final Tick watchedSince;
     private final String waiter;
     private final BiConsumer<Lease, Boolean> onAcquired;
@@ -69,7 +69,7 @@ final class Attempt {
     Attempt(
             Contenders contenders,
             Claim claim,
-            Witness witness,
+            RecordWatch witness,
             Tick watchedSince,
             String waiter,
             BiConsumer<Lease, Boolean> onAcquired,
@@ -218,7 +218,7 @@ final class Attempt {
     }
 
     /** Why the lock is not available, if the nodes have shown a reason since {@code from}. */
-    static Optional<Acquisition> refusal(Engine engine, Witness witness, Tick from, Duration retryAfter) {
+    static Optional<Acquisition> refusal(Engine engine, RecordWatch witness, Tick from, Duration retryAfter) {
         Optional<Acquisition> held =
                 witness.holder(from).map(holder -> new Acquisition.HeldByAnother(holder, retryAfter));
         long kept = witness.keptMillis(from, engine.environment.wallMicros() / 1000);

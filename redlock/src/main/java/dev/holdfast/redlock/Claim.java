@@ -209,7 +209,7 @@ final class Claim {
      * @param decided takes whether a quorum has confirmed the release, as soon as that is certain
      */
     void release(BitSet concerned, Departure departure, String successor, Consumer<Boolean> decided) {
-        new Release(concerned, departure, successor, decided).start();
+        new RepeatedRelease(concerned, departure, successor, decided).start();
     }
 
     /** Runs a task when a release needs no more requests. That is at once if a quorum has confirmed it. */
@@ -221,7 +221,7 @@ final class Claim {
         }
     }
 
-    private final class Release {
+    private final class RepeatedRelease {
         /** Nodes that have neither answered their first release nor timed out. */
         private final BitSet unheard;
 
@@ -233,7 +233,7 @@ final class Claim {
         private final Tick startedAt = engine.now();
         private boolean isDecided;
 
-        Release(BitSet concerned, Departure departure, String successor, Consumer<Boolean> decided) {
+        RepeatedRelease(BitSet concerned, Departure departure, String successor, Consumer<Boolean> decided) {
             this.unheard = (BitSet) concerned.clone();
             this.departure = departure;
             this.successor = successor;

@@ -19,12 +19,12 @@ final class Contenders {
     private final Set<Runnable> ends = new HashSet<>();
 
     /** As many as there are keys that callers may try in turn, because a try needs what the last one has seen. */
-    private final Map<String, Witness> witnesses = new Latest<>(8192);
+    private final Map<String, RecordWatch> witnesses = new Latest<>(8192);
 
     /** Makes each waiter poll a node. By the waiters' ids, which is their order in the queues. */
     private final Map<String, IntConsumer> polls = new TreeMap<>();
 
-    private final Map<Line.Key, Line> lines = new HashMap<>();
+    private final Map<Line.Entrance, Line> lines = new HashMap<>();
 
     Contenders(Engine engine, Claims claims, RedlockObserver observer) {
         this.engine = engine;
@@ -46,11 +46,11 @@ final class Contenders {
     }
 
     /** The witness of earlier contenders for this lock, or else the given one. */
-    Witness witness(String lock, Witness otherwise) {
+    RecordWatch witness(String lock, RecordWatch otherwise) {
         return witnesses.getOrDefault(lock, otherwise);
     }
 
-    void remember(String lock, Witness witness) {
+    void remember(String lock, RecordWatch witness) {
         if (witness.isAnyTaken()) {
             witnesses.put(lock, witness);
         } else {
@@ -59,11 +59,11 @@ final class Contenders {
     }
 
     /** The line in which others wait already, or else a new one that begins with what this waiter has seen. */
-    Line line(Line.Key key, Witness witness, Tick since) {
+    Line line(Line.Entrance key, RecordWatch witness, Tick since) {
         return lines.computeIfAbsent(key, _ -> new Line(witness, since));
     }
 
-    void forget(Line.Key key) {
+    void forget(Line.Entrance key) {
         lines.remove(key);
     }
 

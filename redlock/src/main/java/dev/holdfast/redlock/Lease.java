@@ -30,7 +30,7 @@ public final class Lease implements AutoCloseable {
     private final Engine engine;
     private final RedlockObserver observer;
     private final Claim claim;
-    private final Witness witness;
+    private final RecordWatch witness;
     private final long token;
     private final int needed;
     private final CompletableFuture<Ending> ended = new CompletableFuture<>();
@@ -59,7 +59,7 @@ public final class Lease implements AutoCloseable {
     /** Whether the lease was resumed, and no quorum has renewed it since. */
     private boolean catchingUp;
 
-    Lease(Engine engine, RedlockObserver observer, Claim claim, Witness witness, long token) {
+    Lease(Engine engine, RedlockObserver observer, Claim claim, RecordWatch witness, long token) {
         this.engine = engine;
         this.observer = observer;
         this.claim = claim;
@@ -75,7 +75,7 @@ public final class Lease implements AutoCloseable {
     /** The lease of an earlier process; empty if it has lapsed. Runs in a task. {@link #keepAgain} must follow. */
     static Optional<Lease> resume(Engine engine, RedlockObserver observer, Claim claim, Leftover leftover) {
         SavedLease saved = leftover.lease();
-        Lease lease = new Lease(engine, observer, claim, new Witness(engine.rules, engine.nodes()), saved.token());
+        Lease lease = new Lease(engine, observer, claim, new RecordWatch(engine.rules, engine.nodes()), saved.token());
         Tick now = engine.now();
         if (!saved.isBefore(now) || !engine.rules.mayStillRenew(lease.remaining(now) - LAST_MOMENT)) {
             leftover.place().erase();

@@ -23,7 +23,7 @@ final class Line {
      * Those at the front keep it up to date. With a witness of its own, each would begin to watch a crashed holder only
      * at the front, and might give up before the lease is over.
      */
-    final Witness witness;
+    final RecordWatch witness;
 
     private final Tick since;
     private final SequencedSet<Waiter> behind = new LinkedHashSet<>(0);
@@ -31,7 +31,7 @@ final class Line {
     private volatile Optional<Holder> holder = Optional.empty();
 
     /** @param since when the first waiter began to contend */
-    Line(Witness witness, Tick since) {
+    Line(RecordWatch witness, Tick since) {
         this.witness = witness;
         this.since = since;
     }
@@ -41,7 +41,7 @@ final class Line {
      *
      * @param comesLast whether its waiters let all others go first
      */
-    record Key(String slot, boolean comesLast) {}
+    record Entrance(String slot, boolean comesLast) {}
 
     interface Waiter {
         /** The waiter has reached the front, behind so many others. */

@@ -211,7 +211,7 @@ public final class Redlock implements AutoCloseable {
         CompletableFuture<Inspection> result = new CompletableFuture<>();
         engine.run(() -> {
             Tick startedAt = now();
-            Witness witness = new Witness(engine.rules, engine.nodes());
+            RecordWatch witness = new RecordWatch(engine.rules, engine.nodes());
             List<NodeFault> faults = new ArrayList<>(0);
             int[] awaited = {engine.nodes()};
             for (int node = 0; node < engine.nodes(); node++) {
@@ -234,7 +234,7 @@ public final class Redlock implements AutoCloseable {
         return result;
     }
 
-    private Inspection inspection(Witness witness, Tick from, List<NodeFault> faults) {
+    private Inspection inspection(RecordWatch witness, Tick from, List<NodeFault> faults) {
         int votes = engine.nodes() - faults.size();
         if (votes < engine.quorum) {
             return new Inspection.Unknown(new Acquisition.NoQuorum(votes, engine.quorum, List.copyOf(faults)));

@@ -38,7 +38,7 @@ final class SlotContender {
     private final boolean onlyIfOverdue;
     private final long arrivedAt;
     private final WaitQueue queue;
-    private Witness witness;
+    private RecordWatch witness;
     private State state = State.NEW;
     private long wait;
     private @Nullable Lease lease;
@@ -101,7 +101,7 @@ final class SlotContender {
             case Patience.For _, Patience.Forever _ -> claims.newWaiterId(arrivedAt);
             case Patience.WhileVanished _ -> claims.newLastWaiterId();
         };
-        this.witness = new Witness(engine.rules, engine.nodes());
+        this.witness = new RecordWatch(engine.rules, engine.nodes());
         this.startedAt = startedAt;
         this.backOffSince = startedAt;
         this.queue = new WaitQueue(contenders, lock, name, timing, waiterId, onlyFromVanished, this::onObserved);
@@ -271,7 +271,7 @@ final class SlotContender {
             return;
         }
         state = State.WAITING;
-        Witness shared = queue.enter(witness, startedAt);
+        RecordWatch shared = queue.enter(witness, startedAt);
         if (!onlyFromVanished) { // Otherwise it must notice each sign of life since its own first attempt.
             witness = shared;
         }

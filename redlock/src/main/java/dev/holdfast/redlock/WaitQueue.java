@@ -123,10 +123,10 @@ final class WaitQueue implements Line.Waiter {
      * @param witness what the waiter has seen since it began to contend
      * @return the witness of the waiter's line
      */
-    Witness enter(Witness witness, Tick since) {
+    RecordWatch enter(RecordWatch witness, Tick since) {
         Line in = line;
         if (in == null) {
-            in = contenders.line(new Line.Key(name, comesLast), witness, since);
+            in = contenders.line(new Line.Entrance(name, comesLast), witness, since);
             in.enter(this);
             line = in;
             engine.outside(() -> contenders.observer.joinedQueue(lock.name()));
@@ -157,7 +157,7 @@ final class WaitQueue implements Line.Waiter {
         // First, so that the nodes' queue never lacks this process, and the subscriptions go on.
         in.leave(this);
         if (in.isEmpty()) {
-            contenders.forget(new Line.Key(name, comesLast));
+            contenders.forget(new Line.Entrance(name, comesLast));
         }
         if (joined) {
             withdraw();

@@ -18,7 +18,7 @@
  *       and {@code Membership} which servers make up a set of external nodes.
  *   <li>{@code SavedLeases} keeps each {@code SavedLease} in a {@code LeaseFile}, for the next process. A {@code Shelf}
  *       is the part of one engine.
- *   <li>A {@code Witness} watches another holder's record. A {@code Claim} is one attempt's identity on the nodes, and
+ *   <li>A {@code RecordWatch} watches another holder's record. A {@code Claim} is one attempt's identity on the nodes, and
  *       {@code Claims} knows which of them are not released yet.
  *   <li>{@code Lease}, {@code Acquisition} and {@code RedlockObserver} are what callers receive. Only these three know
  *       each other.

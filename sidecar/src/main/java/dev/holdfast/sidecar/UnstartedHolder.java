@@ -47,7 +47,7 @@ final class UnstartedHolder {
 
     private final Environment environment;
     private final OwnPod pod;
-    private final Locks locks;
+    private final PodLocks locks;
     private final Path note;
     private final Tick startedAt;
 
@@ -62,7 +62,7 @@ final class UnstartedHolder {
     private Environment.Timer nextRead = () -> {};
 
     /** The locks of this pod. No method blocks. */
-    interface Locks {
+    interface PodLocks {
         boolean isAnyHeld();
 
         /** Whether a pod waits that has not failed in this way. */
@@ -73,7 +73,7 @@ final class UnstartedHolder {
     }
 
     /** The locks of these elections. */
-    record Elections(List<Election> all) implements Locks {
+    record Elections(List<Election> all) implements PodLocks {
 
         @Override
         public boolean isAnyHeld() {
@@ -97,7 +97,7 @@ final class UnstartedHolder {
     }
 
     /** @param state the folder that outlives this process */
-    UnstartedHolder(Environment environment, OwnPod pod, Locks locks, Path state) {
+    UnstartedHolder(Environment environment, OwnPod pod, PodLocks locks, Path state) {
         this.environment = environment;
         this.pod = pod;
         this.locks = locks;

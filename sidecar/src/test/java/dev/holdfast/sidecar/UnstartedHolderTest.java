@@ -17,7 +17,7 @@ class UnstartedHolderTest {
     private Path state;
 
     /** One process of the sidecar, which holds its locks, in a pod whose image is missing. */
-    private final class Sidecar implements UnstartedHolder.Locks {
+    private final class Sidecar implements UnstartedHolder.PodLocks {
         final FakeTime time = new FakeTime();
         final FakePod pod = new FakePod(time);
         final CompletableFuture<Void> handOverBegun = new CompletableFuture<>();

@@ -112,7 +112,7 @@ public final class Holdfast implements AutoCloseable {
         long begun = System.nanoTime();
         int lateAnswers = 0;
         while (true) {
-            Reply reply = wait.isZero()
+            TimedAnswer reply = wait.isZero()
                     ? acquireIfVanished(lock, sent)
                     : ask(lock, () -> sidecar.acquire(lock, sent, Wait.atMost(left(wait, begun))), wait);
             Optional<Lease> lease = lease(lock, nameOf(lock, sent), reply);
@@ -130,7 +130,7 @@ public final class Holdfast implements AutoCloseable {
         }
     }
 
-    private Reply acquireIfVanished(String lock, String key) throws InterruptedException {
+    private TimedAnswer acquireIfVanished(String lock, String key) throws InterruptedException {
         Wait forAllRetries = Wait.forVanished();
         return ask(lock, () -> sidecar.acquire(lock, key, forAllRetries), Duration.ZERO);
     }
@@ -162,7 +162,7 @@ public final class Holdfast implements AutoCloseable {
         check(keepFor);
         String sent = Keys.of(key);
         while (true) {
-            Reply reply = acquireIfVanished(lock, sent);
+            TimedAnswer reply = acquireIfVanished(lock, sent);
             Optional<Lease> acquired = lease(lock, nameOf(lock, sent), reply);
             if (acquired.isPresent()) {
                 try (Lease lease = acquired.get()) {
@@ -224,7 +224,7 @@ public final class Holdfast implements AutoCloseable {
     Lease awaitLeadership(String lock) throws InterruptedException {
         while (true) {
             try {
-                Reply reply = ask(lock, () -> sidecar.lead(lock, LONGEST_ANSWER), Duration.ZERO);
+                TimedAnswer reply = ask(lock, () -> sidecar.lead(lock, LONGEST_ANSWER), Duration.ZERO);
                 Optional<Lease> lease = lease(lock, lock, reply);
                 if (lease.isPresent()) {
                     return lease.get();
@@ -243,7 +243,7 @@ public final class Holdfast implements AutoCloseable {
      *
      * @param patience how long to retry, but at least ten seconds
      */
-    private Reply ask(String lock, Supplier<CompletableFuture<Answer>> question, Duration patience)
+    private TimedAnswer ask(String lock, Supplier<CompletableFuture<Answer>> question, Duration patience)
             throws InterruptedException {
         if (lock.isEmpty()) {
             throw new HoldfastException("the name of the lock is empty; name a DistributedLock of this pod", null);
@@ -256,7 +256,7 @@ public final class Holdfast implements AutoCloseable {
             long asked = System.nanoTime();
             CompletableFuture<Answer> call = question.get();
             try {
-                return new Reply(call.get(), asked);
+                return new TimedAnswer(call.get(), asked);
             } catch (InterruptedException e) {
                 call.cancel(true);
                 // If the answer came first, the caller does not know that it holds the lock.
@@ -287,7 +287,7 @@ public final class Holdfast implements AutoCloseable {
      * Creates the lease that an answer describes, and starts to renew it. Returns empty if this process does not hold
      * the lock, or must already stop.
      */
-    private Optional<Lease> lease(String lock, String name, Reply reply) {
+    private Optional<Lease> lease(String lock, String name, TimedAnswer reply) {
         if (reply.answer() instanceof Held held) {
             Lease lease = new Lease(lock, name, held, reply.asked(), sidecar, timer, open);
             if (lease.isHeld() && !held.isHandingOver()) {
@@ -303,5 +303,5 @@ public final class Holdfast implements AutoCloseable {
      *
      * @param asked the reading of {@link System#nanoTime} before the request
      */
-    private record Reply(Answer answer, long asked) {}
+    private record TimedAnswer(Answer answer, long asked) {}
 }

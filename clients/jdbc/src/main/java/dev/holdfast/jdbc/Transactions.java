@@ -26,7 +26,7 @@ final class Transactions {
     private static final String READ_ONLY = "25006";
 
     /** A call to the wrapped object. */
-    interface Call {
+    interface SqlCall {
         @Nullable
         Object run() throws Throwable;
     }
@@ -146,7 +146,7 @@ final class Transactions {
 
     /** Runs a statement or a batch. */
     @Nullable
-    Object execute(Statement statement, Iterable<String> texts, boolean isBatch, Call call) throws Throwable {
+    Object execute(Statement statement, Iterable<String> texts, boolean isBatch, SqlCall call) throws Throwable {
         boolean onlyPrepares = false;
         if (isGuarded()) {
             for (String sql : texts) {
@@ -222,7 +222,8 @@ final class Transactions {
 
     /** Runs a guarded statement in auto-commit mode. It can only read, because no commit follows that could be checked. */
     @SuppressWarnings("try") // The resource only ends the transaction.
-    private @Nullable Object read(Fence guard, Statement statement, boolean onlyPrepares, Call call) throws Throwable {
+    private @Nullable Object read(Fence guard, Statement statement, boolean onlyPrepares, SqlCall call)
+            throws Throwable {
         if (statement.getResultSetConcurrency() == ResultSet.CONCUR_UPDATABLE) {
             throw readOnly(null);
         }

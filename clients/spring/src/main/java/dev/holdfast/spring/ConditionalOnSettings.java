@@ -31,7 +31,7 @@ import org.springframework.core.type.AnnotatedTypeMetadata;
             }
             for (String property :
                     metadata.getAnnotations().get(ConditionalOnSettings.class).getStringArray("value")) {
-                if (Settings.read(context.getEnvironment(), property).isEmpty()) {
+                if (StarterProperties.read(context.getEnvironment(), property).isEmpty()) {
                     return ConditionOutcome.noMatch(property + " is not set");
                 }
             }

@@ -34,33 +34,34 @@ public class HoldfastAutoConfiguration {
     }
 
     @Bean
-    @ConditionalOnSettings(Settings.URL)
+    @ConditionalOnSettings(StarterProperties.URL)
     @ConditionalOnMissingBean
     @Nullable
     Holdfast holdfast(Environment environment) {
-        return Settings.read(environment, Settings.URL)
+        return StarterProperties.read(environment, StarterProperties.URL)
                 .map(url -> Holdfast.connect(URI.create(url)))
                 .orElse(null);
     }
 
     /** Returns the lock that a property names, if the application has a sidecar. */
     private static Optional<String> lockOf(Environment environment, String property) {
-        return Settings.read(environment, Settings.URL).flatMap(url -> Settings.read(environment, property));
+        return StarterProperties.read(environment, StarterProperties.URL)
+                .flatMap(url -> StarterProperties.read(environment, property));
     }
 
     /** Creates a LockRegistry if {@code holdfast.lock} names a DistributedLock of mode Mutex. */
     @Configuration(proxyBeanMethods = false)
     @ConditionalOnClass(LockRegistry.class)
-    @ConditionalOnSettings({Settings.URL, Settings.LOCK})
+    @ConditionalOnSettings({StarterProperties.URL, StarterProperties.LOCK})
     @ImportRuntimeHints(DistributedLocks.Hints.class)
-    static class Locks {
+    static class LockBeans {
 
         @Bean
         @ConditionalOnMissingBean(LockRegistry.class)
         @Nullable
         HoldfastLockRegistry holdfastLockRegistry(
                 @Autowired(required = false) @Nullable Holdfast holdfast, Environment environment) {
-            Optional<String> lock = lockOf(environment, Settings.LOCK);
+            Optional<String> lock = lockOf(environment, StarterProperties.LOCK);
             return holdfast == null || lock.isEmpty() ? null : new HoldfastLockRegistry(holdfast, lock.get());
         }
     }
@@ -68,8 +69,8 @@ public class HoldfastAutoConfiguration {
     /** Publishes leadership events if {@code holdfast.leader} names a DistributedLock of mode Leader. */
     @Configuration(proxyBeanMethods = false)
     @ConditionalOnClass(LockRegistry.class)
-    @ConditionalOnSettings({Settings.URL, Settings.LEADER})
-    static class Election {
+    @ConditionalOnSettings({StarterProperties.URL, StarterProperties.LEADER})
+    static class ElectionBeans {
 
         @Bean
         @ConditionalOnMissingBean
@@ -78,7 +79,7 @@ public class HoldfastAutoConfiguration {
                 @Autowired(required = false) @Nullable Holdfast holdfast,
                 Environment environment,
                 ApplicationEventPublisher events) {
-            Optional<String> lock = lockOf(environment, Settings.LEADER);
+            Optional<String> lock = lockOf(environment, StarterProperties.LEADER);
             return holdfast == null || lock.isEmpty()
                     ? null
                     : new HoldfastLeaderInitiator(holdfast, lock.get(), events);
@@ -88,7 +89,7 @@ public class HoldfastAutoConfiguration {
     /** Shows the state of each lock. Health is down if the sidecar does not answer, or if too few Redis nodes vote. */
     @Configuration(proxyBeanMethods = false)
     @ConditionalOnClass(org.springframework.boot.actuate.health.HealthIndicator.class)
-    @ConditionalOnSettings(Settings.URL)
+    @ConditionalOnSettings(StarterProperties.URL)
     @Conditional(HealthIsEnabled.class)
     static class HealthOfBoot3 {
 
@@ -96,7 +97,9 @@ public class HoldfastAutoConfiguration {
         @ConditionalOnMissingBean(name = "holdfastHealthIndicator")
         org.springframework.boot.actuate.health.@Nullable HealthIndicator holdfastHealthIndicator(
                 @Autowired(required = false) @Nullable Holdfast holdfast, Environment environment) {
-            if (holdfast == null || Settings.read(environment, Settings.URL).isEmpty()) {
+            if (holdfast == null
+                    || StarterProperties.read(environment, StarterProperties.URL)
+                            .isEmpty()) {
                 return null;
             }
             return () -> {
@@ -119,7 +122,7 @@ public class HoldfastAutoConfiguration {
     /** Does the same for Spring Boot 4, which has these types in another package. */
     @Configuration(proxyBeanMethods = false)
     @ConditionalOnClass(org.springframework.boot.health.contributor.HealthIndicator.class)
-    @ConditionalOnSettings(Settings.URL)
+    @ConditionalOnSettings(StarterProperties.URL)
     @Conditional(HealthIsEnabled.class)
     static class HealthOfBoot4 {
 
@@ -127,7 +130,9 @@ public class HoldfastAutoConfiguration {
         @ConditionalOnMissingBean(name = "holdfastHealthIndicator")
         org.springframework.boot.health.contributor.@Nullable HealthIndicator holdfastHealthIndicator(
                 @Autowired(required = false) @Nullable Holdfast holdfast, Environment environment) {
-            if (holdfast == null || Settings.read(environment, Settings.URL).isEmpty()) {
+            if (holdfast == null
+                    || StarterProperties.read(environment, StarterProperties.URL)
+                            .isEmpty()) {
                 return null;
             }
             return () -> {

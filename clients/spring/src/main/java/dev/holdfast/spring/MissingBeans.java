@@ -23,7 +23,8 @@ final class MissingBeans implements SmartInitializingSingleton {
 
     @Override
     public void afterSingletonsInstantiated() {
-        boolean isWanted = isSet(Settings.URL) && (isSet(Settings.LEADER) || isSet(Settings.LOCK));
+        boolean isWanted =
+                isSet(StarterProperties.URL) && (isSet(StarterProperties.LEADER) || isSet(StarterProperties.LOCK));
         if (isWanted && !ClassUtils.isPresent(INTEGRATION, application.getClassLoader())) {
             // Only a warning, because the application may read these properties itself.
             LOG.log(
@@ -34,6 +35,6 @@ final class MissingBeans implements SmartInitializingSingleton {
     }
 
     private boolean isSet(String property) {
-        return Settings.read(application.getEnvironment(), property).isPresent();
+        return StarterProperties.read(application.getEnvironment(), property).isPresent();
     }
 }

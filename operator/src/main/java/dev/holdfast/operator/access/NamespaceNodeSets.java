@@ -8,9 +8,9 @@ import dev.holdfast.operator.api.SecretStore.Place;
 import dev.holdfast.operator.nodeset.LockNodes;
 import dev.holdfast.operator.nodeset.LockNodes.Waiting;
 import dev.holdfast.operator.nodeset.NodeBootstrap;
+import dev.holdfast.operator.nodeset.NodeClient;
+import dev.holdfast.operator.nodeset.NodeClient.Yielding;
 import dev.holdfast.operator.nodeset.NodeFiles;
-import dev.holdfast.operator.nodeset.Nodes;
-import dev.holdfast.operator.nodeset.Nodes.Patience;
 import dev.holdfast.redlock.redis.Functions;
 import dev.holdfast.redlock.redis.NodeUser;
 import dev.holdfast.redlock.redis.NodeUser.Rights;
@@ -59,8 +59,8 @@ public final class NamespaceNodeSets {
             "the cluster's Redis has no room for another namespace, because one Secret has"
                     + " the users of all; give this namespace nodes of its own, then delete the lock and apply it again";
 
-    private final Nodes nodes;
-    private final Patience patience;
+    private final NodeClient nodes;
+    private final Yielding patience;
     private final LongSupplier nanoClock;
     /** Allows one change of the nodes' users at a time. */
     private final ReentrantLock changing = new ReentrantLock();
@@ -88,7 +88,7 @@ public final class NamespaceNodeSets {
      * @param patience lets other reconciliations continue while one waits here
      * @param nanoClock monotonic, in nanoseconds
      */
-    public NamespaceNodeSets(Nodes nodes, Patience patience, LongSupplier nanoClock) {
+    public NamespaceNodeSets(NodeClient nodes, Yielding patience, LongSupplier nanoClock) {
         this.nodes = nodes;
         this.patience = patience;
         this.nanoClock = nanoClock;

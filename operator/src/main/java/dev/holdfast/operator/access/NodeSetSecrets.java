@@ -9,10 +9,10 @@ import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.operator.api.SecretStore.ChangedMeanwhile;
 import dev.holdfast.operator.api.SecretStore.Place;
 import dev.holdfast.operator.nodeset.NodeCertificates;
+import dev.holdfast.operator.nodeset.NodeClient;
 import dev.holdfast.operator.nodeset.NodeFiles;
 import dev.holdfast.operator.nodeset.NodeFiles.Tls;
 import dev.holdfast.operator.nodeset.NodeSetNames;
-import dev.holdfast.operator.nodeset.Nodes;
 import dev.holdfast.redlock.redis.NodeUser;
 import dev.holdfast.redlock.redis.SharedNodes.Outcome;
 import io.fabric8.kubernetes.api.model.Secret;
@@ -54,7 +54,7 @@ final class NodeSetSecrets {
 
     private final Supplier<Stream<RedisNodeSet>> sets;
     private final SecretStore store;
-    private final Nodes nodes;
+    private final NodeClient nodes;
     private final EventRecorder events;
     private final Clock wallClock;
     private final Duration propagation;
@@ -77,7 +77,7 @@ final class NodeSetSecrets {
     NodeSetSecrets(
             Supplier<Stream<RedisNodeSet>> sets,
             SecretStore store,
-            Nodes nodes,
+            NodeClient nodes,
             EventRecorder events,
             Clock wallClock,
             Duration propagation) {

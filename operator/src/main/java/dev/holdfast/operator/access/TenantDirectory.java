@@ -1,8 +1,8 @@
 package dev.holdfast.operator.access;
 
 import dev.holdfast.crds.RedisNodeSet;
+import dev.holdfast.operator.nodeset.NodeClient;
 import dev.holdfast.operator.nodeset.NodeSetReconciler;
-import dev.holdfast.operator.nodeset.Nodes;
 import dev.holdfast.operator.nodeset.Tenants;
 import java.time.Clock;
 
@@ -17,7 +17,7 @@ public final class TenantDirectory implements Tenants.Directory {
     /** @param wallClock for how long a changed Secret takes to reach pods */
     public TenantDirectory(
             Tenants.Sources sources,
-            Nodes nodes,
+            NodeClient nodes,
             NamespaceNodeSets namespaces,
             Clock wallClock,
             NodeSetReconciler.Settings settings) {

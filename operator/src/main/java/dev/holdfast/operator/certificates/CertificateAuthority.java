@@ -1,6 +1,6 @@
 package dev.holdfast.operator.certificates;
 
-import dev.holdfast.operator.certificates.ServingCertificate.Pair;
+import dev.holdfast.operator.certificates.ServingCertificate.ChainAndKey;
 import java.io.IOException;
 import java.math.BigInteger;
 import java.security.GeneralSecurityException;
@@ -60,7 +60,7 @@ record CertificateAuthority(X509Certificate certificate, PrivateKey key) {
     }
 
     /** Issues a certificate for a server with these DNS names. */
-    Pair issue(List<String> names, Instant now, Duration life) {
+    ChainAndKey issue(List<String> names, Instant now, Duration life) {
         KeyPair keys = keys();
         GeneralName[] alternatives = names.stream()
                 .map(name -> new GeneralName(GeneralName.dNSName, name))
@@ -78,7 +78,7 @@ record CertificateAuthority(X509Certificate certificate, PrivateKey key) {
             builder.addExtension(
                     Extension.extendedKeyUsage, false, new ExtendedKeyUsage(KeyPurposeId.id_kp_serverAuth));
             builder.addExtension(Extension.subjectAlternativeName, false, new GeneralNames(alternatives));
-            return new Pair(Pem.write(signed(builder, key)), Pem.write(keys.getPrivate()));
+            return new ChainAndKey(Pem.write(signed(builder, key)), Pem.write(keys.getPrivate()));
         });
     }
 

@@ -1,6 +1,6 @@
 package dev.holdfast.operator.certificates;
 
-import dev.holdfast.operator.certificates.ServingCertificate.Pair;
+import dev.holdfast.operator.certificates.ServingCertificate.ChainAndKey;
 import java.security.GeneralSecurityException;
 import java.security.cert.X509Certificate;
 import java.time.Duration;
@@ -70,7 +70,7 @@ public final class CertificateRenewal {
         }
         if (isLeafDue) {
             log.atInfo().addKeyValue("of", purpose.text).log("a certificate is renewed");
-            Pair next = authority.issue(names, now, purpose.leafLife);
+            ChainAndKey next = authority.issue(names, now, purpose.leafLife);
             return new StoredCertificates(before.authorities(), before.authorityKey(), next.chain(), next.key());
         }
         return before;
@@ -78,7 +78,7 @@ public final class CertificateRenewal {
 
     private static StoredCertificates create(Purpose purpose, List<String> names, Instant now) {
         CertificateAuthority authority = CertificateAuthority.create(purpose.text, now);
-        Pair leaf = authority.issue(names, now, purpose.leafLife);
+        ChainAndKey leaf = authority.issue(names, now, purpose.leafLife);
         return new StoredCertificates(
                 Pem.write(authority.certificate()), Pem.write(authority.key()), leaf.chain(), leaf.key());
     }

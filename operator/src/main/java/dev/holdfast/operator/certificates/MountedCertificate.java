@@ -35,12 +35,12 @@ public final class MountedCertificate extends ServingCertificate {
     private final Path directory;
     private final String name;
     private final InstantSource clock;
-    private final Consumer<Pair> server;
+    private final Consumer<ChainAndKey> server;
     private volatile @Nullable Mounted served;
     private volatile String fault = "the operator has not read it yet";
     private String logged = "";
 
-    private record Mounted(Pair pair, Instant from, Instant until) {}
+    private record Mounted(ChainAndKey pair, Instant from, Instant until) {}
 
     /**
      * Reads nothing before {@link #start}.
@@ -49,7 +49,7 @@ public final class MountedCertificate extends ServingCertificate {
      * @param name the DNS name by which the API server calls the webhook
      * @param server receives each new certificate, on a thread that may block
      */
-    public MountedCertificate(Path directory, String name, InstantSource clock, Consumer<Pair> server) {
+    public MountedCertificate(Path directory, String name, InstantSource clock, Consumer<ChainAndKey> server) {
         this.directory = directory;
         this.name = name;
         this.clock = clock;
@@ -132,7 +132,8 @@ public final class MountedCertificate extends ServingCertificate {
         if (now.isAfter(until)) {
             throw new GeneralSecurityException("the certificate expired at " + until);
         }
-        Pair pair = new Pair(chain.stream().map(Pem::write).collect(Collectors.joining()), Pem.write(key));
+        ChainAndKey pair =
+                new ChainAndKey(chain.stream().map(Pem::write).collect(Collectors.joining()), Pem.write(key));
         return new Mounted(pair, leaf.getNotBefore().toInstant(), until);
     }
 

@@ -62,12 +62,12 @@ public abstract sealed class ServingCertificate implements AutoCloseable
      * @param chain PEM
      * @param key PEM, PKCS #8
      */
-    public record Pair(String chain, String key) {
+    public record ChainAndKey(String chain, String key) {
 
         /** Keeps the key out of logs. */
         @Override
         public String toString() {
-            return "Pair[chain and key]";
+            return "ChainAndKey[hidden]";
         }
     }
 }

@@ -1,6 +1,6 @@
 package dev.holdfast.operator.certificates;
 
-import dev.holdfast.operator.certificates.ServingCertificate.Pair;
+import dev.holdfast.operator.certificates.ServingCertificate.ChainAndKey;
 import java.security.GeneralSecurityException;
 import java.security.cert.CertificateException;
 import java.security.cert.X509Certificate;
@@ -31,8 +31,8 @@ public record StoredCertificates(String authorities, String authorityKey, String
         return Map.of(AUTHORITIES, authorities, AUTHORITY_KEY, authorityKey, LEAF, leaf, LEAF_KEY, leafKey);
     }
 
-    Pair server() {
-        return new Pair(leaf, leafKey);
+    ChainAndKey server() {
+        return new ChainAndKey(leaf, leafKey);
     }
 
     StoredCertificates trusting(String former) {

@@ -43,8 +43,8 @@ public final class WebhookCertificate extends ServingCertificate {
     private final KubernetesClient client;
     private final Place place;
     private final InstantSource clock;
-    private final Consumer<Pair> server;
-    private volatile @Nullable Pair served;
+    private final Consumer<ChainAndKey> server;
+    private volatile @Nullable ChainAndKey served;
 
     /**
      * The objects of the webhook.
@@ -65,7 +65,7 @@ public final class WebhookCertificate extends ServingCertificate {
     }
 
     /** @param server receives each new certificate, on a thread that may block */
-    public WebhookCertificate(KubernetesClient client, Place place, InstantSource clock, Consumer<Pair> server) {
+    public WebhookCertificate(KubernetesClient client, Place place, InstantSource clock, Consumer<ChainAndKey> server) {
         this.client = client;
         this.place = place;
         this.clock = clock;
@@ -86,7 +86,7 @@ public final class WebhookCertificate extends ServingCertificate {
         boolean published = configuration
                 .filter(found -> publish(found, current.authorities()))
                 .isPresent();
-        Pair certificate = current.server();
+        ChainAndKey certificate = current.server();
         if (!certificate.equals(served)) {
             server.accept(certificate);
             served = certificate;

@@ -1,6 +1,6 @@
 /**
- * Bounds what callers can make the operator's ports keep, because every pod can reach them. {@code Port} has the limits
- * and decides who gives way, {@code Connection} knows what one connection keeps, and {@code Exchange} is a request with
+ * Bounds what callers can make the operator's ports keep, because every pod can reach them. {@code HttpPort} has the limits
+ * and decides who gives way, {@code PortConnection} knows what one connection keeps, and {@code Exchange} is a request with
  * its answer.
  */
 @NullMarked

@@ -37,8 +37,9 @@ final class ExternalLogin {
     }
 
     /** Without white space around user and password, as sidecars read them. {@code echo} adds a line break. */
-    Nodes.Credentials credentials() {
-        return new Nodes.Credentials(value(USERNAME).strip(), value(PASSWORD).strip(), value(NodeFiles.AUTHORITIES));
+    NodeClient.Credentials credentials() {
+        return new NodeClient.Credentials(
+                value(USERNAME).strip(), value(PASSWORD).strip(), value(NodeFiles.AUTHORITIES));
     }
 
     private String value(String key) {

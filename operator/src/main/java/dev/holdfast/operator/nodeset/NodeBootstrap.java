@@ -26,11 +26,11 @@ import java.util.stream.Stream;
 public final class NodeBootstrap {
 
     private final KubernetesClient client;
-    private final Nodes nodes;
+    private final NodeClient nodes;
     private final Clock wallClock;
     private final EventRecorder events;
 
-    NodeBootstrap(KubernetesClient client, Nodes nodes, Clock wallClock, EventRecorder events) {
+    NodeBootstrap(KubernetesClient client, NodeClient nodes, Clock wallClock, EventRecorder events) {
         this.client = client;
         this.nodes = nodes;
         this.wallClock = wallClock;
@@ -43,7 +43,7 @@ public final class NodeBootstrap {
     }
 
     /** Admits the nodes if that is allowed. Returns how far the bootstrap has come. */
-    Progress admit(RedisNodeSet cached, Nodes.Credentials credentials, ApplyErrors errors) {
+    Progress admit(RedisNodeSet cached, NodeClient.Credentials credentials, ApplyErrors errors) {
         Optional<Progress> known = Progress.recorded(cached);
         if (known.filter(Progress::isOver).isPresent()) {
             return known.orElseThrow();
@@ -71,7 +71,7 @@ public final class NodeBootstrap {
                 .orElseGet(() -> Progress.leftToSidecars("external nodes vote after their quarantine"));
     }
 
-    private Progress admitOnce(RedisNodeSet cached, Nodes.Credentials credentials) {
+    private Progress admitOnce(RedisNodeSet cached, NodeClient.Credentials credentials) {
         // Read the set from the API server, because the cache may not show a recent record yet.
         RedisNodeSet set = client.resource(cached).get();
         if (set == null

@@ -133,8 +133,8 @@ public record NodeFiles(String password, List<NodeUser> users, String functions,
     }
 
     /** What the operator logs in with. */
-    public Nodes.Credentials credentials() {
-        return new Nodes.Credentials(
+    public NodeClient.Credentials credentials() {
+        return new NodeClient.Credentials(
                 OPERATOR, password, tls.map(Tls::authorities).orElse(""));
     }
 

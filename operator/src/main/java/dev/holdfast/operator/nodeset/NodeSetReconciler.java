@@ -82,7 +82,7 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
     private static final Duration LOOK_WHEN_STARTING = Duration.ofSeconds(1);
 
     private final KubernetesClient client;
-    private final Nodes nodes;
+    private final NodeClient nodes;
     private final Function<Tenants.Sources, Tenants.Directory> openDirectory;
     private final Clock wallClock;
     private final Settings settings;
@@ -113,7 +113,7 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
      */
     public NodeSetReconciler(
             KubernetesClient client,
-            Nodes nodes,
+            NodeClient nodes,
             Function<Tenants.Sources, Tenants.Directory> openDirectory,
             Clock wallClock,
             Settings settings) {
@@ -236,7 +236,7 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
     /** Inspects external nodes, which the operator does not run. */
     private NodeSetStatus watch(RedisNodeSet set, Tenants tenants) {
         ExternalLogin login = ExternalLogin.of(set, Objects.requireNonNull(store));
-        Nodes.Credentials credentials = login.credentials();
+        NodeClient.Credentials credentials = login.credentials();
         Progress admitted = NodeBootstrap.external(set);
         List<Node> seen =
                 nodes.inspect(set, credentials).stream().map(login::explain).toList();
@@ -346,7 +346,8 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
         return tenants.addVotes(seen, ready);
     }
 
-    private void watchQuarantine(RedisNodeSet set, Tenants tenants, List<Node> seen, Nodes.Credentials credentials) {
+    private void watchQuarantine(
+            RedisNodeSet set, Tenants tenants, List<Node> seen, NodeClient.Credentials credentials) {
         Set<String> uids = new HashSet<>(tenants.withoutAllVotes());
         if (seen.stream().anyMatch(node -> node.state() == State.Quarantined)) {
             uids.add(set.getMetadata().getUid());

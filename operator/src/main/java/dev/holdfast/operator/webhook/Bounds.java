@@ -16,10 +16,16 @@ import java.util.stream.Stream;
  * @param defaultLimit what the API server gives a container without a limit
  * @param source the LimitRanges in words
  */
-record Bounds(Resource resource, long min, long max, Optional<Long> ratio, Optional<Long> defaultLimit, String source) {
+record Bounds(
+        ComputeResource resource,
+        long min,
+        long max,
+        Optional<Long> ratio,
+        Optional<Long> defaultLimit,
+        String source) {
     private static final long ONE = 1000;
 
-    static Bounds of(Resource resource, List<LimitRange> ranges) {
+    static Bounds of(ComputeResource resource, List<LimitRange> ranges) {
         List<LimitRangeItem> items = ranges.stream().flatMap(Bounds::items).toList();
         String names = ranges.stream()
                 .filter(range -> items(range).findAny().isPresent())
@@ -28,7 +34,7 @@ record Bounds(Resource resource, long min, long max, Optional<Long> ratio, Optio
         return new Bounds(
                 resource,
                 amounts(items, item -> resource.in(item.getMin())).max().orElse(0),
-                least(items, item -> resource.in(item.getMax())).orElse(Resource.ENDLESS),
+                least(items, item -> resource.in(item.getMax())).orElse(ComputeResource.ENDLESS),
                 least(items, item -> resource.ratioIn(item.getMaxLimitRequestRatio()))
                         .map(ratio -> Math.max(ONE, ratio)),
                 least(items, item -> resource.in(item.getDefault()).or(() -> resource.in(item.getMax()))),
@@ -71,9 +77,9 @@ record Bounds(Resource resource, long min, long max, Optional<Long> ratio, Optio
     /** The greatest limit that the ratio allows with this request. */
     long greatestLimit(long request) {
         if (ratio.isEmpty()) {
-            return Resource.ENDLESS;
+            return ComputeResource.ENDLESS;
         }
-        long limit = Math.min(Resource.ENDLESS, (long) ((double) request * (double) ratio.get() / ONE));
+        long limit = Math.min(ComputeResource.ENDLESS, (long) ((double) request * (double) ratio.get() / ONE));
         return Math.max(request, allowsRatio(request, limit) ? limit : limit - 1);
     }
 }

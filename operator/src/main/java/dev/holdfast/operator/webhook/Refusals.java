@@ -198,7 +198,7 @@ final class Refusals {
 
     // What the pod needs in its namespace.
 
-    static Refusal tooNarrow(Bounds bounds, Resource resource) {
+    static Refusal tooNarrow(Bounds bounds, ComputeResource resource) {
         return new Refusal(
                 Reason.BAD_RESOURCES,
                 bounds.source() + " allows a container at most " + resource.format(bounds.max()) + " of " + resource.key

@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class SidecarResources {
     private final PodSpec pod;
-    private final Resource resource;
+    private final ComputeResource resource;
     private final Bounds bounds;
     private final ResourceRequirements configured;
     private final Optional<Asked> askedRequest;
@@ -37,7 +37,7 @@ final class SidecarResources {
     /** @param configured the chart's values */
     static ResourceRequirements of(Pod pod, ResourceRequirements configured, List<LimitRange> ranges) throws Refusal {
         ResourceRequirementsBuilder chosen = new ResourceRequirementsBuilder(configured);
-        for (Resource resource : Resource.values()) {
+        for (ComputeResource resource : ComputeResource.values()) {
             new SidecarResources(pod, Bounds.of(resource, ranges), configured).choose(chosen);
         }
         return chosen.build();
@@ -48,7 +48,7 @@ final class SidecarResources {
             return Optional.empty();
         }
         Setting setting = annotation.get();
-        Resource resource = bounds.resource();
+        ComputeResource resource = bounds.resource();
         String example = "; write for example " + resource.format(resource.usualLimit);
         long amount = resource.parse(setting.text())
                 .orElseThrow(() -> Refusals.badResources(setting, "which is no quantity of " + resource.key + example));
@@ -143,7 +143,7 @@ final class SidecarResources {
     private long roomInPod() {
         Optional<Long> whole = requestIn(pod.getResources());
         if (whole.isEmpty()) {
-            return Resource.ENDLESS;
+            return ComputeResource.ENDLESS;
         }
         long always = 0;
         long most = pod.getContainers().stream().mapToLong(this::requestOf).sum();

@@ -1,8 +1,8 @@
 package dev.holdfast.operator.webhook;
 
 import dev.holdfast.operator.http.Exchange;
-import dev.holdfast.operator.http.Port;
-import dev.holdfast.operator.http.Port.Limits;
+import dev.holdfast.operator.http.HttpPort;
+import dev.holdfast.operator.http.HttpPort.Limits;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
@@ -71,7 +71,7 @@ public final class WebhookServer implements AutoCloseable {
     public synchronized void present(String chain, String key) {
         tls = tls(chain, key);
         if (server == null) {
-            server = await(Port.withTls(vertx, "webhook", limits, this::engine, this::answer)
+            server = await(HttpPort.withTls(vertx, "webhook", limits, this::engine, this::answer)
                     .listen(port));
             log.atInfo().addKeyValue("port", port()).log("webhook listens");
         }

@@ -1,7 +1,7 @@
 package dev.holdfast.operator.certificates;
 
 import dev.holdfast.operator.certificates.CertificateRenewal.Purpose;
-import dev.holdfast.operator.certificates.ServingCertificate.Pair;
+import dev.holdfast.operator.certificates.ServingCertificate.ChainAndKey;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -23,12 +23,12 @@ public final class IssuedCertificates {
         return stored.authorities();
     }
 
-    public Pair first() {
+    public ChainAndKey first() {
         return stored.server();
     }
 
     /** Another leaf of the same CA. */
-    public Pair renewed() {
+    public ChainAndKey renewed() {
         return current(stored.texts(), Instant.now()).server();
     }
 }

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.holdfast.operator.certificates.OtherAuthority.Leaf;
 import dev.holdfast.operator.certificates.OtherAuthority.Spec;
-import dev.holdfast.operator.certificates.ServingCertificate.Pair;
+import dev.holdfast.operator.certificates.ServingCertificate.ChainAndKey;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -29,7 +29,7 @@ class MountedCertificateTest {
 
     private final Instant start = Instant.now();
     private final AtomicReference<Instant> now = new AtomicReference<>(start);
-    private final List<Pair> pairs = new ArrayList<>();
+    private final List<ChainAndKey> pairs = new ArrayList<>();
     private OtherAuthority authority;
     private MountedSecret secret;
     private MountedCertificate certificate;
@@ -45,8 +45,8 @@ class MountedCertificateTest {
         return authority.issue(Spec.of(NAME));
     }
 
-    private static Pair served(Leaf leaf) {
-        return new Pair(leaf.chain(), leaf.pem());
+    private static ChainAndKey served(Leaf leaf) {
+        return new ChainAndKey(leaf.chain(), leaf.pem());
     }
 
     @Test

@@ -5,7 +5,7 @@ import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.operator.RealApiServer;
 import dev.holdfast.operator.certificates.CertificateRenewal.Purpose;
-import dev.holdfast.operator.certificates.ServingCertificate.Pair;
+import dev.holdfast.operator.certificates.ServingCertificate.ChainAndKey;
 import dev.holdfast.operator.certificates.WebhookCertificate.Place;
 import io.fabric8.kubernetes.api.model.Secret;
 import io.fabric8.kubernetes.api.model.SecretBuilder;
@@ -297,10 +297,10 @@ class WebhookCertificateTest {
     }
 
     private final class Replica {
-        final List<Pair> pairs = Collections.synchronizedList(new ArrayList<>());
+        final List<ChainAndKey> pairs = Collections.synchronizedList(new ArrayList<>());
         final WebhookCertificate certificates = new WebhookCertificate(client, place, clock, pairs::add);
 
-        Pair served() {
+        ChainAndKey served() {
             return pairs.getLast();
         }
     }

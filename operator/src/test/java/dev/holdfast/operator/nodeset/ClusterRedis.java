@@ -49,13 +49,13 @@ public final class ClusterRedis implements AutoCloseable {
     }
 
     /** Finds the servers by the names of their Services. */
-    public RedisNodes nodes() {
-        return new RedisNodes(this::endpoint);
+    public RedisNodeClient nodes() {
+        return new RedisNodeClient(this::endpoint);
     }
 
     /** The same for another process, from the files of {@link #writePorts}. */
-    public static RedisNodes nodes(Path folder) {
-        return new RedisNodes(address -> {
+    public static RedisNodeClient nodes(Path folder) {
+        return new RedisNodeClient(address -> {
             Path port = folder.resolve(address.substring(0, address.indexOf('.')));
             try {
                 return new Endpoint("localhost", Files.exists(port) ? Integer.parseInt(Files.readString(port)) : 1);

@@ -27,7 +27,7 @@ class ExternalLoginTest {
 
     private final RedisProcess server;
     private final RedisNodeSet set;
-    private final RedisNodes nodes = new RedisNodes();
+    private final RedisNodeClient nodes = new RedisNodeClient();
 
     ExternalLoginTest() throws IOException {
         server = RedisProcess.any("--requirepass", "right");

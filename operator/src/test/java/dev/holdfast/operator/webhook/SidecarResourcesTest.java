@@ -125,8 +125,8 @@ class SidecarResourcesTest {
                     + (random.nextBoolean() ? "." + random.nextInt(1000) : "")
                     + units.get(random.nextInt(units.size()));
             BigDecimal exact = new Quantity(text).getNumericalAmount();
-            for (Resource resource : Resource.values()) {
-                long amount = exact.movePointRight(resource == Resource.CPU ? 3 : 0)
+            for (ComputeResource resource : ComputeResource.values()) {
+                long amount = exact.movePointRight(resource == ComputeResource.CPU ? 3 : 0)
                         .setScale(0, RoundingMode.CEILING)
                         .longValueExact();
 
@@ -145,7 +145,7 @@ class SidecarResourcesTest {
                     .mapToObj(at -> letters.substring(at, at + 1))
                     .collect(Collectors.joining());
 
-            assertThat(Resource.CPU.parse(text).orElse(0L)).as(text).isBetween(0L, Resource.ENDLESS);
+            assertThat(ComputeResource.CPU.parse(text).orElse(0L)).as(text).isBetween(0L, ComputeResource.ENDLESS);
         }
     }
 

@@ -10,8 +10,8 @@ import static org.awaitility.Awaitility.await;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.holdfast.operator.certificates.IssuedCertificates;
-import dev.holdfast.operator.certificates.ServingCertificate.Pair;
-import dev.holdfast.operator.http.Port.Limits;
+import dev.holdfast.operator.certificates.ServingCertificate.ChainAndKey;
+import dev.holdfast.operator.http.HttpPort.Limits;
 import dev.holdfast.operator.webhook.AdmissionHandler.Lookup;
 import io.fabric8.kubernetes.api.model.HasMetadata;
 import io.vertx.core.Vertx;
@@ -52,7 +52,7 @@ class WebhookLimitsTest {
     private void listen(int connections, long bytes, Duration patience) throws Exception {
         AdmissionHandler handler = new AdmissionHandler(Scenario.SETTINGS, new HeldLookups(), (_, _) -> {}, NEVER);
         server = new WebhookServer(vertx, 0, handler, new Limits(connections, bytes, patience));
-        Pair certificate = certificates.first();
+        ChainAndKey certificate = certificates.first();
         server.present(certificate.chain(), certificate.key());
         apiServer = new SlowCallers(server.port(), certificates.authority(), "127.0.0.1");
         pod = new SlowCallers(server.port(), certificates.authority(), "127.0.0.2");

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.holdfast.operator.certificates.IssuedCertificates;
-import dev.holdfast.operator.certificates.ServingCertificate.Pair;
+import dev.holdfast.operator.certificates.ServingCertificate.ChainAndKey;
 import dev.holdfast.operator.webhook.AdmissionHandler.Lookup;
 import io.fabric8.kubernetes.api.model.HasMetadata;
 import io.vertx.core.Vertx;
@@ -300,7 +300,7 @@ class WebhookServerTest {
                 task -> Thread.ofPlatform().daemon().start(task));
     }
 
-    private void present(Pair certificate) {
+    private void present(ChainAndKey certificate) {
         server.present(certificate.chain(), certificate.key());
     }
 

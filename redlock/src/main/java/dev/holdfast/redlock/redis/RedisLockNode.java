@@ -73,9 +73,9 @@ final class RedisLockNode implements LockNode {
     // Only tasks use these fields.
     private final ArrayDeque<Pending> queued = new ArrayDeque<>();
     /** Calls that leave before all queued requests. These are subscriptions, and calls that are sent again. */
-    private final ArrayDeque<Call> urgent = new ArrayDeque<>(1);
+    private final ArrayDeque<NodeCall> urgent = new ArrayDeque<>(1);
 
-    private final ArrayDeque<Call> inFlight = new ArrayDeque<>();
+    private final ArrayDeque<NodeCall> inFlight = new ArrayDeque<>();
     private final Map<String, Channel> channels = new HashMap<>();
     private @Nullable NodeConnection connection;
     private @Nullable Marker marker;
@@ -208,7 +208,7 @@ final class RedisLockNode implements LockNode {
     private void begin(NodeConnection fresh, Optional<Marker> admitted) {
         connection = fresh;
         marker = admitted.orElse(null);
-        channels.keySet().forEach(name -> urgent.add(new Call(Command.SUBSCRIBE, name)));
+        channels.keySet().forEach(name -> urgent.add(new NodeCall(Command.SUBSCRIBE, name)));
         deliver(changed);
         write();
     }
@@ -270,14 +270,14 @@ final class RedisLockNode implements LockNode {
     private void write() {
         while (connection != null
                 && ((!urgent.isEmpty() && inFlight.size() < MOST) || (!queued.isEmpty() && inFlight.size() < FEW))) {
-            Call call = urgent.isEmpty() ? nextCall() : urgent.remove();
+            NodeCall call = urgent.isEmpty() ? nextCall() : urgent.remove();
             if (call != null) {
                 write(connection, call);
             }
         }
     }
 
-    private void write(NodeConnection to, Call call) {
+    private void write(NodeConnection to, NodeCall call) {
         if (inFlight.isEmpty()) {
             silentSince = environment.now();
         }
@@ -297,7 +297,7 @@ final class RedisLockNode implements LockNode {
     }
 
     /** As many queued requests as one call can carry; null if the node has no vote on them. */
-    private @Nullable Call nextCall() {
+    private @Nullable NodeCall nextCall() {
         List<Pending> requests = new ArrayList<>(Math.min(queued.size(), MOST));
         Pending first = queued.remove();
         requests.add(first);
@@ -312,7 +312,7 @@ final class RedisLockNode implements LockNode {
                 return null;
             }
         }
-        return new Call(requests, marker);
+        return new NodeCall(requests, marker);
     }
 
     /** Handles something that the node sent. An exception counts as the node's fault. */
@@ -337,7 +337,7 @@ final class RedisLockNode implements LockNode {
     }
 
     private void onAnswer(Object answer) {
-        Call call = inFlight.peek();
+        NodeCall call = inFlight.peek();
         if (call == null) {
             throw new IllegalStateException("it sent a reply without a request");
         }
@@ -361,7 +361,7 @@ final class RedisLockNode implements LockNode {
         inFlight.remove();
     }
 
-    private void onReplies(Call call, Object answer) {
+    private void onReplies(NodeCall call, Object answer) {
         Object answers = answer;
         Optional<Voter> voter = Optional.empty();
         if (set.external() && call.isOnLocks() && call.marker != null && answer instanceof List<?> vote) {
@@ -392,7 +392,7 @@ final class RedisLockNode implements LockNode {
             }
         }
         if (!possible.isEmpty()) {
-            Call call = new Call(possible, of);
+            NodeCall call = new NodeCall(possible, of);
             call.full = true;
             urgent.add(call);
         }
@@ -501,7 +501,7 @@ final class RedisLockNode implements LockNode {
 
     private void subscribe(Command command, String name) {
         if (connection != null) {
-            urgent.add(new Call(command, name));
+            urgent.add(new NodeCall(command, name));
         }
     }
 
@@ -510,7 +510,7 @@ final class RedisLockNode implements LockNode {
         String name = Replies.text(message, 1);
         Channel channel = channels.get(name);
         if (!kind.equals("message")) {
-            Call call = inFlight.peek();
+            NodeCall call = inFlight.peek();
             if (call == null || !name.equals(call.channel)) {
                 throw new IllegalStateException("it confirms a subscription that it was not asked for");
             }
@@ -554,7 +554,7 @@ final class RedisLockNode implements LockNode {
      * One command with one answer. Carries several requests on locks, one request on the node itself, or a
      * subscription.
      */
-    private static final class Call {
+    private static final class NodeCall {
         private final List<Pending> requests;
         private final @Nullable Marker marker;
         private final @Nullable Command command;
@@ -562,14 +562,14 @@ final class RedisLockNode implements LockNode {
         private boolean whole;
         private boolean full;
 
-        Call(List<Pending> requests, @Nullable Marker marker) {
+        NodeCall(List<Pending> requests, @Nullable Marker marker) {
             this.requests = requests;
             this.marker = marker;
             this.command = null;
             this.channel = null;
         }
 
-        Call(Command command, String channel) {
+        NodeCall(Command command, String channel) {
             this.requests = List.of();
             this.marker = null;
             this.command = command;

@@ -230,11 +230,11 @@ public final class SharedNodes {
 
     /** Work on one node. Any exception means that the node cannot be used now. */
     @FunctionalInterface
-    private interface Work<T> {
+    private interface OnNode<T> {
         T on(int node, NodeConnection connection);
     }
 
-    private <T> List<Outcome<T>> onEach(Work<T> work) {
+    private <T> List<Outcome<T>> onEach(OnNode<T> work) {
         List<Callable<Outcome<T>>> calls = IntStream.range(0, nodes.nodes().size())
                 .<Callable<Outcome<T>>>mapToObj(node -> () -> on(node, work))
                 .toList();
@@ -253,7 +253,7 @@ public final class SharedNodes {
         }
     }
 
-    private <T> Outcome<T> on(int node, Work<T> work) {
+    private <T> Outcome<T> on(int node, OnNode<T> work) {
         NodeConnection connection;
         try {
             connection = NodeConnection.open(nodes.nodes().get(node), nodes.security());

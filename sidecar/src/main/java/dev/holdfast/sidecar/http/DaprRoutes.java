@@ -6,7 +6,7 @@ import dev.holdfast.redlock.Redlock.Inspection;
 import dev.holdfast.sidecar.mutex.Caller;
 import dev.holdfast.sidecar.mutex.Key;
 import dev.holdfast.sidecar.mutex.KeyLease;
-import dev.holdfast.sidecar.mutex.KeyLease.Release;
+import dev.holdfast.sidecar.mutex.KeyLease.ReleaseResult;
 import dev.holdfast.sidecar.mutex.Mutex;
 import dev.holdfast.sidecar.mutex.Mutex.Outcome;
 import dev.holdfast.sidecar.mutex.Mutex.Terms;
@@ -129,7 +129,7 @@ final class DaprRoutes {
         CompletableFuture<Integer> status = mine == null
                 ? mutex.inspect(wanted.key()).thenApply(DaprRoutes::ofAnother)
                 : mine.release(Optional.empty())
-                        .thenApply(release -> release == Release.NOT_HELD ? NOT_FOUND : SUCCESS);
+                        .thenApply(release -> release == ReleaseResult.NOT_HELD ? NOT_FOUND : SUCCESS);
         call.when(status, known -> call.answer(200, new JsonObject().put("status", known)));
     }
 

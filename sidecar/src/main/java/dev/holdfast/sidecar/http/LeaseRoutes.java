@@ -5,7 +5,7 @@ import dev.holdfast.redlock.LeaseTiming;
 import dev.holdfast.sidecar.http.EventStream.State;
 import dev.holdfast.sidecar.mutex.KeyLease;
 import dev.holdfast.sidecar.mutex.KeyLease.Ending;
-import dev.holdfast.sidecar.mutex.KeyLease.Release;
+import dev.holdfast.sidecar.mutex.KeyLease.ReleaseResult;
 import dev.holdfast.sidecar.mutex.Leases;
 import io.vertx.core.json.JsonObject;
 import java.time.Duration;
@@ -58,9 +58,9 @@ final class LeaseRoutes {
         Optional<Duration> keepFor =
                 Input.ofQuery(call, "keepFor").duration("keepFor", SHORTEST_KEPT, KeyLease.LONGEST_KEPT);
         call.when(lease.release(keepFor), release -> {
-            if (release == Release.NOT_HELD) {
+            if (release == ReleaseResult.NOT_HELD) {
                 call.refuse(gone(lease.ending()));
-            } else if (release == Release.UNCONFIRMED && keepFor.isPresent()) {
+            } else if (release == ReleaseResult.UNCONFIRMED && keepFor.isPresent()) {
                 call.refuse(Problem.unavailable("the key is released, but too few Redis nodes have confirmed keepFor;"
                         + " another caller may acquire the key when its lease has expired"));
             } else {

@@ -5,7 +5,7 @@ import dev.holdfast.redlock.Acquisition.Holder;
 import dev.holdfast.redlock.Contender;
 import dev.holdfast.redlock.Redlock.Inspection;
 import dev.holdfast.redlock.Tick;
-import dev.holdfast.sidecar.http.Requests.Request;
+import dev.holdfast.sidecar.http.Requests.Remembered;
 import dev.holdfast.sidecar.mutex.Caller;
 import dev.holdfast.sidecar.mutex.Key;
 import dev.holdfast.sidecar.mutex.KeyLease;
@@ -134,7 +134,8 @@ final class MutexRoutes {
     }
 
     private void acquire(Call call, Mutex mutex, Key key, Terms terms, Optional<Digest> id, Tick asked) {
-        Request earlier = id.flatMap(known -> requests.find(known, mutex.now())).orElse(null);
+        Remembered earlier =
+                id.flatMap(known -> requests.find(known, mutex.now())).orElse(null);
         if (earlier != null) {
             repeat(call, mutex, key, terms, id.orElseThrow(), earlier, asked);
             return;
@@ -151,7 +152,7 @@ final class MutexRoutes {
     }
 
     /** Answers a request whose id was sent before. */
-    private void repeat(Call call, Mutex mutex, Key key, Terms terms, Digest id, Request earlier, Tick asked) {
+    private void repeat(Call call, Mutex mutex, Key key, Terms terms, Digest id, Remembered earlier, Tick asked) {
         CompletableFuture<Outcome> outcome = earlier.outcome();
         if (!earlier.terms().equals(terms)) {
             call.refuse(new Problem(409, "Conflict", "this requestId was sent with other terms; use another one"));

@@ -26,7 +26,7 @@ final class Requests {
     private static final Pattern ID = Pattern.compile("[A-Za-z0-9_-]{1,64}");
 
     /** The limit of keys bounds these. */
-    private final Map<Digest, Request> current = new HashMap<>();
+    private final Map<Digest, Remembered> current = new HashMap<>();
 
     /** The oldest first. */
     private final SequencedMap<Digest, Ended> ended = new LinkedHashMap<>();
@@ -41,18 +41,18 @@ final class Requests {
     }
 
     /** The earlier request with this id, if it is still remembered. */
-    synchronized Optional<Request> find(Digest id, Tick now) {
-        Request request = current.get(id);
+    synchronized Optional<Remembered> find(Digest id, Tick now) {
+        Remembered request = current.get(id);
         if (request != null) {
             return Optional.of(request);
         }
         return Optional.ofNullable(ended.get(id))
                 .filter(it -> !it.isOver(now))
-                .map(it -> new Request(it.terms(), null));
+                .map(it -> new Remembered(it.terms(), null));
     }
 
     void remember(Digest id, Terms terms, CompletableFuture<Outcome> outcome, Supplier<Tick> clock) {
-        Request request = new Request(terms, outcome);
+        Remembered request = new Remembered(terms, outcome);
         synchronized (this) {
             ended.remove(id);
             current.put(id, request);
@@ -73,7 +73,7 @@ final class Requests {
     }
 
     /** Returns false if the request has been forgotten. */
-    private synchronized boolean end(Digest id, Request request, Ended end) {
+    private synchronized boolean end(Digest id, Remembered request, Ended end) {
         if (!current.remove(id, request)) {
             return false;
         }
@@ -86,7 +86,7 @@ final class Requests {
     }
 
     /** Forgets a request of whose outcome no caller knows, so that it can be sent again. */
-    synchronized void forget(Digest id, Request request) {
+    synchronized void forget(Digest id, Remembered request) {
         current.remove(id, request);
     }
 
@@ -95,7 +95,7 @@ final class Requests {
     }
 
     /** @param outcome null when its lease has ended, because a lease takes much more memory than this */
-    record Request(Terms terms, @Nullable CompletableFuture<Outcome> outcome) {}
+    record Remembered(Terms terms, @Nullable CompletableFuture<Outcome> outcome) {}
 
     private record Ended(Terms terms, Tick at) {
 

@@ -44,15 +44,15 @@ public final class WorkGuard {
     private boolean hasBegun;
 
     private boolean isStopping;
-    private @Nullable Refusal end;
-    private Optional<Refusal> reported = Optional.empty();
+    private @Nullable FailedProbe end;
+    private Optional<FailedProbe> reported = Optional.empty();
 
     /**
      * Why the containers may not go on.
      *
      * @param isFinal whether all later probes fail too
      */
-    record Refusal(String reason, boolean isFinal) {}
+    record FailedProbe(String reason, boolean isFinal) {}
 
     WorkGuard(List<Election> elections, Duration stopWithin, Path terminationMessage) {
         this.elections = List.copyOf(elections);
@@ -89,8 +89,8 @@ public final class WorkGuard {
     }
 
     /** Answers a liveness probe. Empty if the containers may go on. */
-    synchronized Optional<Refusal> probe() {
-        Optional<Refusal> refusal = promise(stopWithin);
+    synchronized Optional<FailedProbe> probe() {
+        Optional<FailedProbe> refusal = promise(stopWithin);
         hasBegun |= refusal.isEmpty();
         if (!isStopping && !refusal.equals(reported)) {
             reported = refusal;
@@ -116,20 +116,20 @@ public final class WorkGuard {
     }
 
     /** Looks first, so that a refusal does not delay the hand-over of the other locks. */
-    private Optional<Refusal> promise(Duration time) {
+    private Optional<FailedProbe> promise(Duration time) {
         return refusal(Election::leadership).or(() -> refusal(election -> election.promise(time)));
     }
 
-    private Optional<Refusal> refusal(Function<Election, Leadership> state) {
+    private Optional<FailedProbe> refusal(Function<Election, Leadership> state) {
         if (end != null) {
             return Optional.of(end);
         }
         for (Election election : elections) {
             if (!(state.apply(election) instanceof Leadership.Leading leading) || leading.handingOver()) {
-                return Optional.of(new Refusal("this pod does not hold lock " + election.lock(), false));
+                return Optional.of(new FailedProbe("this pod does not hold lock " + election.lock(), false));
             }
             if (isShort(leading)) {
-                return Optional.of(new Refusal(
+                return Optional.of(new FailedProbe(
                         "lock " + election.lock() + " is certain for less than " + stopWithin.toSeconds()
                                 + "s: its renewals fail, or its maxHold is nearly over",
                         false));
@@ -155,7 +155,7 @@ public final class WorkGuard {
         if (!hasBegun || end != null) {
             return;
         }
-        end = new Refusal("lock " + election.lock() + ' ' + words(reason), true);
+        end = new FailedProbe("lock " + election.lock() + ' ' + words(reason), true);
         if (reason == Reason.STOPPED) {
             // The sidecar ends, usually because the work is done. That needs no explanation.
             isStopping = true;
@@ -178,7 +178,7 @@ public final class WorkGuard {
     }
 
     /** The kubelet's Event shows only the status code of a failed probe, so the reason goes into the pod's status. */
-    private void report(Optional<Refusal> refusal) {
+    private void report(Optional<FailedProbe> refusal) {
         refusal.ifPresentOrElse(
                 why -> log.atWarn()
                         .addKeyValue("reason", why.reason())

@@ -30,8 +30,8 @@ record Application(boolean hasEnded, boolean isDown, boolean isDelayed) {
      * @param date the answer's {@code Date} header; empty if it has none
      */
     static Application of(JsonObject pod, Optional<String> date) {
-        List<JsonObject> containers = Fields.list(pod, "status", "containerStatuses").stream()
-                .map(status -> Fields.at(status, "state"))
+        List<JsonObject> containers = JsonFields.list(pod, "status", "containerStatuses").stream()
+                .map(status -> JsonFields.at(status, "state"))
                 .toList();
         boolean hasTerminated =
                 !containers.isEmpty() && containers.stream().allMatch(state -> state.containsKey("terminated"));
@@ -50,8 +50,8 @@ record Application(boolean hasEnded, boolean isDown, boolean isDelayed) {
     }
 
     private static boolean endsInTime(JsonObject pod, Optional<String> date) {
-        Optional<Instant> deletion = Fields.time(Fields.at(pod, "metadata"), "deletionTimestamp");
-        return deletion.flatMap(end -> Fields.date(date).map(now -> end.isAfter(now.plus(CERTAIN))))
+        Optional<Instant> deletion = JsonFields.time(JsonFields.at(pod, "metadata"), "deletionTimestamp");
+        return deletion.flatMap(end -> JsonFields.date(date).map(now -> end.isAfter(now.plus(CERTAIN))))
                 .orElse(false);
     }
 }

@@ -24,13 +24,13 @@ public enum Containers {
 
     /** @param now the API server's time; empty if it is unknown */
     static Containers of(JsonObject pod, Optional<Instant> now) {
-        List<JsonObject> statuses = Fields.list(pod, "status", "containerStatuses");
-        String policy = Fields.at(pod, "spec").getString("restartPolicy", "Always");
+        List<JsonObject> statuses = JsonFields.list(pod, "status", "containerStatuses");
+        String policy = JsonFields.at(pod, "spec").getString("restartPolicy", "Always");
         if (!statuses.isEmpty() && statuses.stream().allMatch(status -> staysDown(status, policy))) {
             return FINISHED;
         }
         List<JsonObject> running = statuses.stream()
-                .filter(status -> Fields.has(status, "state", "running"))
+                .filter(status -> JsonFields.has(status, "state", "running"))
                 .toList();
         if (running.isEmpty()) {
             return statuses.stream().anyMatch(Containers::fails) ? FAILING : WAITING;
@@ -39,29 +39,30 @@ public enum Containers {
             return WAITING;
         }
         boolean isNew = running.stream()
-                .anyMatch(status -> isBrief(Fields.time(Fields.at(status, "state", "running"), "startedAt"), now));
+                .anyMatch(status ->
+                        isBrief(JsonFields.time(JsonFields.at(status, "state", "running"), "startedAt"), now));
         return isNew ? NEW : STEADY;
     }
 
     private static boolean fails(JsonObject status) {
-        JsonObject last = Fields.at(status, "state", "terminated");
+        JsonObject last = JsonFields.at(status, "state", "terminated");
         // The kubelet restarts a container at once after its first crash.
         return last.isEmpty()
-                ? Application.isDown(Fields.at(status, "state"))
+                ? Application.isDown(JsonFields.at(status, "state"))
                 : status.getInteger("restartCount", 0) > 0
-                        && isBrief(Fields.time(last, "startedAt"), Fields.time(last, "finishedAt"));
+                        && isBrief(JsonFields.time(last, "startedAt"), JsonFields.time(last, "finishedAt"));
     }
 
     private static boolean staysDown(JsonObject status, String restartPolicy) {
         return switch (restartPolicy) {
-            case "Never" -> Fields.has(status, "state", "terminated");
+            case "Never" -> JsonFields.has(status, "state", "terminated");
             case "OnFailure" -> hasFinished(status);
             default -> false;
         };
     }
 
     private static boolean hasFinished(JsonObject status) {
-        return Fields.at(status, "state", "terminated").getInteger("exitCode", 1) == 0;
+        return JsonFields.at(status, "state", "terminated").getInteger("exitCode", 1) == 0;
     }
 
     private static boolean isBrief(Optional<Instant> from, Optional<Instant> until) {

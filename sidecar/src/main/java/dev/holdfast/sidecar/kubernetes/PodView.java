@@ -44,19 +44,19 @@ public record PodView(Containers containers, boolean isCreated, Fate fate, Strin
 
     /** @param date the answer's {@code Date} header; empty if it has none */
     static PodView of(JsonObject pod, Optional<String> date) {
-        List<JsonObject> statuses = Fields.list(pod, "status", "containerStatuses");
+        List<JsonObject> statuses = JsonFields.list(pod, "status", "containerStatuses");
         return new PodView(
-                Containers.of(pod, Fields.date(date)),
+                Containers.of(pod, JsonFields.date(date)),
                 statuses.stream().anyMatch(PodView::wasCreated),
                 fate(pod),
-                sidecar(Fields.list(pod, "spec", "initContainers")).getString("image", ""),
-                sidecar(Fields.list(pod, "status", "initContainerStatuses")).getInteger("restartCount", 0));
+                sidecar(JsonFields.list(pod, "spec", "initContainers")).getString("image", ""),
+                sidecar(JsonFields.list(pod, "status", "initContainerStatuses")).getInteger("restartCount", 0));
     }
 
     private static boolean wasCreated(JsonObject status) {
         return status.containsKey("containerID")
-                || !Fields.has(status, "state", "waiting")
-                || !Fields.at(status, "lastState").isEmpty();
+                || !JsonFields.has(status, "state", "waiting")
+                || !JsonFields.at(status, "lastState").isEmpty();
     }
 
     private static JsonObject sidecar(List<JsonObject> containers) {
@@ -67,16 +67,16 @@ public record PodView(Containers containers, boolean isCreated, Fate fate, Strin
     }
 
     private static Fate fate(JsonObject pod) {
-        JsonObject metadata = Fields.at(pod, "metadata");
+        JsonObject metadata = JsonFields.at(pod, "metadata");
         if (metadata.containsKey("deletionTimestamp")) {
             long grace = metadata.getLong("deletionGracePeriodSeconds", 0L);
-            boolean mayOverrun = Fields.list(pod, "spec", "containers").stream()
-                    .map(container -> Fields.at(container, "lifecycle", "preStop"))
+            boolean mayOverrun = JsonFields.list(pod, "spec", "containers").stream()
+                    .map(container -> JsonFields.at(container, "lifecycle", "preStop"))
                     .anyMatch(hook -> !hook.isEmpty()
-                            && Fields.at(hook, "sleep").getLong("seconds", grace) > grace - LEAST_SECONDS);
+                            && JsonFields.at(hook, "sleep").getLong("seconds", grace) > grace - LEAST_SECONDS);
             return grace < LEAST_SECONDS ? new Fate.Gone() : new Fate.Deleted(Duration.ofSeconds(grace), mayOverrun);
         }
-        boolean isDisrupted = Fields.list(pod, "status", "conditions").stream()
+        boolean isDisrupted = JsonFields.list(pod, "status", "conditions").stream()
                 .anyMatch(condition -> "DisruptionTarget".equals(condition.getString("type"))
                         && "True".equals(condition.getString("status")));
         return isDisrupted ? new Fate.Disrupted() : new Fate.Stays();

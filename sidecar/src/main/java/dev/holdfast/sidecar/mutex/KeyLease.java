@@ -215,7 +215,7 @@ public final class KeyLease {
      * @param keepFor how long the nodes refuse the key to all callers afterwards; absent: not at all
      * @return completes when a quorum of nodes has confirmed the release, or cannot
      */
-    public CompletableFuture<Release> release(Optional<Duration> keepFor) {
+    public CompletableFuture<ReleaseResult> release(Optional<Duration> keepFor) {
         return end(
                 Ending.RELEASED,
                 keepFor.isPresent(),
@@ -319,7 +319,7 @@ public final class KeyLease {
         lease.stopPromising().thenRun(() -> end(truly));
     }
 
-    CompletableFuture<Release> end(Ending why) {
+    CompletableFuture<ReleaseResult> end(Ending why) {
         Duration kept = why == Ending.STOPPED ? keptAfterStop() : Duration.ZERO;
         if (kept.toMillis() > 0) {
             return end(why, true, () -> lease.releaseAndKeep(kept));
@@ -338,12 +338,13 @@ public final class KeyLease {
     }
 
     /** @param isKept whether the release has a {@code keepFor} */
-    private CompletableFuture<Release> end(Ending why, boolean isKept, Supplier<CompletableFuture<Boolean>> release) {
+    private CompletableFuture<ReleaseResult> end(
+            Ending why, boolean isKept, Supplier<CompletableFuture<Boolean>> release) {
         boolean held;
         Ending truly;
         synchronized (this) {
             if (ending != null) {
-                return CompletableFuture.completedFuture(Release.NOT_HELD);
+                return CompletableFuture.completedFuture(ReleaseResult.NOT_HELD);
             }
             held = validFor().isPositive();
             boolean late = !held && (why == Ending.RELEASED || why == Ending.STOPPED);
@@ -361,8 +362,9 @@ public final class KeyLease {
         ended.complete(null);
         return notifyObservers()
                 .thenCompose(_ -> release.get())
-                .thenApply(isConfirmed ->
-                        !held ? Release.NOT_HELD : isConfirmed ? Release.CONFIRMED : Release.UNCONFIRMED);
+                .thenApply(isConfirmed -> !held
+                        ? ReleaseResult.NOT_HELD
+                        : isConfirmed ? ReleaseResult.CONFIRMED : ReleaseResult.UNCONFIRMED);
     }
 
     /** Applies the changed settings of the lock. */
@@ -437,7 +439,7 @@ public final class KeyLease {
     }
 
     /** What a release has achieved. */
-    public enum Release {
+    public enum ReleaseResult {
         /** A quorum of nodes has confirmed it. */
         CONFIRMED,
         /** Too few nodes answered. The key is free when its lease expires. */

@@ -11,7 +11,7 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /** A resource of the sidecar. Amounts of CPU are thousandths of a core, and amounts of memory are bytes. */
-enum Resource {
+enum ComputeResource {
     /** With less than the least limit, the sidecar's start comes near the minute that its startup probe allows. */
     CPU("cpu", PodContract.CPU_REQUEST_ANNOTATION, PodContract.CPU_LIMIT_ANNOTATION, 1, 50, 100, 16_000),
     /** An idle sidecar has 60 MiB, and one at all its limits 130 MiB. */
@@ -43,7 +43,7 @@ enum Resource {
     /** An annotation with more has the wrong unit. */
     final long most;
 
-    Resource(
+    ComputeResource(
             String key,
             String requestAnnotation,
             String limitAnnotation,

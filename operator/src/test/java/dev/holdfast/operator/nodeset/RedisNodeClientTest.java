@@ -14,7 +14,7 @@ import dev.holdfast.crds.RedisNodeSetStatus.Node;
 import dev.holdfast.crds.RedisNodeSetStatus.State;
 import dev.holdfast.operator.certificates.CertificateRenewal;
 import dev.holdfast.operator.certificates.CertificateRenewal.Purpose;
-import dev.holdfast.operator.nodeset.Nodes.Credentials;
+import dev.holdfast.operator.nodeset.NodeClient.Credentials;
 import dev.holdfast.redlock.redis.ExternalServers;
 import dev.holdfast.redlock.redis.Functions;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
@@ -55,7 +55,7 @@ import redis.clients.jedis.exceptions.JedisConnectionException;
 
 /** The operator's Redis configuration, users and certificates on real servers. */
 @Timeout(120)
-class RedisNodesTest {
+class RedisNodeClientTest {
 
     private static final Duration QUARANTINE = Duration.ofSeconds(1);
     private static final Duration SOON = Duration.ofSeconds(30);
@@ -92,8 +92,8 @@ class RedisNodesTest {
     }
 
     /** Reaches the node at its local address. */
-    private static RedisNodes reaching(ConfiguredRedis node) {
-        return new RedisNodes(_ -> new Endpoint("localhost", node.port()));
+    private static RedisNodeClient reaching(ConfiguredRedis node) {
+        return new RedisNodeClient(_ -> new Endpoint("localhost", node.port()));
     }
 
     /** The files that a node's pod mounts. */
@@ -135,7 +135,7 @@ class RedisNodesTest {
                 secrets.tls().map(NodeFiles.Tls::authorities).orElse(""));
     }
 
-    private static Node inspect(RedisNodes nodes, RedisNodeSet set, Credentials credentials) {
+    private static Node inspect(RedisNodeClient nodes, RedisNodeSet set, Credentials credentials) {
         return nodes.inspect(set, credentials).getFirst();
     }
 
@@ -147,7 +147,7 @@ class RedisNodesTest {
             NodeFiles secrets = secrets(set, tls);
             Credentials operator = secrets.credentials();
             try (ConfiguredRedis node = new ConfiguredRedis(server, files(set, secrets));
-                    RedisNodes nodes = reaching(node)) {
+                    RedisNodeClient nodes = reaching(node)) {
                 await().atMost(SOON)
                         .untilAsserted(() -> assertThat(
                                         nodes.inspect(set, operator).getFirst().state())
@@ -175,7 +175,7 @@ class RedisNodesTest {
         Credentials login = secrets.credentials();
         Map<String, byte[]> files = files(set, secrets);
         try (ConfiguredRedis node = new ConfiguredRedis(server, files);
-                RedisNodes nodes = reaching(node)) {
+                RedisNodeClient nodes = reaching(node)) {
             await().atMost(SOON).until(() -> nodes.admitFresh(set, login).isEmpty());
 
             node.replace(files);
@@ -191,7 +191,7 @@ class RedisNodesTest {
     @Test
     void externalNodesStartWithoutAnySidecarAndAMistakeIsNamed() throws Exception {
         try (ExternalServers servers = new ExternalServers(3, QUARANTINE);
-                RedisNodes nodes = new RedisNodes()) {
+                RedisNodeClient nodes = new RedisNodeClient()) {
             List<String> endpoints =
                     servers.set().nodes().stream().map(Endpoint::toString).toList();
             RedisNodeSet set = set(Tls.Off, Optional.of(new External(endpoints, null, Tls.Off)));
@@ -220,7 +220,7 @@ class RedisNodesTest {
         Credentials login = secrets.credentials();
         Set<String> uids = IntStream.range(0, 500).mapToObj(i -> "uid-" + i).collect(Collectors.toSet());
         try (ConfiguredRedis node = new ConfiguredRedis(server, files(set, secrets));
-                RedisNodes nodes = reaching(node)) {
+                RedisNodeClient nodes = reaching(node)) {
             await().atMost(SOON).pollInterval(QUARANTINE).until(() -> {
                 nodes.watchQuarantine(set, uids, login);
                 return nodes.shared(set, login, it -> it.voting(uids))
@@ -239,7 +239,7 @@ class RedisNodesTest {
         NodeFiles secrets = secrets(set, Tls.Off);
         Credentials login = secrets.credentials();
         try (ConfiguredRedis node = new ConfiguredRedis(server, files(set, secrets));
-                RedisNodes nodes = reaching(node)) {
+                RedisNodeClient nodes = reaching(node)) {
             await().atMost(SOON).until(() -> nodes.admitFresh(set, login).isEmpty());
 
             node.restart();
@@ -285,7 +285,7 @@ class RedisNodesTest {
     @CsvSource({"+OK, its answer is not from Redis", "$2000000000, its reply is too large for a Redis node"})
     void aServerThatIsNoRedisNodeIsUnreachableAndItsStatusSaysWhy(String answer, String reason) throws Exception {
         try (ServerSocket odd = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
-                RedisNodes nodes = new RedisNodes()) {
+                RedisNodeClient nodes = new RedisNodeClient()) {
             Thread.ofVirtual().start(() -> answerAll(odd, answer + "\r\n"));
             RedisNodeSet set =
                     set(Tls.Off, Optional.of(new External(List.of("localhost:" + odd.getLocalPort()), null, Tls.Off)));
@@ -313,7 +313,7 @@ class RedisNodesTest {
     /** Users can change the Secret of external nodes at any time, and its CA may have a megabyte. */
     @Test
     void oldCredentialsAreNotKeptInMemory() {
-        try (RedisNodes nodes = new RedisNodes()) {
+        try (RedisNodeClient nodes = new RedisNodeClient()) {
             RedisNodeSet set = set(Tls.On, Optional.of(new External(List.of("localhost:1"), "login", Tls.On)));
 
             WeakReference<String> replaced = useNodes(nodes, set, "a CA");
@@ -326,7 +326,7 @@ class RedisNodesTest {
         }
     }
 
-    private static WeakReference<String> useNodes(RedisNodes nodes, RedisNodeSet set, String text) {
+    private static WeakReference<String> useNodes(RedisNodeClient nodes, RedisNodeSet set, String text) {
         String authority = new String(text.toCharArray()); // Not the constant, which is never collected.
         Credentials credentials = new Credentials("", "", authority);
         nodes.inspect(set, credentials);
@@ -336,7 +336,7 @@ class RedisNodesTest {
 
     @Test
     void theReasonNamesABadSetting() {
-        try (RedisNodes nodes = new RedisNodes()) {
+        try (RedisNodeClient nodes = new RedisNodeClient()) {
             RedisNodeSet nowhere = set(Tls.Off, Optional.of(new External(List.of("no port"), null, Tls.Off)));
             assertThat(nodes.inspect(nowhere, Credentials.NONE).getFirst().reason())
                     .contains("no port");

@@ -10,9 +10,9 @@ import java.util.List;
 import java.util.Optional;
 
 /** Reads fields of the API server's answers, any of which may be absent. */
-final class Fields {
+final class JsonFields {
 
-    private Fields() {}
+    private JsonFields() {}
 
     /** The object at this path, or else an empty one. */
     static JsonObject at(JsonObject root, String... path) {

@@ -11,7 +11,7 @@ import dev.holdfast.redlock.redis.NodeSet.Security;
 import java.time.Duration;
 
 /** The engine as the sidecar uses it, with fencing tokens, checks of the validity, and automatic renewals. */
-final class Holdfast implements Contestant {
+final class HoldfastLibrary implements Contestant {
     private static final Duration LONGEST_LEASE = Duration.ofSeconds(60);
     private static final Duration FOREVER = Duration.ofHours(1);
 

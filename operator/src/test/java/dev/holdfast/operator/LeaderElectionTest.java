@@ -24,7 +24,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** The API server is overloaded, not ready, unreachable, or refuses this replica. */
-class LeadershipTest {
+class LeaderElectionTest {
 
     @TempDir
     private Path directory;
@@ -98,7 +98,7 @@ class LeadershipTest {
     void loopsThatFailStartAgainAfterAPause() throws Exception {
         answer = 404; // No replica has created the lease yet.
         AtomicInteger starts = new AtomicInteger();
-        Leadership leadership = new Leadership(client, "holdfast-system", "one", (_, election) -> {
+        LeaderElection leadership = new LeaderElection(client, "holdfast-system", "one", (_, election) -> {
             starts.incrementAndGet();
             election.getLeaderCallbacks().orElseThrow().onStopLeading(); // Running loops that close call this, too.
             throw new IllegalStateException("the API server refuses the cluster's node set");

@@ -8,7 +8,7 @@ import java.util.Optional;
 import java.util.Set;
 
 /** The options of the command line. An empty set means all. */
-record Options(
+record BenchmarkOptions(
         boolean quick,
         Set<String> rows,
         Set<String> contestants,
@@ -20,7 +20,7 @@ record Options(
               ROW    pair, callers, http, hand-over, waiters, take-over, application-dies or footprint
               NAME   as in the report, or the start of it""";
 
-    static Options parse(List<String> arguments) {
+    static BenchmarkOptions parse(List<String> arguments) {
         var words = new ArrayDeque<>(arguments);
         var quick = false;
         var rows = new HashSet<String>();
@@ -39,7 +39,7 @@ record Options(
             }
         }
         var home = Path.of(System.getProperty("holdfast.benchmarks.home", "."));
-        return new Options(quick, rows, contestants, redisServer, report, home);
+        return new BenchmarkOptions(quick, rows, contestants, redisServer, report, home);
     }
 
     private static String value(ArrayDeque<String> words) {

@@ -16,12 +16,12 @@ import java.util.List;
 import java.util.stream.Collectors;
 
 /** A sidecar in its own process, with one Mutex lock. */
-record Sidecar(Process process, int port, Path directory) implements AutoCloseable {
+record MeasuredSidecar(Process process, int port, Path directory) implements AutoCloseable {
     private static final String LOCK = "benchmark";
     private static final Duration START_WITHIN = Duration.ofSeconds(15);
 
     /** Starts a sidecar, and waits until it serves. */
-    static Sidecar start(Testbed testbed, String pod, Duration lease) throws IOException, InterruptedException {
+    static MeasuredSidecar start(Testbed testbed, String pod, Duration lease) throws IOException, InterruptedException {
         var directory = Files.createTempDirectory("holdfast-benchmark");
         var locks = Files.createDirectories(directory.resolve("locks"));
         Files.writeString(locks.resolve(LOCK + ".json"), configuration(testbed, lease));
@@ -39,7 +39,7 @@ record Sidecar(Process process, int port, Path directory) implements AutoCloseab
         builder.environment().put("HOLDFAST_HEALTH_PORT", Integer.toString(freePort()));
         var process = builder.start();
         testbed.killAtEnd(process);
-        var sidecar = new Sidecar(process, port, directory);
+        var sidecar = new MeasuredSidecar(process, port, directory);
         sidecar.awaitServing();
         return sidecar;
     }

@@ -11,7 +11,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.ThreadLocalRandom;
 
 /** Measures the time from a release until a waiter of another client has the lock. */
-record Handover(Contestants all) implements Row {
+record HandoverTimes(Contestants all) implements Row {
     private static final Duration LEASE = Duration.ofSeconds(10);
 
     @Override

@@ -16,16 +16,16 @@ import java.util.UUID;
 import redis.embedded.core.ExecutableProvider;
 
 /** Starts real Redis nodes (memory only) and an etcd member with a fresh data folder, on free loopback ports. */
-final class Servers {
+final class RedisServers {
     private static final int NODES = 3;
     private static final int SPARE = 2;
     private static final Duration START_WITHIN = Duration.ofSeconds(15);
 
     private final Path folder;
     private final Path redisServer;
-    private final Processes processes;
+    private final StartedProcesses processes;
 
-    Servers(Options options, Path folder, Processes processes) throws IOException {
+    RedisServers(BenchmarkOptions options, Path folder, StartedProcesses processes) throws IOException {
         this.folder = folder;
         this.processes = processes;
         var installed = options.redisServer().or(() -> Executables.find("redis-server"));
@@ -52,7 +52,7 @@ final class Servers {
         var testbed = new Testbed(
                 redisPorts, spareRedisPorts, etcdPort, UUID.randomUUID().toString(), processes);
         // Creates the node set once for all rows, because that needs nodes that were never used.
-        NodeSetAdmin.create(Holdfast.nodeSet(testbed));
+        NodeSetAdmin.create(HoldfastLibrary.nodeSet(testbed));
         return testbed;
     }
 

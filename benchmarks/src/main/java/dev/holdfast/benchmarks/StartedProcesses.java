@@ -3,11 +3,11 @@ package dev.holdfast.benchmarks;
 import java.util.concurrent.ConcurrentLinkedDeque;
 
 /** Child processes, which are killed at the end of the run, even if it fails or is interrupted. */
-final class Processes implements AutoCloseable {
+final class StartedProcesses implements AutoCloseable {
     private final ConcurrentLinkedDeque<Process> running = new ConcurrentLinkedDeque<>();
     private final Thread atExit = new Thread(this::kill);
 
-    Processes() {
+    StartedProcesses() {
         Runtime.getRuntime().addShutdownHook(atExit);
     }
 

@@ -4,13 +4,13 @@ import java.util.Optional;
 import org.springframework.core.env.Environment;
 
 /** The starter's properties. */
-final class Settings {
+final class StarterProperties {
 
     static final String URL = "holdfast.url";
     static final String LEADER = "holdfast.leader";
     static final String LOCK = "holdfast.lock";
 
-    private Settings() {}
+    private StarterProperties() {}
 
     /** Returns empty if the property is absent or blank, or if it is {@code false}, which switches its beans off. */
     static Optional<String> read(Environment environment, String property) {

@@ -20,7 +20,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.yaml.snakeyaml.Yaml;
 
-class ResourcesTest {
+class DeclaredResourcesTest {
     private static final String LOCK = """
         apiVersion: holdfast.dev/v1alpha1
         kind: DistributedLock
@@ -144,9 +144,11 @@ class ResourcesTest {
 
     @Test
     void exampleIsValid() throws Exception {
-        var resources = Resources.read(List.of(Path.of("..", "examples", "leader-election", "lock.yaml")));
+        var resources = DeclaredResources.read(List.of(Path.of("..", "examples", "leader-election", "lock.yaml")));
 
-        assertThat(resources.locks()).extracting(Resources.Lock::name).containsExactly("payments");
+        assertThat(resources.locks())
+                .extracting(DeclaredResources.DeclaredLock::name)
+                .containsExactly("payments");
     }
 
     /** The spec starts on line 6. In these values, "\n" is a line break. */
@@ -357,8 +359,8 @@ class ResourcesTest {
         Files.writeString(directory.resolve("b.YAML"), LOCK.replace("payments", "reports"));
         Files.writeString(directory.resolve("README.md"), "Locks: of: the shop");
 
-        assertThat(Resources.read(List.of(directory)).locks())
-                .extracting(Resources.Lock::name)
+        assertThat(DeclaredResources.read(List.of(directory)).locks())
+                .extracting(DeclaredResources.DeclaredLock::name)
                 .containsExactly("payments", "reports");
     }
 
@@ -369,15 +371,15 @@ class ResourcesTest {
 
     @Test
     void errorNamesAMissingFile() {
-        assertThatThrownBy(() -> Resources.read(List.of(directory.resolve("none.yaml"))))
+        assertThatThrownBy(() -> DeclaredResources.read(List.of(directory.resolve("none.yaml"))))
                 .hasMessageEndingWith("none.yaml: no such file; name an existing file with -f");
     }
 
-    private Resources read(String text) throws Usage, IOException {
+    private DeclaredResources read(String text) throws Usage, IOException {
         return read(text.getBytes(StandardCharsets.UTF_8));
     }
 
-    private Resources read(byte[] bytes) throws Usage, IOException {
-        return Resources.read(List.of(Files.write(directory.resolve("f.yaml"), bytes)));
+    private DeclaredResources read(byte[] bytes) throws Usage, IOException {
+        return DeclaredResources.read(List.of(Files.write(directory.resolve("f.yaml"), bytes)));
     }
 }

@@ -27,16 +27,16 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /** The locks and node sets that files declare, and the default node set if a lock uses it. */
-record Resources(List<NodeSet> nodeSets, List<Lock> locks) {
+record DeclaredResources(List<DeclaredNodeSet> nodeSets, List<DeclaredLock> locks) {
     private static final List<String> KINDS = List.of(DistributedLock.KIND, RedisNodeSet.KIND);
 
     /** kubectl writes the first kind, and the API server answers with the others. */
     private static final List<String> LISTS =
             List.of("List", DistributedLock.KIND + "List", RedisNodeSet.KIND + "List");
 
-    record NodeSet(String name, RedisNodeSetSpec spec) {}
+    record DeclaredNodeSet(String name, RedisNodeSetSpec spec) {}
 
-    record Lock(String name, String namespace, DistributedLockSpec spec, NodeSet nodeSet) {}
+    record DeclaredLock(String name, String namespace, DistributedLockSpec spec, DeclaredNodeSet nodeSet) {}
 
     private record Document(
             @Nullable String apiVersion,
@@ -70,7 +70,7 @@ record Resources(List<NodeSet> nodeSets, List<Lock> locks) {
         }
     }
 
-    Resources {
+    DeclaredResources {
         nodeSets = List.copyOf(nodeSets);
         locks = List.copyOf(locks);
     }
@@ -79,8 +79,8 @@ record Resources(List<NodeSet> nodeSets, List<Lock> locks) {
      * Reads the files, and stops at the first error. Skips resources of other APIs, such as a Deployment beside its
      * lock.
      */
-    static Resources read(List<Path> files) throws Usage {
-        var nodeSets = new LinkedHashMap<String, NodeSet>();
+    static DeclaredResources read(List<Path> files) throws Usage {
+        var nodeSets = new LinkedHashMap<String, DeclaredNodeSet>();
         var documentsOfLocks = new LinkedHashMap<Metadata, YamlDocument>();
         var names = new HashMap<String, Metadata>();
         for (var file : files) {
@@ -101,7 +101,7 @@ record Resources(List<NodeSet> nodeSets, List<Lock> locks) {
                 if (kind.equals(DistributedLock.KIND)) {
                     documentsOfLocks.put(metadata, document);
                 } else {
-                    nodeSets.put(metadata.name(), new NodeSet(metadata.name(), nodeSet(document)));
+                    nodeSets.put(metadata.name(), new DeclaredNodeSet(metadata.name(), nodeSet(document)));
                 }
             }
         }
@@ -110,21 +110,21 @@ record Resources(List<NodeSet> nodeSets, List<Lock> locks) {
             throw new Usage(place + " no DistributedLock; add one");
         }
         addStandIns(documentsOfLocks.values(), nodeSets);
-        var locks = new ArrayList<Lock>();
+        var locks = new ArrayList<DeclaredLock>();
         for (var entry : documentsOfLocks.entrySet()) {
             var spec = lock(entry.getValue());
             var nodeSet = nodeSetOf(spec, nodeSets, entry.getValue());
-            locks.add(new Lock(entry.getKey().name(), entry.getKey().namespace(), spec, nodeSet));
+            locks.add(new DeclaredLock(entry.getKey().name(), entry.getKey().namespace(), spec, nodeSet));
         }
-        return new Resources(List.copyOf(nodeSets.values()), locks);
+        return new DeclaredResources(List.copyOf(nodeSets.values()), locks);
     }
 
     /**
      * The same resources with a shorter quarantine, because the demo waits for a restarted node to vote again. Each
      * node set's {@code maxLeaseDuration} becomes the longest lease of its locks.
      */
-    Resources withShortQuarantine() {
-        var quick = new LinkedHashMap<NodeSet, NodeSet>();
+    DeclaredResources withShortQuarantine() {
+        var quick = new LinkedHashMap<DeclaredNodeSet, DeclaredNodeSet>();
         for (var set : nodeSets) {
             var longest = locks.stream()
                     .filter(lock -> lock.nodeSet().equals(set))
@@ -133,12 +133,13 @@ record Resources(List<NodeSet> nodeSets, List<Lock> locks) {
                     .orElse(set.spec().maxLeaseDuration());
             quick.put(
                     set,
-                    new NodeSet(set.name(), RedisNodeSetSpec.ofNodes(set.spec().nodes(), longest)));
+                    new DeclaredNodeSet(
+                            set.name(), RedisNodeSetSpec.ofNodes(set.spec().nodes(), longest)));
         }
-        return new Resources(
+        return new DeclaredResources(
                 List.copyOf(quick.values()),
                 locks.stream()
-                        .map(lock -> new Lock(
+                        .map(lock -> new DeclaredLock(
                                 lock.name(), lock.namespace(), lock.spec(), requireNonNull(quick.get(lock.nodeSet()))))
                         .toList());
     }
@@ -160,7 +161,8 @@ record Resources(List<NodeSet> nodeSets, List<Lock> locks) {
     }
 
     /** Adds a node set for exported locks whose own set stayed in the cluster. It allows the longest of their leases. */
-    private static void addStandIns(Collection<YamlDocument> locks, Map<String, NodeSet> nodeSets) throws Usage {
+    private static void addStandIns(Collection<YamlDocument> locks, Map<String, DeclaredNodeSet> nodeSets)
+            throws Usage {
         var longest = new LinkedHashMap<String, Duration>();
         for (var document : locks) {
             if (isExported(document)) {
@@ -170,8 +172,8 @@ record Resources(List<NodeSet> nodeSets, List<Lock> locks) {
                 longest.put(name, spec.leaseDuration().compareTo(known) > 0 ? spec.leaseDuration() : known);
             }
         }
-        longest.forEach((name, lease) ->
-                nodeSets.putIfAbsent(name, new NodeSet(name, RedisNodeSetSpec.ofNodes(RedisNodeSetSpec.NODES, lease))));
+        longest.forEach((name, lease) -> nodeSets.putIfAbsent(
+                name, new DeclaredNodeSet(name, RedisNodeSetSpec.ofNodes(RedisNodeSetSpec.NODES, lease))));
     }
 
     private static boolean isOfAnotherApi(YamlDocument document) {
@@ -253,11 +255,11 @@ record Resources(List<NodeSet> nodeSets, List<Lock> locks) {
         }
     }
 
-    private static NodeSet nodeSetOf(DistributedLockSpec lock, Map<String, NodeSet> nodeSets, YamlDocument document)
-            throws Usage {
+    private static DeclaredNodeSet nodeSetOf(
+            DistributedLockSpec lock, Map<String, DeclaredNodeSet> nodeSets, YamlDocument document) throws Usage {
         var name = requireNonNullElse(lock.nodeSet(), PodContract.CLUSTER_NODE_SET);
         if (lock.nodeSet() == null) {
-            nodeSets.putIfAbsent(name, new NodeSet(name, RedisNodeSetSpec.ofNodes(RedisNodeSetSpec.NODES)));
+            nodeSets.putIfAbsent(name, new DeclaredNodeSet(name, RedisNodeSetSpec.ofNodes(RedisNodeSetSpec.NODES)));
         }
         var nodeSet = nodeSets.get(name);
         if (nodeSet == null) {

@@ -13,7 +13,7 @@ import java.util.function.Supplier;
  * Access to the nodes of node sets. Calls block for round trips, and for some seconds if a node does not answer.
  * Thread-safe.
  */
-public interface Nodes {
+public interface NodeClient {
 
     /**
      * Admits all nodes of a new set at once, without a quarantine. Only the creator of the set may do this, and only
@@ -55,12 +55,12 @@ public interface Nodes {
     }
 
     /** Lets other reconciliations continue while one waits. */
-    interface Patience {
+    interface Yielding {
         <T> T whileOthersGoOn(Supplier<T> waiting);
     }
 
     /** Lets other reconciliations continue during each call. A node that does not answer delays only its own set. */
-    record PatientNodes(Nodes nodes, Patience patience) implements Nodes {
+    record YieldingClient(NodeClient nodes, Yielding patience) implements NodeClient {
 
         @Override
         public Optional<String> admitFresh(RedisNodeSet set, Credentials credentials) {

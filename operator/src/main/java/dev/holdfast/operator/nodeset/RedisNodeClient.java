@@ -5,7 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.crds.RedisNodeSetStatus.Node;
 import dev.holdfast.crds.RedisNodeSetStatus.State;
-import dev.holdfast.operator.nodeset.Nodes.Credentials;
+import dev.holdfast.operator.nodeset.NodeClient.Credentials;
 import dev.holdfast.redlock.NodeStatus;
 import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
@@ -24,7 +24,7 @@ import java.util.function.Supplier;
 import java.util.stream.IntStream;
 
 /** Connects to Redis nodes with the code that sidecars use, so that the safety rules have only one implementation. */
-public final class RedisNodes implements Nodes, AutoCloseable {
+public final class RedisNodeClient implements NodeClient, AutoCloseable {
 
     private static final String NO_AUTHORITY =
             "TLS is enabled, and there is no ca.crt in the Secret with the credentials";
@@ -40,12 +40,12 @@ public final class RedisNodes implements Nodes, AutoCloseable {
     private final Map<Reached, SharedQuarantine> watched = new HashMap<>();
 
     /** Connects to the addresses that the node sets have. */
-    public RedisNodes() {
+    public RedisNodeClient() {
         this(Endpoint::parse);
     }
 
     /** @param endpoints returns the endpoint for the address of a node */
-    RedisNodes(Function<String, Endpoint> endpoints) {
+    RedisNodeClient(Function<String, Endpoint> endpoints) {
         this.endpoints = endpoints;
     }
 

@@ -33,9 +33,9 @@ import org.slf4j.LoggerFactory;
  * <p>When room is short, the address that holds the most gives way, with its oldest connection. So a prompt caller gets
  * through, however many connections another one leaves unfinished.
  */
-public final class Port {
+public final class HttpPort {
 
-    private static final Logger log = LoggerFactory.getLogger(Port.class);
+    private static final Logger log = LoggerFactory.getLogger(HttpPort.class);
 
     private static final Limits PROBES = new Limits(128, 4L << 20, Duration.ofSeconds(5));
 
@@ -55,12 +55,12 @@ public final class Port {
     private final Vertx vertx;
     private final String name;
     private final Limits limits;
-    private final Map<HttpConnection, Connection> open = new LinkedHashMap<>();
+    private final Map<HttpConnection, PortConnection> open = new LinkedHashMap<>();
     private boolean looking;
     private boolean makingRoom;
     private long quietUntil = System.nanoTime();
 
-    private Port(Vertx vertx, String name, Limits limits) {
+    private HttpPort(Vertx vertx, String name, Limits limits) {
         this.vertx = vertx;
         this.name = name;
         this.limits = limits;
@@ -68,7 +68,8 @@ public final class Port {
 
     /** Creates the server for probes and metrics. It does not listen yet. */
     public static HttpServer forProbes(Vertx vertx, Handler<HttpServerRequest> routes) {
-        return new Port(vertx, "probes", PROBES).server(Optional::empty, exchange -> routes.handle(exchange.request()));
+        return new HttpPort(vertx, "probes", PROBES)
+                .server(Optional::empty, exchange -> routes.handle(exchange.request()));
     }
 
     /**
@@ -80,7 +81,7 @@ public final class Port {
      */
     public static HttpServer withTls(
             Vertx vertx, String name, Limits limits, Supplier<SSLEngine> tls, Consumer<Exchange> handler) {
-        return new Port(vertx, name, limits).server(() -> Optional.of(tls.get()), handler);
+        return new HttpPort(vertx, name, limits).server(() -> Optional.of(tls.get()), handler);
     }
 
     /** Vert.x does not get the certificate, because it would report a connection only after its handshake. */
@@ -94,7 +95,7 @@ public final class Port {
         return vertx.createHttpServer(options)
                 .connectionHandler(connection -> accept(connection, tls.get()))
                 .requestHandler(request -> {
-                    Connection connection = open.get(request.connection());
+                    PortConnection connection = open.get(request.connection());
                     if (connection != null) {
                         handler.accept(connection.begin(request));
                     }
@@ -107,7 +108,7 @@ public final class Port {
         if (channel.parent().pipeline().get(Pace.class) == null) {
             channel.parent().pipeline().addFirst(new Pace(channel.eventLoop()));
         }
-        open.put(accepted, Connection.on(channel, tls, this::makeRoom, () -> open.remove(accepted)));
+        open.put(accepted, PortConnection.on(channel, tls, this::makeRoom, () -> open.remove(accepted)));
         if (open.size() > limits.connections()) {
             warn("too many connections");
             // At least the new connection can give way.
@@ -127,9 +128,9 @@ public final class Port {
         }
         makingRoom = true;
         try {
-            while (open.values().stream().mapToLong(Connection::bytes).sum() > limits.bytes()) {
+            while (open.values().stream().mapToLong(PortConnection::bytes).sum() > limits.bytes()) {
                 warn("too many bytes under way");
-                givingWay(Connection::bytes)
+                givingWay(PortConnection::bytes)
                         .free(503, "requests of more than " + limits.bytes() + " bytes are under way; try again");
             }
         } finally {
@@ -138,10 +139,10 @@ public final class Port {
     }
 
     /** The oldest connection of the address that holds the most. At least one connection must hold something. */
-    private Connection givingWay(ToLongFunction<Connection> held) {
+    private PortConnection givingWay(ToLongFunction<PortConnection> held) {
         long now = System.nanoTime();
         Map<InetAddress, Long> shares = new HashMap<>();
-        for (Connection connection : open.values()) {
+        for (PortConnection connection : open.values()) {
             int weight = connection.age(now) > SLOW.toNanos() ? SLOW_WEIGHT : 1;
             shares.merge(connection.peer(), weight * held.applyAsLong(connection), Long::sum);
         }
@@ -155,7 +156,7 @@ public final class Port {
 
     private void closeLate(long timer) {
         long now = System.nanoTime();
-        for (Connection connection : List.copyOf(open.values())) {
+        for (PortConnection connection : List.copyOf(open.values())) {
             Duration allowed = connection.isIdle() ? IDLE : limits.patience();
             if (connection.isWorkedOn() || connection.age(now) <= allowed.toNanos()) {
                 continue;

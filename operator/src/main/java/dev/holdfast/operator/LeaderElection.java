@@ -27,14 +27,14 @@ import org.slf4j.LoggerFactory;
  * <p>As with every lease, two replicas may reconcile at the same time for a moment. That is safe, because they write
  * the same content or write conditionally.
  */
-final class Leadership implements AutoCloseable {
+final class LeaderElection implements AutoCloseable {
 
     /** The length of a lease whose leader has left. */
     static final int RELEASED_SECONDS = 1;
 
     private static final String LEASE = "holdfast-operator";
 
-    private static final Logger log = LoggerFactory.getLogger(Leadership.class);
+    private static final Logger log = LoggerFactory.getLogger(LeaderElection.class);
 
     private static final Duration RETRY = Duration.ofSeconds(2);
     /** Twice the length of a lease. */
@@ -66,7 +66,7 @@ final class Leadership implements AutoCloseable {
      *     leads
      * @param loops creates new loops for each campaign; may throw
      */
-    Leadership(
+    LeaderElection(
             KubernetesClient client,
             String namespace,
             String identity,

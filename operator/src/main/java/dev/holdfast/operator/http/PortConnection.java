@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
  * <p>It takes one request at a time. If a caller sends another one before the answer, the connection ends after that
  * answer. Neither the API server nor the kubelet nor Prometheus does so.
  */
-final class Connection extends VertxHttpRequestDecoder {
+final class PortConnection extends VertxHttpRequestDecoder {
 
     /** A header of two bytes takes a hundred in memory, so their size alone is no bound. */
     private static final int MOST_HEADERS = 64;
@@ -56,7 +56,7 @@ final class Connection extends VertxHttpRequestDecoder {
     private int headers;
     private @Nullable Exchange unanswered;
 
-    private Connection(Channel channel, Runnable onGrowth, Runnable onClose) {
+    private PortConnection(Channel channel, Runnable onGrowth, Runnable onClose) {
         super(new Http1ServerConfig());
         this.channel = channel;
         this.peer = channel.remoteAddress() instanceof InetSocketAddress address
@@ -72,8 +72,8 @@ final class Connection extends VertxHttpRequestDecoder {
      * @param onGrowth called when {@link #bytes} has grown
      * @param onClose called when the connection ends, perhaps twice
      */
-    static Connection on(Channel channel, Optional<SSLEngine> tls, Runnable onGrowth, Runnable onClose) {
-        Connection connection = new Connection(channel, onGrowth, onClose);
+    static PortConnection on(Channel channel, Optional<SSLEngine> tls, Runnable onGrowth, Runnable onClose) {
+        PortConnection connection = new PortConnection(channel, onGrowth, onClose);
         channel.config()
                 .setRecvByteBufAllocator(new FixedRecvByteBufAllocator(READ).maxMessagesPerRead(READS_AT_A_TIME));
         channel.config().setOption(ChannelOption.SO_RCVBUF, KERNEL_RECEIVES);

@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Successive contenders of a lock share it. Otherwise an application that only polls would restart the watch on
  * every try, and never take over from a crashed holder.
  */
-final class Witness {
+final class RecordWatch {
 
     private final SafetyRules rules;
     private final int quorum;
@@ -26,7 +26,7 @@ final class Witness {
     /** The last renewal that this process saw happened after this moment. */
     private @Nullable Tick renewedAfter;
 
-    Witness(SafetyRules rules, int nodes) {
+    RecordWatch(SafetyRules rules, int nodes) {
         this.rules = rules;
         this.quorum = rules.quorum(nodes);
         this.seen = new @Nullable Observation[nodes];
