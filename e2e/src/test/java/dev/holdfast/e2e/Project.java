@@ -42,6 +42,15 @@ final class Project {
         }
     }
 
+    /** Returns the Java files of these modules in one of their source folders, such as {@code main}. */
+    static List<Path> sources(List<String> modules, String folder) {
+        return modules.stream()
+                .map(module -> ROOT.resolve(module).resolve("src").resolve(folder))
+                .filter(Files::isDirectory)
+                .flatMap(sources -> files(sources, "[A-Z].*\\.java").stream())
+                .toList();
+    }
+
     /** Returns the commit of the last release. */
     static String lastRelease() {
         return read(COMPATIBILITY.resolve("latest")).strip();

@@ -74,6 +74,7 @@ public final class Lease implements AutoCloseable {
 
     /** The lease of an earlier process; empty if it has lapsed. Runs in a task. {@link #keepAgain} must follow. */
     static Optional<Lease> resume(Engine engine, RedlockObserver observer, Claim claim, Leftover leftover) {
+        assert engine.inTask();
         SavedLease saved = leftover.lease();
         Lease lease = new Lease(engine, observer, claim, new RecordWatch(engine.rules, engine.nodes()), saved.token());
         Tick now = engine.now();

@@ -31,7 +31,7 @@ public final class SystemEnvironment implements Environment {
 
     /** Callers' code runs on virtual threads, and may block. */
     public SystemEnvironment() {
-        this(task -> Thread.ofVirtual().start(task));
+        this(task -> Thread.ofVirtual().name("holdfast-callback").start(task));
     }
 
     /**

@@ -111,7 +111,7 @@ record Shutdown(
             // A busy API server answers late, but still before the last promise ends.
             hasEnded.thenAccept(isSo -> {
                 if (isSo) {
-                    Thread.startVirtualThread(this::releaseAll);
+                    Thread.ofVirtual().name("release").start(this::releaseAll);
                 }
             });
             conditions.ifPresent(pod -> readAgain(pod, FIRST_PAUSE));
@@ -129,7 +129,8 @@ record Shutdown(
     private void releaseAll() {
         leases.close();
         // Each close blocks until the lock is released, so they run in parallel.
-        try (ExecutorService closing = Executors.newVirtualThreadPerTaskExecutor()) {
+        try (ExecutorService closing = Executors.newThreadPerTaskExecutor(
+                Thread.ofVirtual().name("release").factory())) {
             elections.forEach(election -> closing.execute(election::close));
         }
     }
@@ -140,7 +141,7 @@ record Shutdown(
                 pause.toNanos(),
                 () -> pod.read().thenAccept(view -> {
                     if (view.containers() == Containers.FINISHED) {
-                        Thread.startVirtualThread(this::releaseAll);
+                        Thread.ofVirtual().name("release").start(this::releaseAll);
                     } else {
                         readAgain(pod, pause.multipliedBy(2));
                     }

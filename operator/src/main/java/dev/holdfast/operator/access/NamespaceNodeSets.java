@@ -234,6 +234,7 @@ public final class NamespaceNodeSets {
     }
 
     private Cluster keep(RedisNodeSet set, NodeSetSecrets secrets, UnaryOperator<List<NodeUser>> change) {
+        assert changing.isHeldByCurrentThread();
         NodeFiles files = secrets.keep(
                 set,
                 record -> record.with(change.apply(record.users()), functions(record.functions())),
@@ -280,6 +281,7 @@ public final class NamespaceNodeSets {
 
     /** What remains of the user of a deleted namespace. */
     private Optional<NodeUser> afterwards(RedisNodeSet set, NodeSetSecrets secrets, NodeUser user) {
+        assert changing.isHeldByCurrentThread();
         long now = nanoClock.getAsLong();
         boolean mayLogIn = !user.passwordHashes().isEmpty();
         if (!mayLogIn && !secrets.areUsersKnown(set)) {
@@ -317,6 +319,7 @@ public final class NamespaceNodeSets {
     }
 
     private Cluster inspect(Cluster cluster) {
+        assert changing.isHeldByCurrentThread();
         List<String> uids = cluster.uids();
         NamespaceVotes votes = uids.isEmpty() || !cluster.isAdmitted
                 ? NamespaceVotes.UNKNOWN

@@ -1,5 +1,6 @@
 package dev.holdfast.operator.http;
 
+import io.vertx.core.Context;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpServerRequest;
 import java.net.InetAddress;
@@ -44,6 +45,7 @@ public final class Exchange {
      * @param next runs when the body is complete, unless this exchange is over by then
      */
     public void readBody(int most, Runnable next) {
+        assert Context.isOnEventLoopThread();
         // The decoder has refused each length that is no number.
         String header = request.getHeader("Content-Length");
         long announced = header == null ? most : Long.parseLong(header.strip());
@@ -87,6 +89,7 @@ public final class Exchange {
 
     /** Hands over the body. From now on the port neither counts it nor refuses this request, so answer it soon. */
     public byte[] takeBody() {
+        assert Context.isOnEventLoopThread();
         byte[] taken = length == body.length ? body : Arrays.copyOf(body, length);
         workedOn = true;
         forgetBody();
@@ -100,6 +103,7 @@ public final class Exchange {
 
     /** Does nothing if this exchange is over. */
     public void answer(int status, String contentType, String text) {
+        assert Context.isOnEventLoopThread();
         if (!over) {
             end();
             request.response()

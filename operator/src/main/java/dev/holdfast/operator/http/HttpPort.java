@@ -4,6 +4,7 @@ import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.EventLoop;
+import io.vertx.core.Context;
 import io.vertx.core.Handler;
 import io.vertx.core.Vertx;
 import io.vertx.core.http.HttpConnection;
@@ -103,6 +104,7 @@ public final class HttpPort {
     }
 
     private void accept(HttpConnection accepted, Optional<SSLEngine> tls) {
+        assert Context.isOnEventLoopThread();
         Channel channel =
                 ((HttpServerConnection) accepted).channelHandlerContext().channel();
         if (channel.parent().pipeline().get(Pace.class) == null) {
@@ -123,6 +125,7 @@ public final class HttpPort {
 
     /** Call it when a connection keeps more bytes than before. */
     private void makeRoom() {
+        assert Context.isOnEventLoopThread();
         if (makingRoom) {
             return; // A refusal is an answer, and so comes here again.
         }

@@ -10,6 +10,7 @@ import io.netty.handler.codec.http.LastHttpContent;
 import io.netty.handler.codec.http.TooLongHttpHeaderException;
 import io.netty.handler.ssl.SslHandler;
 import io.netty.util.AsciiString;
+import io.vertx.core.Context;
 import io.vertx.core.http.Http1ServerConfig;
 import io.vertx.core.http.HttpServerRequest;
 import io.vertx.core.http.impl.http1.VertxHttpRequestDecoder;
@@ -127,6 +128,7 @@ final class PortConnection extends VertxHttpRequestDecoder {
     }
 
     Exchange begin(HttpServerRequest request) {
+        assert Context.isOnEventLoopThread();
         Exchange exchange = new Exchange(request, peer, onGrowth);
         unanswered = exchange;
         request.response().endHandler(_ -> answered());
@@ -164,6 +166,7 @@ final class PortConnection extends VertxHttpRequestDecoder {
 
     /** Closes at once, even if the caller reads nothing. A request without an answer gets this refusal first. */
     void close(int status, String message) {
+        assert Context.isOnEventLoopThread();
         onClose.run();
         takesRequests = false;
         if (unanswered != null) {

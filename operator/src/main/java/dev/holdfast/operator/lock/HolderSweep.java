@@ -70,7 +70,8 @@ public final class HolderSweep {
                 .limit(AT_A_TIME)
                 .toList();
         List<Future<Boolean>> results;
-        try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
+        try (ExecutorService threads = Executors.newThreadPerTaskExecutor(
+                Thread.ofVirtual().name("holder-sweep").factory())) {
             results = threads.invokeAll(changes.stream()
                     .<Callable<Boolean>>map(change -> () -> show(change.lock))
                     .toList());

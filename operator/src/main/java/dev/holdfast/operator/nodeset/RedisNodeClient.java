@@ -124,7 +124,7 @@ public final class RedisNodeClient implements NodeClient, AutoCloseable {
                         && !entry.getKey().equals(nodes);
                 if (isOutdated) {
                     // On another thread, because this waits for a call to a node.
-                    Thread.ofVirtual().start(entry.getValue()::close);
+                    Thread.ofVirtual().name("close-nodes").start(entry.getValue()::close);
                 }
                 return isOutdated || entry.getValue().isIdle();
             });

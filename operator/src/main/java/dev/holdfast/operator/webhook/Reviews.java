@@ -38,6 +38,7 @@ final class Reviews {
 
     /** Answers a request whose body is complete, now or when it is its turn. */
     void add(Exchange exchange) {
+        assert Context.isOnEventLoopThread();
         switch (ReviewSize.of(exchange.peekBody())) {
             case ReviewSize.Fits(long memory) -> (memory > LARGE ? large : small).add(new Waiting(exchange, memory));
             case ReviewSize.Refused(String reason) -> exchange.refuse(400, reason);

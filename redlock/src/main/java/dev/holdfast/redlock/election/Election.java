@@ -446,6 +446,10 @@ public final class Election implements AutoCloseable {
 
     // Everything below runs on the election's thread.
 
+    private boolean isOwnThread() {
+        return Thread.currentThread().equals(thread);
+    }
+
     private void run() {
         try {
             goOnAfterRestart();
@@ -483,6 +487,7 @@ public final class Election implements AutoCloseable {
 
     /** Contends for the lock, or only watches it while a condition is not met. */
     private void campaign() {
+        assert isOwnThread();
         withdraw();
         if (stopping) {
             return;
@@ -498,6 +503,7 @@ public final class Election implements AutoCloseable {
     }
 
     private void withdraw() {
+        assert isOwnThread();
         Contender contending = contender;
         campaign = null;
         if (contending != null) {
@@ -506,6 +512,7 @@ public final class Election implements AutoCloseable {
     }
 
     private void lead(Campaign by, Lease lease) {
+        assert isOwnThread();
         if (by != campaign) {
             return; // It has withdrawn, and the engine releases the lease.
         }
@@ -516,6 +523,7 @@ public final class Election implements AutoCloseable {
     }
 
     private void onLease(Lease lease, LeaseEvent event) {
+        assert isOwnThread();
         Term led = term;
         if (led == null || led.lease != lease) {
             return;
@@ -534,17 +542,20 @@ public final class Election implements AutoCloseable {
 
     /** Begins a hand-over, or adds a reason. The release follows when the last promise has run out. */
     private void handOver(@Nullable Term led, Reason reason, String successor, Duration standDownFor) {
+        assert isOwnThread();
         if (led != null && led.leave(reason, successor, standDownFor)) {
             releaseAfterPromises(led, reason);
         }
     }
 
     private void releaseAfterPromises(Term led, Reason reason) {
+        assert isOwnThread();
         led.lease.stopPromising().thenCompose(_ -> mayRelease).thenRun(() -> tasks.add(() -> release(led)));
         notifyListeners(new ElectionEvent.HandingOver(led.lease.fencingToken(), reason, led.lease.promise()));
     }
 
     private void release(Term led) {
+        assert isOwnThread();
         if (led != term || led.reason().isEmpty()) {
             return; // It was lost or released meanwhile.
         }
@@ -559,18 +570,21 @@ public final class Election implements AutoCloseable {
 
     /** Comes before the release. When it returns, listeners have ended their work as leader, or their time is over. */
     private void stopLeading(Term led, Reason reason) {
+        assert isOwnThread();
         led.lease.stopSaving(); // A term that has ended for the application never comes back.
         term = null;
         notifyListeners(new ElectionEvent.Lost(led.lease.fencingToken(), reason));
     }
 
     private void standDown(Duration duration) {
+        assert isOwnThread();
         standDown = duration;
         standDownSince = redlock.now();
         campaign();
     }
 
     private void checkQuorum(List<NodeStatus> status) {
+        assert isOwnThread();
         int voting = voting(status);
         if (voting >= quorum()) {
             boolean regained = votes == Quorum.MISSED;
@@ -588,6 +602,7 @@ public final class Election implements AutoCloseable {
     }
 
     private void missQuorum(Acquisition.NoQuorum refusal) {
+        assert isOwnThread();
         votes = Quorum.MISSED;
         notifyListeners(new ElectionEvent.NoQuorum(refusal));
     }

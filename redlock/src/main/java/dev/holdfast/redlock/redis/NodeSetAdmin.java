@@ -146,7 +146,8 @@ public final class NodeSetAdmin {
         List<Callable<T>> calls = IntStream.range(0, set.nodes().size())
                 .<Callable<T>>mapToObj(node -> () -> call.apply(node))
                 .toList();
-        try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
+        try (ExecutorService threads = Executors.newThreadPerTaskExecutor(
+                Thread.ofVirtual().name("holdfast-admin").factory())) {
             List<Future<T>> seen = threads.invokeAll(calls, PATIENCE_SECONDS, TimeUnit.SECONDS);
             return IntStream.range(0, seen.size())
                     .mapToObj(node -> seen.get(node).state() == Future.State.CANCELLED

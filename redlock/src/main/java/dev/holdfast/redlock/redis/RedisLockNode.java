@@ -179,6 +179,7 @@ final class RedisLockNode implements LockNode {
      * means that the node is unreachable.
      */
     private String serve() {
+        assert Thread.currentThread().equals(reader);
         try {
             NodeConnection fresh = handshake.open();
             opened = fresh;

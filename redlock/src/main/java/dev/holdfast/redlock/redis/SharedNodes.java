@@ -238,7 +238,8 @@ public final class SharedNodes {
         List<Callable<Outcome<T>>> calls = IntStream.range(0, nodes.nodes().size())
                 .<Callable<Outcome<T>>>mapToObj(node -> () -> on(node, work))
                 .toList();
-        try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
+        try (ExecutorService threads = Executors.newThreadPerTaskExecutor(
+                Thread.ofVirtual().name("holdfast-admin").factory())) {
             List<Outcome<T>> outcomes = new ArrayList<>();
             for (Future<Outcome<T>> done : threads.invokeAll(calls, PATIENCE_SECONDS, TimeUnit.SECONDS)) {
                 outcomes.add(

@@ -107,7 +107,7 @@ public final class SharedQuarantine implements AutoCloseable {
 
         @Override
         public void send(Request request, Consumer<Reply> reply) {
-            Thread.ofVirtual().start(() -> reply.accept(server.ask(scripts, request)));
+            Thread.ofVirtual().name("holdfast-admin").start(() -> reply.accept(server.ask(scripts, request)));
         }
 
         @Override

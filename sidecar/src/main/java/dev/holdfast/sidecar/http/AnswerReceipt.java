@@ -8,6 +8,7 @@ import io.netty.channel.ChannelPromise;
 import io.netty.channel.nio.AbstractNioChannel;
 import io.netty.channel.socket.ChannelInputShutdownEvent;
 import io.netty.channel.socket.DuplexChannel;
+import io.vertx.core.Context;
 import io.vertx.core.http.impl.HttpServerConnection;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -52,6 +53,7 @@ final class AnswerReceipt extends ChannelDuplexHandler {
      * @param onUnread called if the caller hangs up without reading the answer, perhaps more than once
      */
     static void expect(Call call, Runnable onUnread) {
+        assert Context.isOnEventLoopThread();
         if (call.request().connection() instanceof HttpServerConnection connection) {
             Channel channel = connection.channelHandlerContext().channel();
             // Otherwise Netty would close the channel when the caller ends its own direction.

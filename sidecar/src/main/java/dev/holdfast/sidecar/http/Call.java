@@ -109,6 +109,7 @@ final class Call {
 
     /** Runs the action when the whole answer has been sent, or the caller has hung up. */
     void atEnd(Runnable action) {
+        assert Context.isOnEventLoopThread();
         if (over) {
             action.run();
         } else {
@@ -125,6 +126,7 @@ final class Call {
 
     /** Runs an action, and answers with a problem if it throws. */
     void run(Consumer<Call> action) {
+        assert Context.isOnEventLoopThread();
         try {
             action.accept(this);
         } catch (IllegalArgumentException e) {
@@ -243,6 +245,7 @@ final class Call {
     }
 
     private Future<Void> answer(int status, Buffer json) {
+        assert Context.isOnEventLoopThread();
         return response()
                 .setStatusCode(status)
                 .putHeader(HttpHeaders.CONTENT_TYPE, JSON)

@@ -11,6 +11,7 @@ import io.netty.handler.codec.ByteToMessageDecoder;
 import io.netty.handler.codec.http.HttpObject;
 import io.netty.handler.codec.http.LastHttpContent;
 import io.netty.util.AsciiString;
+import io.vertx.core.Context;
 import io.vertx.core.http.Http1ServerConfig;
 import io.vertx.core.http.HttpConnection;
 import io.vertx.core.http.HttpHeaders;
@@ -87,11 +88,13 @@ final class Connection extends ByteToMessageDecoder {
     }
 
     void begin(Call begun) {
+        assert Context.isOnEventLoopThread();
         call = begun;
     }
 
     /** Call it when the call is over. */
     void end() {
+        assert Context.isOnEventLoopThread();
         call = null;
         idleLooks = 0;
         if (!takesRequests) {
@@ -151,6 +154,7 @@ final class Connection extends ByteToMessageDecoder {
      * @param why the answer to a call that lacks a part of its body
      */
     void close(Problem why) {
+        assert Context.isOnEventLoopThread();
         drop();
         if (call != null && !call.isOver()) {
             call.response().putHeader(HttpHeaders.CONNECTION, HttpHeaders.CLOSE);

@@ -4,6 +4,7 @@ import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.EventLoop;
+import io.vertx.core.Context;
 import io.vertx.core.Handler;
 import io.vertx.core.Vertx;
 import io.vertx.core.http.HttpConnection;
@@ -56,6 +57,7 @@ final class Connections implements Handler<HttpConnection> {
 
     @Override
     public void handle(HttpConnection http) {
+        assert Context.isOnEventLoopThread();
         Connection connection = Connection.of(http, this::onChange);
         open.put(http, connection);
         http.closeHandler(_ -> forget(connection));
@@ -95,6 +97,7 @@ final class Connections implements Handler<HttpConnection> {
 
     /** Counts a call as waiting or streaming until it is over. Returns false if there are too many such calls. */
     boolean mayWait(Call call) {
+        assert Context.isOnEventLoopThread();
         if (waiting.incrementAndGet() > limits.waiting()) {
             waiting.decrementAndGet();
             return false;
@@ -113,6 +116,7 @@ final class Connections implements Handler<HttpConnection> {
     }
 
     private void onChange(Connection connection) {
+        assert Context.isOnEventLoopThread();
         if (count(connection) == 0) {
             return;
         }

@@ -1,5 +1,6 @@
 package dev.holdfast.sidecar.http;
 
+import io.vertx.core.Context;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpServerResponse;
@@ -93,6 +94,7 @@ final class EventStream {
 
     /** Writes an event if the state has changed. */
     void poke() {
+        assert Context.isOnEventLoopThread();
         if (mayWrite() && source.event(sent, source.state(false)).isPresent()) {
             State now = source.state(true);
             Optional<String> event = source.event(sent, now);
@@ -104,6 +106,7 @@ final class EventStream {
 
     /** Ends the stream. */
     void finish() {
+        assert Context.isOnEventLoopThread();
         if (stalled) {
             giveUp();
         } else if (!over) {
@@ -127,6 +130,7 @@ final class EventStream {
     }
 
     private void write(Buffer buffer) {
+        assert Context.isOnEventLoopThread();
         response.write(buffer);
         if (response.writeQueueFull()) {
             stall();

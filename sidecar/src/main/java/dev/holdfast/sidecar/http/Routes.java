@@ -2,6 +2,7 @@ package dev.holdfast.sidecar.http;
 
 import io.netty.handler.codec.http.TooLongHttpHeaderException;
 import io.netty.handler.codec.http.TooLongHttpLineException;
+import io.vertx.core.Context;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.http.HttpHeaders;
@@ -97,6 +98,7 @@ final class Routes {
     }
 
     private void answer(HttpServerRequest request) {
+        assert Context.isOnEventLoopThread();
         onCall.run();
         List<String> path = segments(Objects.requireNonNullElse(request.path(), ""));
         List<Route> matching = new ArrayList<>(2);

@@ -93,6 +93,7 @@ public final class SidecarProcess implements AutoCloseable {
                 "-XX:+UseSerialGC",
                 "-XX:TieredStopAtLevel=1",
                 "-Xmx48m",
+                "-ea:dev.holdfast...",
                 // The container of a sidecar has no writable directory.
                 "-Djava.io.tmpdir=/proc/nowhere"));
         command.addAll(options);
