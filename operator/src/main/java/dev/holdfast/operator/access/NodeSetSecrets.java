@@ -102,16 +102,16 @@ final class NodeSetSecrets {
         Optional<Secret> record = store.read(names.namespace(), names.nodeFiles());
         NodeFiles stored = stored(set, record);
         NodeFiles wanted = change.apply(stored);
-        List<SidecarLogin> before =
+        List<SidecarPassword> before =
                 wanted.users().stream().map(user -> login(names, user)).toList();
         String request = SecretStore.annotation(set, ROTATE);
         Instant now = wallClock.instant();
-        List<SidecarLogin> after = before.stream()
+        List<SidecarPassword> after = before.stream()
                 .map(login -> isLeaving(login) ? login : known(set, login, now).next(request, now, propagation))
                 .toList();
         NodeFiles files = new NodeFiles(
                 wanted.password(),
-                after.stream().map(SidecarLogin::user).toList(),
+                after.stream().map(SidecarPassword::user).toList(),
                 wanted.functions(),
                 NodeSetNames.usesTls(set)
                         ? Optional.of(NodeCertificates.current(set, store, trusted(set, record, before), now))
@@ -122,7 +122,7 @@ final class NodeSetSecrets {
                 uid,
                 after.stream()
                         .filter(login -> login.secret().isEmpty() || login.isNew())
-                        .collect(Collectors.toMap(login -> login.user().uid(), SidecarLogin::password)));
+                        .collect(Collectors.toMap(login -> login.user().uid(), SidecarPassword::password)));
         outdated.add(uid); // Before the write, because its answer may be lost.
         store.write(record, owned(set, files.nodes(set)));
         latest.put(uid, files);
@@ -136,7 +136,7 @@ final class NodeSetSecrets {
             outdated.remove(uid);
         }
         for (int i = 0; i < after.size(); i++) {
-            SidecarLogin login = after.get(i);
+            SidecarPassword login = after.get(i);
             // Do not replace a password in a Secret with one that most nodes refuse.
             if (!login.password().isEmpty() && (isTold || !login.isNew())) {
                 String where = namespace(login.user())
@@ -194,18 +194,18 @@ final class NodeSetSecrets {
         return failures <= outcomes.size() / 2;
     }
 
-    private SidecarLogin login(NodeSetNames names, NodeUser user) {
-        return SidecarLogin.read(user, credentials(names, user));
+    private SidecarPassword login(NodeSetNames names, NodeUser user) {
+        return SidecarPassword.read(user, credentials(names, user));
     }
 
     /** The same login, with its latest password if that is not in the Secret yet. Then no pod has the password either. */
-    private SidecarLogin known(RedisNodeSet set, SidecarLogin login, Instant now) {
+    private SidecarPassword known(RedisNodeSet set, SidecarPassword login, Instant now) {
         String password = undelivered
                 .getOrDefault(set.getMetadata().getUid(), Map.of())
                 .getOrDefault(login.user().uid(), "");
         return password.isEmpty() || password.equals(login.password())
                 ? login
-                : new SidecarLogin(login.user(), login.secret(), password, SecretStore.annotation(set, ROTATE), now);
+                : new SidecarPassword(login.user(), login.secret(), password, SecretStore.annotation(set, ROTATE), now);
     }
 
     private Optional<Secret> credentials(NodeSetNames names, NodeUser user) {
@@ -215,7 +215,7 @@ final class NodeSetSecrets {
     }
 
     /** Whether the user's namespace can no longer have a Secret. */
-    private boolean isLeaving(SidecarLogin login) {
+    private boolean isLeaving(SidecarPassword login) {
         return login.secret().isEmpty()
                 && namespace(login.user())
                         .filter(name -> store.place(name) != Place.OPEN)
@@ -245,7 +245,7 @@ final class NodeSetSecrets {
         return credentials(NodeSetNames.of(set), user).isPresent();
     }
 
-    private void write(RedisNodeSet set, SidecarLogin login, NodeFiles files) {
+    private void write(RedisNodeSet set, SidecarPassword login, NodeFiles files) {
         NodeSetNames names = NodeSetNames.of(set);
         String authorities = files.tls().map(Tls::authorities).orElse("");
         Secret wanted = namespace(login.user())
@@ -279,7 +279,7 @@ final class NodeSetSecrets {
     }
 
     /** The CAs that sidecars may have now. */
-    private List<String> trusted(RedisNodeSet set, Optional<Secret> record, List<SidecarLogin> logins) {
+    private List<String> trusted(RedisNodeSet set, Optional<Secret> record, List<SidecarPassword> logins) {
         // Ignore the Secrets of namespaces that share the nodes, because their users could add a CA there.
         Stream<Secret> told = logins.stream()
                 .filter(login -> namespace(login.user()).isEmpty())
@@ -295,7 +295,7 @@ final class NodeSetSecrets {
                 .toList();
     }
 
-    private void announce(RedisNodeSet set, String request, List<SidecarLogin> before, List<SidecarLogin> after) {
+    private void announce(RedisNodeSet set, String request, List<SidecarPassword> before, List<SidecarPassword> after) {
         String occasion = Integer.toHexString(request.hashCode());
         boolean isAsked = before.stream()
                 .anyMatch(

@@ -26,7 +26,7 @@ import java.util.TreeMap;
  * @param request the request that led to this password; empty if there was none
  * @param since when the Secret got the password
  */
-record SidecarLogin(NodeUser user, Optional<Secret> secret, String password, String request, Instant since) {
+record SidecarPassword(NodeUser user, Optional<Secret> secret, String password, String request, Instant since) {
 
     private static final String REQUEST = "holdfast.dev/rotate-credentials";
     /** The request in the data of a Secret of format 0. */
@@ -36,12 +36,12 @@ record SidecarLogin(NodeUser user, Optional<Secret> secret, String password, Str
     /** The present password, its replacement, and one more if the Secret was lost in between. */
     private static final int MOST_PASSWORDS = 3;
 
-    static SidecarLogin read(NodeUser user, Optional<Secret> secret) {
-        return new SidecarLogin(
+    static SidecarPassword read(NodeUser user, Optional<Secret> secret) {
+        return new SidecarPassword(
                 user,
                 secret,
                 secret.map(it -> SecretStore.value(it, PASSWORD)).orElse(""),
-                secret.map(SidecarLogin::request).orElse(""),
+                secret.map(SidecarPassword::request).orElse(""),
                 secret.flatMap(it -> SecretStore.instant(it, SINCE)).orElse(Instant.EPOCH));
     }
 
@@ -57,7 +57,7 @@ record SidecarLogin(NodeUser user, Optional<Secret> secret, String password, Str
      * @param asked the request for a new password; each new value is a request, an empty value is none
      * @param propagation how long kubelets may take to bring a changed Secret to pods
      */
-    SidecarLogin next(String asked, Instant now, Duration propagation) {
+    SidecarPassword next(String asked, Instant now, Duration propagation) {
         List<String> hashes = user.passwordHashes();
         boolean isAccepted = !password.isEmpty() && (hashes.isEmpty() || hashes.contains(NodeUser.hash(password)));
         // Another password would replace one that some sidecars may have just received.
@@ -68,11 +68,11 @@ record SidecarLogin(NodeUser user, Optional<Secret> secret, String password, Str
         // The time may also lie in the future, because users of the namespace can change it in the Secret.
         boolean isEverywhere = Duration.between(since, now).abs().compareTo(propagation) >= 0;
         return hashes.isEmpty() || isEverywhere
-                ? new SidecarLogin(accepting(List.of(NodeUser.hash(password))), secret, password, request, since)
+                ? new SidecarPassword(accepting(List.of(NodeUser.hash(password))), secret, password, request, since)
                 : this;
     }
 
-    private SidecarLogin withNewPassword(String asked, Instant now) {
+    private SidecarPassword withNewPassword(String asked, Instant now) {
         String next = NodeFiles.newPassword();
         // If the record of the users was lost, the sidecars still have the password of their Secret.
         List<String> known = user.passwordHashes().isEmpty() && !password.isEmpty()
@@ -81,7 +81,7 @@ record SidecarLogin(NodeUser user, Optional<Secret> secret, String password, Str
         List<String> hashes =
                 new ArrayList<>(known.stream().limit(MOST_PASSWORDS - 1).toList());
         hashes.add(NodeUser.hash(next));
-        return new SidecarLogin(accepting(hashes), secret, next, asked, now);
+        return new SidecarPassword(accepting(hashes), secret, next, asked, now);
     }
 
     private NodeUser accepting(List<String> hashes) {
@@ -111,6 +111,6 @@ record SidecarLogin(NodeUser user, Optional<Secret> secret, String password, Str
     /** Keeps the password out of logs. */
     @Override
     public String toString() {
-        return "SidecarLogin[" + user.name() + ']';
+        return "SidecarPassword[" + user.name() + ']';
     }
 }

@@ -13,18 +13,18 @@ import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
-class SidecarLoginTest {
+class SidecarPasswordTest {
 
     private static final Instant NOW = Instant.parse("2026-01-01T00:00:00Z");
     private static final Duration PROPAGATION = Duration.ofMinutes(5);
     private static final NodeUser UNKNOWN = new NodeUser("holdfast", Rights.SCRIPTS, "uid", List.of());
 
-    private final SidecarLogin first =
-            SidecarLogin.read(UNKNOWN, Optional.empty()).next("", NOW, PROPAGATION);
+    private final SidecarPassword first =
+            SidecarPassword.read(UNKNOWN, Optional.empty()).next("", NOW, PROPAGATION);
 
     /** Writes the login to its Secret, and reads it. */
-    private static SidecarLogin stored(SidecarLogin login) {
-        return SidecarLogin.read(
+    private static SidecarPassword stored(SidecarPassword login) {
+        return SidecarPassword.read(
                 login.user(), Optional.of(login.wanted("default", "shop", "credentials", "authorities")));
     }
 
@@ -37,25 +37,25 @@ class SidecarLoginTest {
         assertThat(first.password()).hasSizeGreaterThan(40);
         assertThat(first.user().passwordHashes()).isEqualTo(accepted(first.password()));
 
-        SidecarLogin later = stored(first);
+        SidecarPassword later = stored(first);
         assertThat(later.next("", NOW.plus(PROPAGATION), PROPAGATION)).isEqualTo(later);
         assertThat(first.toString()).doesNotContain(first.password());
     }
 
     @Test
     void theOldPasswordIsValidUntilAllPodsHaveTheNewOne() {
-        SidecarLogin newer = stored(first).next("monday", NOW, PROPAGATION);
+        SidecarPassword newer = stored(first).next("monday", NOW, PROPAGATION);
 
         assertThat(newer.password()).isNotEqualTo(first.password());
         assertThat(newer.isNew()).isTrue();
         List<String> both = accepted(first.password(), newer.password());
         assertThat(newer.user().passwordHashes()).isEqualTo(both);
 
-        SidecarLogin saved = stored(newer);
+        SidecarPassword saved = stored(newer);
         assertThat(saved.isNew()).isFalse();
         assertThat(saved.next("monday", NOW.plus(PROPAGATION).minusSeconds(1), PROPAGATION))
                 .isEqualTo(saved);
-        SidecarLogin done = saved.next("monday", NOW.plus(PROPAGATION), PROPAGATION);
+        SidecarPassword done = saved.next("monday", NOW.plus(PROPAGATION), PROPAGATION);
         assertThat(done.password()).isEqualTo(newer.password());
         assertThat(done.user().passwordHashes()).isEqualTo(accepted(newer.password()));
         // A removed request changes nothing.
@@ -66,10 +66,11 @@ class SidecarLoginTest {
     /** The operator may end between the two writes. Then nodes accept a password that no Secret has. */
     @Test
     void aPasswordThatNoSecretHasIsReplacedAndTheUsedOneStays() {
-        SidecarLogin newer = stored(first).next("monday", NOW, PROPAGATION);
-        SidecarLogin unchanged = SidecarLogin.read(newer.user(), stored(first).secret());
+        SidecarPassword newer = stored(first).next("monday", NOW, PROPAGATION);
+        SidecarPassword unchanged =
+                SidecarPassword.read(newer.user(), stored(first).secret());
 
-        SidecarLogin again = unchanged.next("monday", NOW, PROPAGATION).next("tuesday", NOW, PROPAGATION);
+        SidecarPassword again = unchanged.next("monday", NOW, PROPAGATION).next("tuesday", NOW, PROPAGATION);
 
         assertThat(again.user().passwordHashes()).hasSize(3).contains(NodeUser.hash(first.password()));
         assertThat(again.user().passwordHashes()).endsWith(NodeUser.hash(again.password()));
@@ -77,11 +78,12 @@ class SidecarLoginTest {
 
     @Test
     void aLostSecretGetsANewPasswordAndALostUserIsRestored() {
-        SidecarLogin lost = SidecarLogin.read(first.user(), Optional.empty()).next("", NOW, PROPAGATION);
+        SidecarPassword lost =
+                SidecarPassword.read(first.user(), Optional.empty()).next("", NOW, PROPAGATION);
         assertThat(lost.user().passwordHashes()).isEqualTo(accepted(first.password(), lost.password()));
 
-        SidecarLogin restored =
-                SidecarLogin.read(UNKNOWN, stored(first).secret()).next("", NOW, PROPAGATION);
+        SidecarPassword restored =
+                SidecarPassword.read(UNKNOWN, stored(first).secret()).next("", NOW, PROPAGATION);
         assertThat(restored.user()).isEqualTo(first.user());
         assertThat(restored.password()).isEqualTo(first.password());
     }
@@ -89,7 +91,8 @@ class SidecarLoginTest {
     /** Sidecars still have the old password, and the new one is not in their Secret yet. */
     @Test
     void ifTheRecordOfTheUsersIsLostNodesStillAcceptThePresentPassword() {
-        SidecarLogin next = SidecarLogin.read(UNKNOWN, stored(first).secret()).next("monday", NOW, PROPAGATION);
+        SidecarPassword next =
+                SidecarPassword.read(UNKNOWN, stored(first).secret()).next("monday", NOW, PROPAGATION);
 
         assertThat(next.user().passwordHashes()).isEqualTo(accepted(first.password(), next.password()));
     }
@@ -100,7 +103,8 @@ class SidecarLoginTest {
         Secret secret = Released.version("8c2a253").object(Secret.class, "holdfast-default-credentials");
         secret.getData().put("rotation", SecretStore.encode("monday"));
 
-        SidecarLogin kept = SidecarLogin.read(UNKNOWN, Optional.of(secret)).next("monday", NOW, PROPAGATION);
+        SidecarPassword kept =
+                SidecarPassword.read(UNKNOWN, Optional.of(secret)).next("monday", NOW, PROPAGATION);
 
         assertThat(kept.password()).isEqualTo("fixture-password-1");
         assertThat(kept.user().passwordHashes()).isEqualTo(accepted("fixture-password-1"));
@@ -111,14 +115,14 @@ class SidecarLoginTest {
     /** A pod may still have any of the three passwords. */
     @Test
     void aFourthPasswordWaitsUntilAllPodsHaveTheThird() {
-        SidecarLogin third =
+        SidecarPassword third =
                 stored(stored(first).next("monday", NOW, PROPAGATION)).next("tuesday", NOW, PROPAGATION);
         assertThat(third.user().passwordHashes()).hasSize(3);
 
         assertThat(stored(third).next("wednesday", NOW, PROPAGATION)).isEqualTo(stored(third));
 
         Instant later = NOW.plus(PROPAGATION);
-        SidecarLogin done = stored(third).next("wednesday", later, PROPAGATION);
+        SidecarPassword done = stored(third).next("wednesday", later, PROPAGATION);
         assertThat(done.user().passwordHashes()).isEqualTo(accepted(third.password()));
         assertThat(stored(done).next("wednesday", later, PROPAGATION).user().passwordHashes())
                 .hasSize(2);
@@ -127,11 +131,12 @@ class SidecarLoginTest {
     /** The owner of the namespace can write anything into its Secret, which must not stop the others. */
     @Test
     void anImpossibleTimeIsIgnored() {
-        SidecarLogin newer = stored(first).next("monday", NOW, PROPAGATION);
+        SidecarPassword newer = stored(first).next("monday", NOW, PROPAGATION);
         Secret forged = newer.wanted("default", "shop", "credentials", "");
         forged.getMetadata().getAnnotations().put("holdfast.dev/password-since", Instant.MAX.toString());
 
-        SidecarLogin done = SidecarLogin.read(newer.user(), Optional.of(forged)).next("monday", NOW, PROPAGATION);
+        SidecarPassword done =
+                SidecarPassword.read(newer.user(), Optional.of(forged)).next("monday", NOW, PROPAGATION);
 
         assertThat(done.user().passwordHashes()).isEqualTo(accepted(newer.password()));
     }
