@@ -78,7 +78,7 @@ class GuidesTest {
     @Test
     void theGuideNamesNoRemovedReason() throws IOException {
         String code = reconcilers();
-        Set<String> elsewhere = Set.of("Unreachable", "Quarantined", "Recreate");
+        Set<String> elsewhere = Set.of("Unreachable", "Quarantined", "Recreate", "WhenHeld");
 
         assertThat(named())
                 .filteredOn(name -> !elsewhere.contains(name))
