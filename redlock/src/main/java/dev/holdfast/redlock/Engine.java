@@ -29,6 +29,7 @@ final class Engine {
     final Optional<Servers> servers;
 
     final Horizon horizon = new Horizon();
+    final SharedRounds rounds;
 
     private final List<LockNode> nodes;
     private final Answers answers;
@@ -56,6 +57,7 @@ final class Engine {
                 ? Optional.of(new Servers(rules, nodes.size(), longestLease.toNanos()))
                 : Optional.empty();
         this.tasks = new Serial(environment);
+        this.rounds = new SharedRounds(environment, tasks);
     }
 
     /** Receives each reply, on the node's thread. */

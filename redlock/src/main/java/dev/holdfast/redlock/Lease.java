@@ -3,6 +3,7 @@ package dev.holdfast.redlock;
 import dev.holdfast.redlock.Acquisition.NodeFault;
 import dev.holdfast.redlock.LeaseEvent.Ending;
 import dev.holdfast.redlock.SavedLeases.Leftover;
+import dev.holdfast.redlock.SharedRounds.Gathering;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -51,7 +52,12 @@ public final class Lease implements AutoCloseable {
     // Only tasks of the engine use these fields.
     private Consumer<LeaseEvent> listener = _ -> {};
     private Environment.@Nullable Timer timer;
+    private final SharedRounds.Seat seat;
     private Tick roundAt;
+
+    /** In nanoseconds. By how much all rounds so far were early, less how much they were late. */
+    private long ahead;
+
     private boolean reported;
     private boolean atRisk;
     private boolean overdue;
@@ -70,6 +76,7 @@ public final class Lease implements AutoCloseable {
         this.heldSince = engine.now();
         this.roundAt = heldSince;
         this.promises = new Promises(heldSince, true);
+        this.seat = engine.rounds.seat(round -> step(engine.now(), round));
     }
 
     /** The lease of an earlier process; empty if it has lapsed. Runs in a task. {@link #keepAgain} must follow. */
@@ -408,6 +415,7 @@ public final class Lease implements AutoCloseable {
     /** Starts the automatic renewals. {@code maxHold} counts from {@link #report} on. */
     void keep(Consumer<LeaseEvent> events) {
         listener = events;
+        bookRound();
         schedule(engine.now());
     }
 
@@ -416,6 +424,7 @@ public final class Lease implements AutoCloseable {
         listener = events;
         catchingUp = true;
         roundAt = engine.now().plus(-timing.renewEvery());
+        bookRound();
         onTimer();
     }
 
@@ -434,7 +443,7 @@ public final class Lease implements AutoCloseable {
     /** Sets the timer again after a change. In the last moment the timer is already due, and must not move. */
     private void reschedule() {
         Tick now = engine.now();
-        if (ending == null && (!overdue || !isPromising()) && remaining(now) > LAST_MOMENT) {
+        if (ending == null && isToBeRenewed() && remaining(now) > LAST_MOMENT) {
             schedule(now);
         }
     }
@@ -443,10 +452,28 @@ public final class Lease implements AutoCloseable {
      * One timer for everything: renewals, the warning, and the ends of the lease, of promises and of {@code maxHold}.
      */
     private void onTimer() {
+        Tick now = engine.now();
+        if (ending == null && isToBeRenewed() && now.mostSince(roundAt) >= timing.renewEvery()) {
+            seat.lead(now);
+        } else {
+            step(now, null);
+        }
+    }
+
+    /** False after {@code maxHold}, unless a hand-over has begun. */
+    private boolean isToBeRenewed() {
+        return !overdue || !isPromising();
+    }
+
+    private void bookRound() {
+        seat.bookRenewal(roundAt, timing.renewEvery(), ahead);
+    }
+
+    /** @param round the round that this lease leads or joins; null between two rounds */
+    private void step(Tick now, @Nullable Gathering round) {
         if (ending != null) {
             return;
         }
-        Tick now = engine.now();
         if (!engine.rules.mayStillRenew(remaining(now) - LAST_MOMENT)) {
             lose();
             return;
@@ -454,7 +481,7 @@ public final class Lease implements AutoCloseable {
         checkPromises(now);
         checkMaxHold(now);
         checkRisk(now);
-        BitSet nodes = nodesToRenew(now);
+        BitSet nodes = nodesToRenew(now, round);
         schedule(now);
         if (!nodes.isEmpty()) {
             renew(nodes, _ -> {});
@@ -512,19 +539,20 @@ public final class Lease implements AutoCloseable {
         }
     }
 
-    /** All nodes if a round is due. Between two rounds, only the nodes that have not acknowledged the last one. */
-    private BitSet nodesToRenew(Tick now) {
+    /** All nodes in a round. Between two rounds, only the nodes that have not acknowledged the last one. */
+    private BitSet nodesToRenew(Tick now, @Nullable Gathering round) {
         BitSet nodes = new BitSet();
-        if (overdue && isPromising()) {
+        if (!isToBeRenewed()) {
             return nodes;
         }
-        boolean roundIsDue = now.mostSince(roundAt) >= timing.renewEvery();
-        if (roundIsDue) {
-            roundAt = now;
+        if (round != null) {
+            ahead += timing.renewEvery() - round.began.mostSince(roundAt);
+            roundAt = round.began;
+            bookRound();
         }
         long lately = engine.rules.validity(timing) - timing.renewEvery();
         for (int node = 0; node < engine.nodes(); node++) {
-            nodes.set(node, roundIsDue || claim.remainingOn(node, now) < lately);
+            nodes.set(node, round != null || claim.remainingOn(node, now) < lately);
         }
         return nodes;
     }
@@ -590,6 +618,7 @@ public final class Lease implements AutoCloseable {
     }
 
     private void onEnded(Ending how, Tick at) {
+        seat.cancel();
         if (timer != null) {
             timer.cancel();
         }
@@ -639,7 +668,11 @@ public final class Lease implements AutoCloseable {
             if (!isHeld()) {
                 decide(new Renewal.Lost());
             } else if (renewed >= engine.quorum) {
+                boolean hasOtherPeriod = timing.renewEvery() != sentWith.renewEvery();
                 timing = sentWith; // Not earlier, or the rest of a shorter lease would look like a risk.
+                if (hasOtherPeriod) {
+                    bookRound();
+                }
                 catchingUp = false;
                 decide(new Renewal.Renewed(validFor()));
             } else if (renewed + awaited < engine.quorum) {

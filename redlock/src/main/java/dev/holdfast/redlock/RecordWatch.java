@@ -123,6 +123,7 @@ final class RecordWatch {
     /**
      * Whether a quorum shows a holder whose lease may still run. This is an estimate, because records have no time: a
      * token is about the holder's wall clock at its first operation, and each third of a lease adds an operation for each node.
+     * {@link SharedRounds} make the estimate too late by a twelfth of a lease at most.
      */
     boolean isInTime(Tick from, long wallMicros) {
         Optional<String> holding = holdingAttempt(from);

@@ -2,6 +2,7 @@ package dev.holdfast.redlock;
 
 import dev.holdfast.redlock.Acquisition.Holder;
 import dev.holdfast.redlock.LockNode.Subscription;
+import dev.holdfast.redlock.SharedRounds.Gathering;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -48,6 +49,7 @@ final class WaitQueue implements Line.Waiter {
     private final List<Subscription> subscriptions = new ArrayList<>(0);
     private final int[] ranks;
     private final String[] attempts;
+    private final SharedRounds.Seat seat;
     private Environment.@Nullable Timer nextPoll;
     private volatile @Nullable Line line;
     private volatile boolean joined;
@@ -75,6 +77,7 @@ final class WaitQueue implements Line.Waiter {
         this.ranks = new int[engine.nodes()];
         this.attempts = new String[engine.nodes()];
         Arrays.fill(attempts, LockRecord.FREE);
+        this.seat = engine.rounds.seat(this::pollIn);
     }
 
     String waiterId() {
@@ -144,7 +147,7 @@ final class WaitQueue implements Line.Waiter {
             int at = node;
             subscriptions.add(engine.subscribe(node, name, () -> poll(at), change -> onChange(at, change)));
         }
-        poll();
+        pollIn(engine.rounds.alone());
     }
 
     void leave() {
@@ -169,10 +172,15 @@ final class WaitQueue implements Line.Waiter {
         contenders.left(waiterId);
         subscriptions.forEach(Subscription::cancel);
         subscriptions.clear();
+        cancelNextPoll();
+        withdraw(waiterId);
+    }
+
+    private void cancelNextPoll() {
+        seat.cancel();
         if (nextPoll != null) {
             nextPoll.cancel();
         }
-        withdraw(waiterId);
     }
 
     private void withdraw(String id) {
@@ -196,12 +204,15 @@ final class WaitQueue implements Line.Waiter {
         return sorted[sorted.length / 2];
     }
 
-    private void poll() {
-        double jitter = 0.75 + engine.environment.random().nextDouble() / 2;
+    private void pollIn(Gathering round) {
+        cancelNextPoll();
+        double jitter = 0.75 + round.chance() / 2;
         // Each poll makes the node count all waiters, and only the first ones must notice soon that a holder has
         // vanished.
         pollEvery = timing.pollEvery() * (1 + Math.min(rank() / WAITERS_PER_STEP, MOST_STEPS));
-        nextPoll = engine.after((long) (pollEvery * jitter), this::poll);
+        long next = (long) (pollEvery * jitter);
+        nextPoll = engine.after(next, () -> seat.lead(engine.now()));
+        seat.bookPoll(round.began, next);
         pollAll();
     }
 

@@ -14,8 +14,9 @@
  * <ol>
  *   <li>Values: {@code Tick}, {@code LeaseTiming}, {@code Lock}, {@code Request}, {@code Reply}, and the port
  *       {@code LockNode}.
- *   <li>{@code Engine} runs tasks and timers, and asks the nodes. {@code Quarantine} decides which nodes may vote,
- *       and {@code Membership} which servers make up a set of external nodes.
+ *   <li>{@code SharedRounds} puts renewals and polls into one task. {@code Engine} runs tasks and timers, and asks the
+ *       nodes. {@code Quarantine} decides which nodes may vote, and {@code Membership} which servers make up a set of
+ *       external nodes.
  *   <li>{@code SavedLeases} keeps each {@code SavedLease} in a {@code LeaseFile}, for the next process. A {@code Shelf}
  *       is the part of one engine.
  *   <li>A {@code RecordWatch} watches another holder's record. A {@code Claim} is one attempt's identity on the nodes, and

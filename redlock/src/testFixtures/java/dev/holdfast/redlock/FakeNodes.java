@@ -52,6 +52,7 @@ final class FakeNodes {
         private final NodeState state = new NodeState(NodeRules.ALL, "1", this::publish);
         private final List<Runnable> connections = new ArrayList<>();
         private final List<Subscriber> subscribers = new ArrayList<>();
+        private Consumer<List<Request>> onCall = _ -> {};
         private boolean reachable = true;
         private int requests;
         private int notifications;
@@ -73,6 +74,11 @@ final class FakeNodes {
         void reachable(boolean now) {
             reachable = now;
             connections.forEach(Runnable::run);
+        }
+
+        /** Shows the requests that a client sends together. */
+        void onCall(Consumer<List<Request>> observer) {
+            onCall = observer;
         }
 
         /** How many requests clients have sent to this node so far. */
@@ -105,6 +111,7 @@ final class FakeNodes {
     private final class Node implements LockNode {
         private final Server server;
         private final List<Runnable> queued = new ArrayList<>();
+        private final List<Request> call = new ArrayList<>();
 
         Node(Server server) {
             this.server = server;
@@ -118,6 +125,7 @@ final class FakeNodes {
         @Override
         public void send(Request request, Consumer<Reply> reply) {
             server.requests++;
+            call.add(request);
             queued.add(() -> {
                 if (delays) {
                     delayed.add(() -> server.write(request));
@@ -135,6 +143,10 @@ final class FakeNodes {
         public void flush() {
             List<Runnable> now = List.copyOf(queued);
             queued.clear();
+            if (!call.isEmpty()) {
+                server.onCall.accept(List.copyOf(call));
+                call.clear();
+            }
             now.forEach(Runnable::run);
         }
 

@@ -87,6 +87,8 @@ final class SimHost {
                 RedlockObserver.NONE,
                 simulation.clientRules,
                 simulation.addresses.clusters(this));
+        SharedRounds rounds = engine.contenders().engine.rounds;
+        rounds.onJoined(period -> simulation.statistics.add(period > 0 ? Count.SHARED_RENEWALS : Count.SHARED_POLLS));
         if (simulation.settings.resumes) {
             engine.keepIn(directory.open(), "set");
         }

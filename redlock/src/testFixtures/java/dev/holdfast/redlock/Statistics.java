@@ -22,6 +22,8 @@ final class Statistics {
         REFUSALS("attempts refused"),
         COMMITS("commits (second round trip)"),
         JOINS("nodes acquired by a renewal"),
+        SHARED_RENEWALS("renewals that joined another round"),
+        SHARED_POLLS("polls that joined another round"),
         EXPIRED("entries expired"),
         CRASHES("client crashes"),
         RESUMED("leases resumed after a crash"),
