@@ -32,6 +32,7 @@ final class Contestants {
                 new Http(this),
                 new HandoverTimes(this),
                 new Waiters(this),
+                new Renewals(this),
                 new TakeOver(this),
                 new ApplicationDies(this),
                 new Footprint(this, image));
