@@ -35,7 +35,8 @@ final class Contestants {
                 new Renewals(this),
                 new TakeOver(this),
                 new ApplicationDies(this),
-                new Footprint(this, image));
+                new Footprint(this, image),
+                new PodCost(this));
     }
 
     /** The contestant with this name, for {@link HolderMain}. */

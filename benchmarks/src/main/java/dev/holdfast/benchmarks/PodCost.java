@@ -1,0 +1,190 @@
+package dev.holdfast.benchmarks;
+
+import io.vertx.core.json.JsonObject;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.EnumMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Random;
+
+/** Measures on a cluster how much later a pod's application starts with a sidecar, and the memory of that sidecar. */
+record PodCost(Contestants all) implements Row {
+    private static final String KUBECONFIG = "HOLDFAST_E2E_KUBECONFIG";
+
+    private static final String LOCK = """
+            {apiVersion: holdfast.dev/v1alpha1, kind: DistributedLock, metadata: {name: %s}, spec: {mode: %s}}""";
+
+    /** Each lease is so short that the keys stay within the sidecar's limit without a release. */
+    private static final String LOAD = "timeout 40 curl -s -Z --parallel-immediate --parallel-max 256"
+            + " -d '{\"leaseDuration\":\"100ms\"}' \"$HOLDFAST_URL/v1/locks/keys/keys/[1-9000000]/acquire\" >/dev/null 2>&1; true";
+
+    private static final String LABEL = "labels: {holdfast.dev/inject: 'true'}";
+
+    private enum Kind {
+        WITHOUT("without the label", "labels: {}"),
+        WORKLOAD("with the label", LABEL + ", annotations: {holdfast.dev/locks: leader}"),
+        WHEN_HELD(
+                "with `start: WhenHeld`, of a free lock",
+                LABEL + ", annotations: {holdfast.dev/locks: free, holdfast.dev/start: WhenHeld}");
+
+        private final String text;
+        private final String metadata;
+
+        Kind(String text, String metadata) {
+            this.text = text;
+            this.metadata = metadata;
+        }
+    }
+
+    private record Launch(double seconds, boolean wasAnswered) {}
+
+    @Override
+    public String name() {
+        return "pod";
+    }
+
+    @Override
+    public List<Contestant> contestants() {
+        return List.of(all.holdfast);
+    }
+
+    @Override
+    public Section run(Testbed testbed, List<Contestant> present, boolean quick) throws Exception {
+        var kubeconfig = System.getenv(KUBECONFIG);
+        if (kubeconfig == null) {
+            return section(
+                    "Left out: set " + KUBECONFIG + " to a cluster on this computer that has Holdfast.", List.of());
+        }
+        var kubectl = new Kubectl(kubeconfig, "holdfast-benchmarks");
+        kubectl.run("create", "namespace", kubectl.namespace());
+        try {
+            kubectl.create(LOCK.formatted("leader", "Leader"));
+            kubectl.create(LOCK.formatted("free", "Leader"));
+            kubectl.create(LOCK.formatted("keys", "Mutex"));
+            kubectl.run("wait", "distributedlocks", "--all", "--for=condition=Ready", "--timeout=2m");
+            var rounds = quick ? 3 : 8;
+            var lines = starts(kubectl, rounds);
+            return section(
+                    rounds
+                            + " pods of each kind, in turn, each at a random moment. The time runs from `kubectl create` to"
+                            + " the application's first command. Its second command calls the sidecar, once. "
+                            + memory(kubectl),
+                    lines);
+        } finally {
+            kubectl.run("delete", "namespace", kubectl.namespace(), "--wait=false");
+        }
+    }
+
+    private static Section section(String how, List<List<String>> lines) {
+        return new Section(
+                "What a sidecar costs its pod",
+                how,
+                List.of("pod", "start s, mean", "least to most", "later s", "this / without", "first calls answered"),
+                lines,
+                List.of());
+    }
+
+    private static List<List<String>> starts(Kubectl kubectl, int rounds) throws IOException, InterruptedException {
+        var random = new Random();
+        var started = 0;
+        Map<Kind, List<Launch>> launches = new EnumMap<>(Kind.class);
+        for (var round = 0; round < rounds; round++) {
+            for (var kind : Kind.values()) {
+                // The kubelet looks at its containers once a second, and the last deletion has ended with such a look.
+                Thread.sleep(random.nextInt(1000));
+                var name = "start-" + ++started;
+                launches.computeIfAbsent(kind, _ -> new ArrayList<>()).add(launch(kubectl, name, kind.metadata));
+                kubectl.run("delete", "pod", name);
+            }
+        }
+        var without = launches.getOrDefault(Kind.WITHOUT, List.of()).stream()
+                .mapToDouble(Launch::seconds)
+                .average()
+                .orElseThrow();
+        return launches.entrySet().stream()
+                .map(entry -> line(entry.getKey(), entry.getValue(), without))
+                .toList();
+    }
+
+    private static List<String> line(Kind kind, List<Launch> launches, double without) {
+        var seconds = launches.stream().mapToDouble(Launch::seconds).summaryStatistics();
+        var answered = launches.stream().filter(Launch::wasAnswered).count();
+        return List.of(
+                kind.text,
+                String.format(Locale.ROOT, "%.2f", seconds.getAverage()),
+                String.format(Locale.ROOT, "%.2f–%.2f", seconds.getMin(), seconds.getMax()),
+                String.format(Locale.ROOT, "%.2f", seconds.getAverage() - without),
+                String.format(Locale.ROOT, "%.2f ×", seconds.getAverage() / without),
+                kind == Kind.WITHOUT ? "" : answered + " of " + launches.size());
+    }
+
+    private static Launch launch(Kubectl kubectl, String name, String metadata)
+            throws IOException, InterruptedException {
+        var image = System.getenv().getOrDefault("HOLDFAST_E2E_APP_IMAGE", "buildpack-deps:bookworm-curl");
+        var asked = Instant.now();
+        kubectl.create(manifest(name, metadata, image));
+        kubectl.run("wait", "pod", name, "--for=condition=Ready", "--timeout=2m");
+        var log = kubectl.run("logs", name, "--container=app").lines().toList();
+        while (log.size() < 2) {
+            log = kubectl.run("logs", name, "--container=app").lines().toList();
+        }
+        var began = Instant.ofEpochSecond(0, Long.parseLong(log.getFirst()));
+        return new Launch(
+                Duration.between(asked, began).toNanos() / 1e9, log.get(1).equals("200"));
+    }
+
+    private static String memory(Kubectl kubectl) throws IOException, InterruptedException {
+        var name = "memory";
+        launch(kubectl, name, LABEL + ", annotations: {holdfast.dev/locks: 'leader,keys'}");
+        var machine = kubectl.run("get", "pod", name, "--output=jsonpath={.spec.nodeName}");
+        Thread.sleep(Duration.ofSeconds(25));
+        var idle = workingSet(kubectl, machine, name);
+        kubectl.run("exec", name, "--container=app", "--", "sh", "-c", LOAD);
+        return String.format(
+                Locale.ROOT,
+                "Memory is the working set of the sidecar's container, as the kubelet reports it: **%.1f MiB** for a"
+                        + " leader after 25 s, and **%.1f MiB** after 256 callers have acquired keys for 40 s without a pause.",
+                idle,
+                workingSet(kubectl, machine, name));
+    }
+
+    /** In MiB. */
+    private static double workingSet(Kubectl kubectl, String machine, String pod)
+            throws IOException, InterruptedException {
+        var summary = new JsonObject(kubectl.run("get", "--raw=/api/v1/nodes/" + machine + "/proxy/stats/summary"));
+        return summary.getJsonArray("pods").stream()
+                        .map(JsonObject.class::cast)
+                        .filter(each ->
+                                each.getJsonObject("podRef").getString("name").equals(pod))
+                        .flatMap(each -> each.getJsonArray("containers").stream())
+                        .map(JsonObject.class::cast)
+                        .filter(container -> container.getString("name").equals("holdfast"))
+                        .findAny()
+                        .orElseThrow(() -> new IOException("the kubelet of " + machine + " reports no sidecar"))
+                        .getJsonObject("memory")
+                        .getLong("workingSetBytes")
+                / (double) (1 << 20);
+    }
+
+    /** The application prints the time of its start, and the status of one call to its sidecar. */
+    private static String manifest(String name, String metadata, String image) {
+        return """
+            apiVersion: v1
+            kind: Pod
+            metadata: {name: %s, %s}
+            spec:
+              containers:
+                - name: app
+                  image: %s
+                  imagePullPolicy: IfNotPresent
+                  command:
+                    - sh
+                    - -c
+                    - date +%%s%%N; curl -s -o /dev/null -w '%%{http_code}\\n' $HOLDFAST_URL/v1/locks; trap exit TERM; sleep 600 & wait
+            """.formatted(name, metadata, image);
+    }
+}
