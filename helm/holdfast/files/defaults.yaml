@@ -43,7 +43,7 @@ sidecar:
   resources:
     requests:
       cpu: 10m
-      memory: 96Mi
+      memory: 48Mi
     limits:
       memory: 160Mi
 clusterNodeSet:

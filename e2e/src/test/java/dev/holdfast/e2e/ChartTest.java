@@ -213,7 +213,7 @@ class ChartTest {
                 .at("/spec/template/spec/containers/0");
 
         assertThat(Kube.json(environment(container, "HOLDFAST_SIDECAR_RESOURCES")))
-                .isEqualTo(Kube.json("{\"requests\":{\"cpu\":\"10m\",\"memory\":\"96Mi\"},"
+                .isEqualTo(Kube.json("{\"requests\":{\"cpu\":\"10m\",\"memory\":\"48Mi\"},"
                         + "\"limits\":{\"cpu\":\"200m\",\"memory\":\"160Mi\"}}"));
         assertThat(Kube.json(environment(container, "HOLDFAST_CLUSTER_NODE_SET")))
                 .isEqualTo(Kube.json("{\"nodes\":3,\"pods\":1000,\"image\":\"registry.example/valkey:8\","

@@ -455,7 +455,7 @@ spec:
             - name: HOLDFAST_SIDECAR_RESUME
               value: "true"
             - name: HOLDFAST_SIDECAR_RESOURCES
-              value: "{\"limits\":{\"memory\":\"160Mi\"},\"requests\":{\"cpu\":\"10m\",\"memory\":\"96Mi\"}}"
+              value: "{\"limits\":{\"memory\":\"160Mi\"},\"requests\":{\"cpu\":\"10m\",\"memory\":\"48Mi\"}}"
             - name: HOLDFAST_CLUSTER_NODE_SET
               value: "{\"nodes\":3,\"pods\":1000}"
             - name: HOLDFAST_OWN_NODE_SET

@@ -3050,7 +3050,7 @@ spec:
             - name: HOLDFAST_SIDECAR_RESUME
               value: "true"
             - name: HOLDFAST_SIDECAR_RESOURCES
-              value: "{\"limits\":{\"cpu\":\"200m\",\"memory\":\"160Mi\"},\"requests\":{\"cpu\":\"10m\",\"memory\":\"96Mi\"}}"
+              value: "{\"limits\":{\"cpu\":\"200m\",\"memory\":\"160Mi\"},\"requests\":{\"cpu\":\"10m\",\"memory\":\"48Mi\"}}"
             - name: HOLDFAST_CLUSTER_NODE_SET
               value: "{\"image\":\"registry.example/valkey@sha256:2222222222222222222222222222222222222222222222222222222222222222\",\"imagePullSecrets\":[{\"name\":\"registry\"}],\"nodes\":3,\"pods\":5000,\"scheduling\":{\"priorityClassName\":\"platform\",\"spread\":\"Required\"},\"storage\":{\"size\":\"1Gi\"},\"tls\":\"On\"}"
             - name: HOLDFAST_OWN_NODE_SET
