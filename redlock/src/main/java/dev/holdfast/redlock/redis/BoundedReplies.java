@@ -37,8 +37,15 @@ final class BoundedReplies extends FilterInputStream {
     /** How many bytes of a string are still to come. */
     private int contents;
 
+    private long complete;
+
     BoundedReplies(InputStream in) {
         super(in);
+    }
+
+    /** How many replies have been read to their end. */
+    long complete() {
+        return complete;
     }
 
     @Override
@@ -134,6 +141,7 @@ final class BoundedReplies extends FilterInputStream {
             levels--;
         }
         room = MOST;
+        complete++;
     }
 
     private void spend(int bytes) throws IOException {

@@ -13,6 +13,8 @@ final class Failures {
 
     static final String NOT_REDIS = "its answer is not from Redis; check the address and the TLS setting";
 
+    static final String UNREQUESTED = "it sent a reply without a request";
+
     static final String FULL = "it is out of memory; it renews and releases leases, but grants no locks";
 
     /** How the errors of Redis begin, and what they mean. The first that fits counts. */

@@ -9,9 +9,7 @@ import java.security.GeneralSecurityException;
 import java.security.KeyStore;
 import java.security.cert.Certificate;
 import java.security.cert.CertificateFactory;
-import java.util.List;
 import java.util.Optional;
-import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import redis.clients.jedis.ClientSetInfoConfig;
 import redis.clients.jedis.CommandArguments;
@@ -20,28 +18,23 @@ import redis.clients.jedis.DefaultJedisClientConfig;
 import redis.clients.jedis.DefaultJedisSocketFactory;
 import redis.clients.jedis.HostAndPort;
 import redis.clients.jedis.JedisClientConfig;
+import redis.clients.jedis.JedisSocketFactory;
 import redis.clients.jedis.Protocol;
-import redis.clients.jedis.PushConsumer;
 import redis.clients.jedis.PushConsumerChain;
-import redis.clients.jedis.PushMessage;
 import redis.clients.jedis.SslOptions;
 import redis.clients.jedis.SslVerifyMode;
 import redis.clients.jedis.exceptions.JedisConnectionException;
-import redis.clients.jedis.exceptions.JedisDataException;
 import redis.clients.jedis.exceptions.JedisException;
 import redis.clients.jedis.util.RedisInputStream;
 
 /**
- * One RESP3 connection to one node, on which one thread writes while another reads. A TCP connection never outlives the
+ * One RESP3 connection to one node. A TCP connection never outlives the
  * server process at its other end. So what the handshake learned about that process is true for the whole connection.
  */
 final class NodeConnection extends Connection {
 
     private static final int CONNECT_MILLIS = 1000;
     private static final int HANDSHAKE_MILLIS = 1000;
-
-    /** More than is ever in flight on one connection, so that a write never blocks. */
-    private static final int SEND_BUFFER = 256 * 1024;
 
     /** Each connection writes and reads one. With PKCS12, deriving its keys would take 60 ms of processor time. */
     private static final String TRUST_STORE = "JKS";
@@ -50,14 +43,25 @@ final class NodeConnection extends Connection {
     // the fields after that.
     private boolean opened;
     private @Nullable RedisInputStream replies;
-    private @Nullable Notifications notifications;
 
-    private NodeConnection(HostAndPort address, JedisClientConfig config) {
-        super(new Sockets(address, config), config);
+    private NodeConnection(JedisSocketFactory sockets, JedisClientConfig config) {
+        super(sockets, config);
     }
 
     /** Connects and logs in. */
     static NodeConnection open(NodeSet.Endpoint endpoint, NodeSet.Security security) {
+        JedisClientConfig config = config(security);
+        return open(new Sockets(new HostAndPort(endpoint.host(), endpoint.port()), config), config);
+    }
+
+    static NodeConnection open(JedisSocketFactory sockets, JedisClientConfig config) {
+        NodeConnection connection = new NodeConnection(sockets, config);
+        connection.opened = true;
+        return connection;
+    }
+
+    /** The settings of a new connection, with the present password and authority. */
+    static JedisClientConfig config(NodeSet.Security security) {
         DefaultJedisClientConfig.Builder config = DefaultJedisClientConfig.builder()
                 .resp3()
                 .connectionTimeoutMillis(CONNECT_MILLIS)
@@ -68,10 +72,7 @@ final class NodeConnection extends Connection {
         Optional<NodeSet.Credentials> credentials = security.credentials().get();
         credentials.ifPresent(login -> config.user(login.user()).password(login.password()));
         security.certificateAuthority().ifPresent(authority -> config.sslOptions(trusting(authority.get())));
-        NodeConnection connection =
-                new NodeConnection(new HostAndPort(endpoint.host(), endpoint.port()), config.build());
-        connection.opened = true;
-        return connection;
+        return config.build();
     }
 
     /**
@@ -110,12 +111,12 @@ final class NodeConnection extends Connection {
         if (replies == null) {
             replies = new RedisInputStream(new BoundedReplies(unbounded));
         }
-        return super.protocolRead(replies, notifications == null ? consumers : notifications);
+        return super.protocolRead(replies, consumers);
     }
 
-    /** From now on a read never times out. Closing the connection ends it. */
-    void waitForever() {
-        setTimeoutInfinite();
+    /** Whether Jedis or TLS has received bytes that no call has read. */
+    boolean hasUnread() throws IOException {
+        return replies != null && replies.available() > 0;
     }
 
     void write(CommandArguments command) {
@@ -125,16 +126,6 @@ final class NodeConnection extends Connection {
     @Override
     public void flush() {
         super.flush();
-    }
-
-    /** The next reply, which may be an error. Notifications that arrive before it go to the consumer. */
-    Object read(Consumer<List<?>> onNotification) {
-        notifications = new Notifications(onNotification);
-        try {
-            return getUnflushedObject();
-        } catch (JedisDataException error) {
-            return error;
-        }
     }
 
     /** Sends a command and reads its answer. Only for the handshake, when nothing else is in flight. */
@@ -201,20 +192,6 @@ final class NodeConnection extends Connection {
         }
     }
 
-    /** Passes notifications to the consumer, so that Jedis does not return them as replies. */
-    private record Notifications(Consumer<List<?>> consumer) implements PushConsumerChain {
-        @Override
-        public @Nullable PushMessage process(PushMessage message) {
-            consumer.accept(message.getContent());
-            return null;
-        }
-
-        @Override
-        public List<PushConsumer> getConsumers() {
-            return List.of();
-        }
-    }
-
     private static final class Sockets extends DefaultJedisSocketFactory {
         Sockets(HostAndPort address, JedisClientConfig config) {
             super(address, config);
@@ -224,7 +201,7 @@ final class NodeConnection extends Connection {
         public Socket createSocket() {
             Socket socket = super.createSocket();
             try {
-                socket.setSendBufferSize(SEND_BUFFER);
+                socket.setSendBufferSize(PolledSocket.SEND_BUFFER);
             } catch (SocketException e) {
                 throw new JedisConnectionException("cannot set up the connection", e);
             }

@@ -106,10 +106,11 @@ public record NodeSet(
     }
 
     List<LockNode> connect(Environment environment) {
+        ReplyReader reader = new ReplyReader();
         return IntStream.range(0, nodes.size())
                 .<LockNode>mapToObj(node -> external
-                        ? new RedisExternalNode(this, node, environment)
-                        : new RedisLockNode(this, node, environment))
+                        ? new RedisExternalNode(this, node, environment, reader)
+                        : new RedisLockNode(this, node, environment, reader))
                 .toList();
     }
 

@@ -14,8 +14,8 @@ final class RedisExternalNode implements ExternalNode {
     private final RedisLockNode locks;
     private final Lookout lookout;
 
-    RedisExternalNode(NodeSet set, int node, Environment environment) {
-        this.locks = new RedisLockNode(set, node, environment);
+    RedisExternalNode(NodeSet set, int node, Environment environment, ReplyReader reader) {
+        this.locks = new RedisLockNode(set, node, environment, reader);
         this.lookout = new Lookout(set, node, environment);
     }
 

@@ -9,7 +9,6 @@ import dev.holdfast.redlock.Request;
 import dev.holdfast.redlock.Serial;
 import dev.holdfast.redlock.Tick;
 import dev.holdfast.redlock.redis.Handshake.Marker;
-import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -39,7 +38,7 @@ final class RedisLockNode implements LockNode {
     /** A request leaves at once while fewer calls are in flight. The slowest node may still owe one reply. */
     private static final int FEW = 2;
 
-    /** This many requests, of up to 1.2 KB each, fit into the connection's send buffer, so a write does not block. */
+    /** This many requests, of up to 1.2 KB each, fit into the connection's send buffer, so a write does not fail. */
     private static final int MOST = 64;
 
     /** In nanoseconds. The connection ends when a node that owes answers has been silent for this long. */
@@ -58,17 +57,14 @@ final class RedisLockNode implements LockNode {
     private final Environment environment;
     private final Handshake handshake;
     private final Scripts scripts;
-    private final Thread reader;
+    private final ReplyReader reader;
     private final Serial tasks;
     /** Replies and notifications, in the order in which the node sent them. */
     private final Serial deliveries;
 
-    private volatile @Nullable NodeConnection opened;
+    private volatile @Nullable PolledConnection opened;
     private volatile boolean closed;
     private volatile Runnable changed = () -> {};
-
-    /** In nanoseconds. The pause before the next attempt to connect. Only the reader's thread uses it. */
-    private long pause = FIRST_PAUSE;
 
     // Only tasks use these fields.
     private final ArrayDeque<Pending> queued = new ArrayDeque<>();
@@ -77,23 +73,27 @@ final class RedisLockNode implements LockNode {
 
     private final ArrayDeque<NodeCall> inFlight = new ArrayDeque<>();
     private final Map<String, Channel> channels = new HashMap<>();
-    private @Nullable NodeConnection connection;
+    private @Nullable PolledConnection connection;
     private @Nullable Marker marker;
     /** Why requests fail at once. Null while there is a connection or one is being made. */
     private @Nullable String downReason;
 
+    /** In nanoseconds. The pause before the next attempt to connect. */
+    private long pause = FIRST_PAUSE;
+
+    private boolean started;
     private Tick silentSince;
     private boolean checkIsDue;
     /** The last check came late, so the reader got time to read what had arrived. The next check decides. */
     private boolean gaveReaderTime;
 
-    RedisLockNode(NodeSet set, int node, Environment environment) {
+    RedisLockNode(NodeSet set, int node, Environment environment, ReplyReader reader) {
         this.set = set;
         this.node = node;
         this.environment = environment;
         this.handshake = new Handshake(set, node);
         this.scripts = new Scripts(set, node);
-        this.reader = Thread.ofPlatform().daemon().name("holdfast-node-" + node).unstarted(this::run);
+        this.reader = reader;
         this.tasks = new Serial(environment);
         this.deliveries = new Serial(environment);
         this.silentSince = environment.now();
@@ -146,68 +146,49 @@ final class RedisLockNode implements LockNode {
     public void close() {
         closed = true;
         abortOpened();
-        reader.interrupt();
+        tasks.run(() -> disconnect("closed"));
     }
 
     private void abortOpened() {
-        NodeConnection now = opened;
+        PolledConnection now = opened;
         if (now != null) {
             now.abort();
         }
     }
 
-    // The reader's thread connects and reads. After a failure it connects again.
-
-    private void run() {
-        while (!closed) {
-            String reason = serve();
-            tasks.run(() -> disconnect(reason));
-            try {
-                Thread.sleep(Duration.ofNanos(
-                        (long) (pause * (0.5 + environment.random().nextDouble() / 2))));
-            } catch (InterruptedException _) {
-                break; // Closed.
-            }
-            pause = Math.min(2 * pause, LONGEST_PAUSE);
-            tasks.run(() -> downReason = null);
-        }
-        tasks.run(() -> disconnect("closed"));
-    }
-
     /**
-     * Connects, reads until the connection ends, and returns the reason. A node may send anything, so any exception
-     * means that the node is unreachable.
+     * One attempt to connect, on a thread of its own, because DNS and the handshake block. A node may send anything, so
+     * any exception means that the node is unreachable.
      */
-    private String serve() {
-        assert Thread.currentThread().equals(reader);
+    private void open() {
         try {
-            NodeConnection fresh = handshake.open();
+            PolledConnection fresh = PolledConnection.open(set.nodes().get(node), set.security(), reader);
             opened = fresh;
-            Optional<Marker> admitted = handshake.perform(fresh);
-            fresh.waitForever();
-            if (closed) {
-                return "closed";
-            }
+            Optional<Marker> admitted = handshake.perform(fresh.commands());
             tasks.run(() -> begin(fresh, admitted));
-            while (true) {
-                Object answer = fresh.read(message -> tasks.run(() -> take(fresh, () -> onMessage(message))));
-                pause = FIRST_PAUSE; // Not earlier, because a node may accept connections and answer nothing.
-                tasks.run(() -> take(fresh, () -> onAnswer(answer)));
-            }
         } catch (RuntimeException | Error e) {
-            if (e instanceof Error) {
-                environment.report(e); // This thread must keep running.
-            }
-            return Failures.describe(e);
-        } finally {
             abortOpened();
+            tasks.run(() -> fail(e));
         }
     }
 
     // Everything below runs in tasks.
 
-    private void begin(NodeConnection fresh, Optional<Marker> admitted) {
+    private void begin(PolledConnection fresh, Optional<Marker> admitted) {
+        if (closed) {
+            fresh.abort();
+            return;
+        }
         connection = fresh;
+        try {
+            fresh.listen(
+                    answer -> tasks.run(() -> take(fresh, () -> onAnswer(answer))),
+                    message -> tasks.run(() -> take(fresh, () -> onMessage(message))),
+                    failure -> tasks.run(() -> take(fresh, () -> fail(failure))));
+        } catch (RuntimeException | Error e) {
+            fail(e);
+            return;
+        }
         marker = admitted.orElse(null);
         channels.keySet().forEach(name -> urgent.add(new NodeCall(Command.SUBSCRIBE, name)));
         deliver(changed);
@@ -219,7 +200,7 @@ final class RedisLockNode implements LockNode {
         if (connection == null && downReason != null) {
             return; // It has ended already, with a better reason.
         }
-        NodeConnection ended = connection;
+        PolledConnection ended = connection;
         connection = null;
         marker = null;
         downReason = reason;
@@ -231,9 +212,21 @@ final class RedisLockNode implements LockNode {
         queued.clear();
         channels.values().forEach(channel -> channel.active = false);
         if (ended != null) {
-            ended.abort(); // The reader notices.
+            ended.abort();
         }
         deliver(changed);
+        if (!closed) {
+            long jittered = (long) (pause * (0.5 + environment.random().nextDouble() / 2));
+            pause = Math.min(2 * pause, LONGEST_PAUSE);
+            environment.after(jittered, () -> tasks.run(this::connect));
+        }
+    }
+
+    private void fail(Throwable e) {
+        disconnect(Failures.describe(e));
+        if (e instanceof Error) {
+            environment.report(e);
+        }
     }
 
     private void deliver(Runnable next) {
@@ -257,14 +250,26 @@ final class RedisLockNode implements LockNode {
             answer(pending, new Reply.Unreachable(downReason == null ? "closed" : downReason));
             return;
         }
-        connect();
         queued.add(pending);
+        start();
         checkLater();
     }
 
+    private void start() {
+        if (!started) {
+            started = true;
+            connect();
+        }
+    }
+
     private void connect() {
-        if (reader.getState() == Thread.State.NEW) {
-            reader.start();
+        if (!closed) {
+            downReason = null;
+            try {
+                Thread.ofPlatform().daemon().name("holdfast-connect-" + node).start(this::open);
+            } catch (OutOfMemoryError noThread) {
+                fail(noThread); // Otherwise no further attempt would follow.
+            }
         }
     }
 
@@ -273,7 +278,7 @@ final class RedisLockNode implements LockNode {
                 && ((!urgent.isEmpty() && inFlight.size() < MOST) || (!queued.isEmpty() && inFlight.size() < FEW))) {
             NodeCall call = urgent.isEmpty() ? nextCall() : urgent.remove();
             if (call != null) {
-                write(connection, call);
+                write(connection.commands(), call);
             }
         }
     }
@@ -292,8 +297,7 @@ final class RedisLockNode implements LockNode {
             // A call that was sent in part must not be matched to the next answer.
             inFlight.remove(call);
             urgent.add(call);
-            disconnect(Failures.describe(e));
-            rethrowError(e);
+            fail(e);
         }
     }
 
@@ -317,7 +321,7 @@ final class RedisLockNode implements LockNode {
     }
 
     /** Handles something that the node sent. An exception counts as the node's fault. */
-    private void take(NodeConnection from, Runnable received) {
+    private void take(PolledConnection from, Runnable received) {
         if (from != connection) {
             return; // That connection has ended.
         }
@@ -325,22 +329,16 @@ final class RedisLockNode implements LockNode {
         try {
             received.run();
         } catch (RuntimeException | Error e) {
-            disconnect(Failures.describe(e));
-            rethrowError(e);
+            fail(e);
         }
         write();
     }
 
-    private static void rethrowError(Throwable e) {
-        if (e instanceof Error error) {
-            throw error;
-        }
-    }
-
     private void onAnswer(Object answer) {
+        pause = FIRST_PAUSE; // Not earlier, because a node may accept connections and answer nothing.
         NodeCall call = inFlight.peek();
         if (call == null) {
-            throw new IllegalStateException("it sent a reply without a request");
+            throw new IllegalStateException(Failures.UNREQUESTED);
         }
         if (answer instanceof JedisDataException e && Failures.isNoScript(e) && !call.whole) {
             // The node forgot the scripts. Send the call again with the script's whole text, which the node then
@@ -480,7 +478,7 @@ final class RedisLockNode implements LockNode {
     // Notifications.
 
     private void join(String name, Observer observer) {
-        connect();
+        start();
         Channel channel = channels.get(name);
         if (channel == null) {
             channel = new Channel();

@@ -41,7 +41,7 @@ class ExternalScriptTest {
                     false,
                     login,
                     true);
-            try (RedisExternalNode node = new RedisExternalNode(set, 1, new SystemEnvironment())) {
+            try (RedisExternalNode node = new RedisExternalNode(set, 1, new SystemEnvironment(), new ReplyReader())) {
                 int changes = new ExternalFuzz(1, node, () -> wipe(server)).run(600);
 
                 assertThat(changes).isGreaterThan(100);

@@ -2,6 +2,7 @@ package dev.holdfast.redlock.redis;
 
 import static dev.holdfast.redlock.Asking.ask;
 import static dev.holdfast.redlock.redis.RedlockOnRedisTest.acquired;
+import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -100,6 +101,21 @@ class InvalidAnswersTest {
         assertThat(acquired(waiting).fencingToken()).isGreaterThan(lease.fencingToken());
     }
 
+    /** One thread reads all nodes, so it must not wait for the rest. */
+    @Test
+    void unfinishedAnswerDoesNotDelayTheOtherNodes() throws Exception {
+        Redlock client = cluster.client(set, "a");
+        awaitThird(client, State.VOTING);
+        faulty.answer(_ -> "$100000\r\n".getBytes(US_ASCII));
+
+        for (int i = 0; i < 20; i++) {
+            assertThat(acquired(ask(client, Lock.key("k" + i, LEASE), Duration.ZERO))
+                            .release()
+                            .get())
+                    .isTrue();
+        }
+    }
+
     @ParameterizedTest
     @EnumSource(mode = Mode.EXCLUDE, names = "MORE_THAN_REQUESTED")
     void operatorSeesTheReasonAndDoesNotAdmitTheNode(InvalidAnswer answer) {
@@ -148,7 +164,7 @@ class InvalidAnswersTest {
         Thread.UncaughtExceptionHandler before = Thread.getDefaultUncaughtExceptionHandler();
         Thread.setDefaultUncaughtExceptionHandler((_, bug) -> uncaught.complete(bug));
         IllegalStateException bug = new IllegalStateException("a bug");
-        try (RedisLockNode node = new RedisLockNode(set, 0, new SystemEnvironment())) {
+        try (RedisLockNode node = new RedisLockNode(set, 0, new SystemEnvironment(), new ReplyReader())) {
             node.send(new Request.Status("nonce"), _ -> {
                 throw bug;
             });

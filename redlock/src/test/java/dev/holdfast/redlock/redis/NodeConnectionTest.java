@@ -26,7 +26,7 @@ class NodeConnectionTest {
                         connection.flush();
                     })
                     .isInstanceOf(JedisConnectionException.class);
-            assertThatThrownBy(connection::waitForever).isInstanceOf(JedisConnectionException.class);
+            assertThatThrownBy(connection::setTimeoutInfinite).isInstanceOf(JedisConnectionException.class);
             assertThat(connection.isConnected()).isFalse();
         }
     }

@@ -9,6 +9,9 @@ import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.Lease;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.Redlock;
+import dev.holdfast.redlock.Reply;
+import dev.holdfast.redlock.Request;
+import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
 import dev.holdfast.redlock.redis.NodeSet.Security;
 import dev.holdfast.redlock.redis.NodeSetAdmin.UnusableNodeException;
@@ -91,6 +94,39 @@ class SecureNodesTest {
             assertThatThrownBy(() -> NodeSetAdmin.create(set(tlsPort, PASSWORD, another)))
                     .isInstanceOf(UnusableNodeException.class)
                     .hasMessageContaining("certificate is not trusted");
+
+            assertThat(status(set, new Endpoint("127.0.0.1", tlsPort), another).toString())
+                    .contains("certificate is not trusted");
+            // The certificate has only the address.
+            assertThat(status(set, new Endpoint("localhost", tlsPort), authority)
+                            .toString())
+                    .contains("certificate is not trusted");
+            recordsArriveInHalves(set, authority);
+        }
+    }
+
+    /** The reader does not wait for the rest of a record, so TLS must keep its beginning. */
+    private static void recordsArriveInHalves(NodeSet set, byte[] authority) throws Exception {
+        try (CutProxy proxy = new CutProxy(set.nodes().getFirst())) {
+            proxy.split();
+            assertThat(status(set, proxy.endpoint(), authority)).isInstanceOf(Reply.Admitted.class);
+        }
+    }
+
+    /** Asks on a connection for locks, whose TLS is set up apart from that of {@link NodeSetAdmin}. */
+    private static Reply status(NodeSet of, Endpoint at, byte[] authority) throws Exception {
+        Security security = new Security(of.security().credentials(), Optional.of(() -> authority));
+        NodeSet set = NodeSet.managed(of.name(), of.uid(), List.of(at), LEASE, false, security);
+        try (RedisLockNode node = new RedisLockNode(set, 0, new SystemEnvironment(), new ReplyReader())) {
+            while (true) {
+                CompletableFuture<Reply> reply = new CompletableFuture<>();
+                node.send(new Request.Status("nonce"), reply::complete);
+                node.flush();
+                // On a busy machine the handshake may take longer than a request waits.
+                if (!reply.get().equals(new Reply.Unreachable("no connection in time"))) {
+                    return reply.get();
+                }
+            }
         }
     }
 

@@ -23,6 +23,7 @@ public final class CutProxy implements AutoCloseable {
     private final Set<Socket> sockets = ConcurrentHashMap.newKeySet();
     private final Set<Socket> forgotten = ConcurrentHashMap.newKeySet();
     private volatile boolean swallowing;
+    private volatile boolean splitting;
     private volatile long delayMillis;
     private volatile UnaryOperator<byte[]> answer = real -> real;
 
@@ -84,6 +85,11 @@ public final class CutProxy implements AutoCloseable {
         delayMillis = millis;
     }
 
+    /** Passes all data on in two halves, with a pause between them. */
+    public void split() {
+        splitting = true;
+    }
+
     /** Replaces the answers of the node from now on. An empty answer closes the connection. */
     public void answer(UnaryOperator<byte[]> instead) {
         answer = instead;
@@ -126,7 +132,12 @@ public final class CutProxy implements AutoCloseable {
                     if (piece.length == 0) {
                         break;
                     }
-                    out.write(piece);
+                    int first = splitting ? piece.length / 2 : 0;
+                    if (first > 0) {
+                        out.write(piece, 0, first);
+                        Thread.sleep(5);
+                    }
+                    out.write(piece, first, piece.length - first);
                 }
             }
         } catch (IOException | InterruptedException _) {

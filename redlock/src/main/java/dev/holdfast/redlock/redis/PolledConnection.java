@@ -1,0 +1,98 @@
+package dev.holdfast.redlock.redis;
+
+import java.io.IOException;
+import java.net.Socket;
+import java.security.GeneralSecurityException;
+import java.util.List;
+import java.util.function.Consumer;
+import javax.net.ssl.SSLSocket;
+import redis.clients.jedis.JedisClientConfig;
+import redis.clients.jedis.SslOptions;
+import redis.clients.jedis.exceptions.JedisConnectionException;
+
+/** A connection that blocks only during its handshake. Afterwards a {@link ReplyReader} reads it, while a task writes. */
+final class PolledConnection {
+
+    private final PolledSocket socket;
+
+    /** The same socket, or TLS on it. */
+    private final Socket plain;
+
+    private final NodeConnection commands;
+    private final ReplyReader reader;
+
+    private PolledConnection(PolledSocket socket, Socket plain, NodeConnection commands, ReplyReader reader) {
+        this.socket = socket;
+        this.plain = plain;
+        this.commands = commands;
+        this.reader = reader;
+    }
+
+    /** Connects and logs in. */
+    static PolledConnection open(NodeSet.Endpoint node, NodeSet.Security security, ReplyReader reader) {
+        JedisClientConfig config = NodeConnection.config(security);
+        try {
+            PolledSocket socket =
+                    PolledSocket.open(node, config.getConnectionTimeoutMillis(), config.getSocketTimeoutMillis());
+            try {
+                Socket plain = config.getSslOptions() == null ? socket : secure(socket, node, config.getSslOptions());
+                return new PolledConnection(socket, plain, NodeConnection.open(() -> plain, config), reader);
+            } catch (IOException | GeneralSecurityException | RuntimeException | Error e) {
+                socket.close();
+                throw e;
+            }
+        } catch (IOException | GeneralSecurityException e) {
+            throw new JedisConnectionException(e);
+        }
+    }
+
+    private static Socket secure(Socket socket, NodeSet.Endpoint node, SslOptions options)
+            throws IOException, GeneralSecurityException {
+        SSLSocket secured = (SSLSocket)
+                options.createSslContext().getSocketFactory().createSocket(socket, node.host(), node.port(), true);
+        // Not earlier, because creating the context adds the check of the host name to these parameters.
+        secured.setSSLParameters(options.getSslParameters());
+        return secured;
+    }
+
+    /** For the handshake, and afterwards only for writes. */
+    NodeConnection commands() {
+        return commands;
+    }
+
+    /**
+     * Ends the handshake. The reader's thread calls the consumers from now on.
+     *
+     * @param onFailure receives why the connection has ended. A node may send anything, so this is any exception
+     */
+    void listen(Consumer<Object> onAnswer, Consumer<List<?>> onNotification, Consumer<Throwable> onFailure) {
+        try {
+            if (commands.hasUnread()) {
+                throw new IllegalStateException(Failures.UNREQUESTED);
+            }
+            ArrivingReplies replies = new ArrivingReplies(plain.getInputStream(), onAnswer, onNotification);
+            socket.getChannel().configureBlocking(false);
+            reader.watch(socket.getChannel(), () -> {
+                try {
+                    socket.beginTurn();
+                    replies.receive();
+                } catch (IOException | RuntimeException | Error e) {
+                    onFailure.accept(e); // First, or a write might fail with a less useful reason.
+                    abort();
+                }
+            });
+        } catch (IOException e) {
+            throw new JedisConnectionException(e);
+        }
+    }
+
+    /** Ends the connection, from any thread. */
+    void abort() {
+        try {
+            socket.close();
+        } catch (IOException _) {
+            // The connection is unusable in any case.
+        }
+        reader.onClosed();
+    }
+}
