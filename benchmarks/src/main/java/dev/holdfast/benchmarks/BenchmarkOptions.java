@@ -17,7 +17,7 @@ record BenchmarkOptions(
         Path home) {
     static final String USAGE = """
             usage: benchmarks/run [--quick] [--only ROW]... [--contestant NAME]... [--redis-server PATH] [--report FILE]
-              ROW    pair, callers, http, hand-over, waiters, take-over, application-dies or footprint
+              ROW    pair, callers, http, busy, hand-over, waiters, take-over, application-dies or footprint
               NAME   as in the report, or the start of it""";
 
     static BenchmarkOptions parse(List<String> arguments) {

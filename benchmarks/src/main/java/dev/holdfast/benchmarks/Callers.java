@@ -34,7 +34,6 @@ record Callers(Contestants all) implements Row {
         var results = rounds.alternate(
                 present, contestant -> contestant.pairs(testbed), session -> session.throughput(CALLERS, time));
 
-        var ours = Result.of(all.holdfast, results);
         var lines = new ArrayList<List<String>>();
         for (var result : results) {
             var sorted = result.rounds().stream().sorted().toList();
@@ -42,7 +41,7 @@ record Callers(Contestants all) implements Row {
                     result.contestant().name(),
                     rate(sorted.get(sorted.size() / 2)),
                     rate(sorted.getFirst()) + "–" + rate(sorted.getLast()),
-                    ours.map(holdfast -> times(ratio(holdfast, result))).orElse("")));
+                    Rounds.times(Result.ratio(all.holdfast, result.contestant(), results, Double::doubleValue))));
         }
         return new Section(
                 "Acquire + release, 3 local nodes, " + CALLERS + " callers on distinct keys",
@@ -51,22 +50,13 @@ record Callers(Contestants all) implements Row {
                         + " the median of each round's ratio.",
                 List.of("contestant", "pairs/s", "of the rounds", "Holdfast / this"),
                 lines,
-                ours
-                        .flatMap(holdfast -> Result.of(all.nodeRedlock, results)
-                                .map(peer -> Target.MANY_CALLERS.judge(ratio(holdfast, peer))))
+                Result.ratio(all.holdfast, all.nodeRedlock, results, Double::doubleValue)
+                        .map(Target.MANY_CALLERS::judge)
                         .stream()
                         .toList());
     }
 
-    private static double ratio(Result<Double> ours, Result<Double> theirs) {
-        return ours.ratioTo(theirs, Double::doubleValue);
-    }
-
     private static String rate(double rate) {
         return String.format(Locale.ROOT, "%,.0f", rate);
-    }
-
-    private static String times(double ratio) {
-        return String.format(Locale.ROOT, "%.2f ×", ratio);
     }
 }

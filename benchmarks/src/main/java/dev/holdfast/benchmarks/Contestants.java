@@ -30,6 +30,7 @@ final class Contestants {
                 new Pair(this),
                 new Callers(this),
                 new Http(this),
+                new Busy(this),
                 new HandoverTimes(this),
                 new Waiters(this),
                 new TakeOver(this),

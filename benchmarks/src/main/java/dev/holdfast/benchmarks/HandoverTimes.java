@@ -2,6 +2,7 @@ package dev.holdfast.benchmarks;
 
 import static dev.holdfast.benchmarks.Statistics.millis;
 
+import dev.holdfast.benchmarks.Rounds.Result;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -41,7 +42,8 @@ record HandoverTimes(Contestants all) implements Row {
                     millis(statistics.p99()),
                     millis(statistics.max()),
                     millis(statistics.lowestMedian()) + "–" + millis(statistics.highestMedian()),
-                    Integer.toString(statistics.count())));
+                    Integer.toString(statistics.count()),
+                    Rounds.times(Result.ratio(all.holdfast, result.contestant(), results, Statistics::p50Of))));
             if (result.contestant().equals(all.holdfast)) {
                 verdicts.add(Target.HANDOVER_P50.judge(statistics.p50() / 1e6));
                 verdicts.add(Target.HANDOVER_P99.judge(statistics.p99() / 1e6));
@@ -52,8 +54,16 @@ record HandoverTimes(Contestants all) implements Row {
                 rounds.measured() + " rounds of " + perRound
                         + " hand-overs each, in turn. The holder and the waiter are"
                         + " two clients in one process, and share its clock. The waiter waits 110–150 ms before the"
-                        + " release, because etcd's watch reports changes every 100 ms.",
-                List.of("contestant", "p50 ms", "p99 ms", "max ms", "p50 of the rounds", "hand-overs"),
+                        + " release, because etcd's watch reports changes every 100 ms. The ratio is the median of"
+                        + " each round's ratio of p50.",
+                List.of(
+                        "contestant",
+                        "p50 ms",
+                        "p99 ms",
+                        "max ms",
+                        "p50 of the rounds",
+                        "hand-overs",
+                        "Holdfast / this"),
                 lines,
                 verdicts);
     }

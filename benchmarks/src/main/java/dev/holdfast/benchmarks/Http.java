@@ -22,11 +22,15 @@ record Http(Contestants all) implements Row {
 
     @Override
     public List<Contestant> contestants() {
-        return List.of(all.nodeRedlock, all.overHttp);
+        return List.of(all.nodeRedlock, all.overHttp, all.nodeRedlockPipelining);
     }
 
     /** The results of one contestant in one round. */
-    private record Sample(List<long[]> nanos, double rate) {}
+    private record Sample(List<long[]> nanos, double rate) {
+        long p50() {
+            return new Statistics(nanos).p50();
+        }
+    }
 
     @Override
     public Section run(Testbed testbed, List<Contestant> present, boolean quick) throws Exception {
@@ -46,12 +50,13 @@ record Http(Contestants all) implements Row {
                     result.contestant().name(),
                     millis(statistics.medianRound()),
                     millis(statistics.p99()),
+                    Rounds.times(Result.ratio(all.overHttp, result.contestant(), results, Sample::p50)),
                     rate(rates.get(rates.size() / 2)),
-                    rate(rates.getFirst()) + "–" + rate(rates.getLast())));
+                    rate(rates.getFirst()) + "–" + rate(rates.getLast()),
+                    Rounds.times(Result.ratio(all.overHttp, result.contestant(), results, Sample::rate))));
             if (result.contestant().equals(all.overHttp)) {
                 verdicts.add(Target.ONE_CALLER_BY_HTTP.judge(statistics.medianRound() / 1e6));
-                Result.of(all.nodeRedlock, results)
-                        .map(peer -> result.ratioTo(peer, Sample::rate))
+                Result.ratio(all.overHttp, all.nodeRedlock, results, Sample::rate)
                         .ifPresent(ratio -> verdicts.add(Target.MANY_CALLERS_BY_HTTP.judge(ratio)));
             }
         }
@@ -59,8 +64,15 @@ record Http(Contestants all) implements Row {
                 "Acquire + release by HTTP, 3 local nodes",
                 rounds.measured() + " rounds of " + ROUND.toMillis() + " ms with one caller and as long with " + CALLERS
                         + ", in turn. The sidecar runs with the options of its image, without its archive. Its client is"
-                        + " one thread on plain sockets.",
-                List.of("contestant", "one caller, p50 ms", "p99 ms", CALLERS + " callers, pairs/s", "of the rounds"),
+                        + " one thread on plain sockets. A ratio is the median of each round's ratio.",
+                List.of(
+                        "contestant",
+                        "one caller, p50 ms",
+                        "p99 ms",
+                        "Holdfast / this",
+                        CALLERS + " callers, pairs/s",
+                        "of the rounds",
+                        "Holdfast / this"),
                 lines,
                 verdicts);
     }

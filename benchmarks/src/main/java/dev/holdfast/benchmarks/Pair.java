@@ -6,7 +6,6 @@ import dev.holdfast.benchmarks.Rounds.Result;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 
 /** Measures acquire and release of a free lock by one caller. */
 record Pair(Contestants all) implements Row {
@@ -36,7 +35,6 @@ record Pair(Contestants all) implements Row {
         var results =
                 rounds.alternate(present, contestant -> contestant.pairs(testbed), session -> session.latencies(ROUND));
 
-        var ours = Result.of(all.holdfast, results);
         var lines = new ArrayList<List<String>>();
         for (var result : results) {
             var statistics = new Statistics(result.rounds());
@@ -46,7 +44,7 @@ record Pair(Contestants all) implements Row {
                     millis(statistics.p99()),
                     millis(statistics.lowestMedian()) + "–" + millis(statistics.highestMedian()),
                     Integer.toString(statistics.count()),
-                    ours.map(holdfast -> times(ratio(holdfast, result))).orElse("")));
+                    Rounds.times(Result.ratio(all.holdfast, result.contestant(), results, Statistics::p50Of))));
         }
         return new Section(
                 "Acquire + release, 3 local nodes, uncontended, one caller",
@@ -61,18 +59,9 @@ record Pair(Contestants all) implements Row {
                         "pairs",
                         "Holdfast / this"),
                 lines,
-                ours
-                        .flatMap(holdfast -> Result.of(all.nodeRedlock, results)
-                                .map(peer -> Target.ONE_CALLER.judge(ratio(holdfast, peer))))
+                Result.ratio(all.holdfast, all.nodeRedlock, results, Statistics::p50Of)
+                        .map(Target.ONE_CALLER::judge)
                         .stream()
                         .toList());
-    }
-
-    private static double ratio(Result<long[]> ours, Result<long[]> theirs) {
-        return ours.ratioTo(theirs, round -> new Statistics(List.of(round)).p50());
-    }
-
-    private static String times(double ratio) {
-        return String.format(Locale.ROOT, "%.2f ×", ratio);
     }
 }

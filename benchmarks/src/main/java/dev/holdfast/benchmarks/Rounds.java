@@ -2,7 +2,9 @@ package dev.holdfast.benchmarks;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Optional;
+import java.util.function.Function;
 import java.util.function.ToDoubleFunction;
 import java.util.stream.IntStream;
 
@@ -27,6 +29,16 @@ record Rounds(int warmUps, int measured) {
                     .findFirst();
         }
 
+        /** See {@link #ratioTo}. Empty unless both contestants have run. */
+        static <R> Optional<Double> ratio(
+                Contestant ours, Contestant peer, List<Result<R>> results, ToDoubleFunction<R> figure) {
+            return of(ours, results).flatMap(own -> of(peer, results).map(other -> own.ratioTo(other, figure)));
+        }
+
+        <T> Result<T> map(Function<R, T> part) {
+            return new Result<>(contestant, rounds.stream().map(part).toList());
+        }
+
         /**
          * The ratio of this contestant's figure to the other's. It is the median of the ratios of each round, because
          * the machine was in about the same state in neighbouring rounds.
@@ -38,6 +50,11 @@ record Rounds(int warmUps, int measured) {
                     .toArray();
             return (ratios[(ratios.length - 1) / 2] + ratios[ratios.length / 2]) / 2;
         }
+    }
+
+    /** A ratio as a cell of the report. */
+    static String times(Optional<Double> ratio) {
+        return ratio.map(known -> String.format(Locale.ROOT, "%.2f ×", known)).orElse("");
     }
 
     <S extends AutoCloseable, R> List<Result<R>> alternate(

@@ -13,9 +13,11 @@ final class Statistics {
 
     Statistics(List<long[]> rounds) {
         sorted = sorted(rounds.stream().flatMapToLong(Arrays::stream).toArray());
-        medians = sorted(rounds.stream()
-                .mapToLong(round -> percentile(sorted(round), 0.5))
-                .toArray());
+        medians = sorted(rounds.stream().mapToLong(Statistics::p50Of).toArray());
+    }
+
+    static long p50Of(long[] round) {
+        return percentile(sorted(round), 0.5);
     }
 
     long lowestMedian() {

@@ -3,11 +3,13 @@ package dev.holdfast.benchmarks;
 import static dev.holdfast.benchmarks.Statistics.millis;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.holdfast.benchmarks.Rounds.Result;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ThreadLocalRandom;
 
@@ -36,7 +38,9 @@ record TakeOver(Contestants all) implements Row {
         var verdicts = new ArrayList<Verdict>();
         for (var result : results) {
             var statistics = new Statistics(result.rounds());
-            lines.add(line(result.contestant().name(), LEASE, statistics));
+            var ratio = Result.of(all.holdfast, results)
+                    .map(ours -> (double) new Statistics(ours.rounds()).max() / statistics.max());
+            lines.add(line(result.contestant().name(), LEASE, statistics, ratio));
             if (result.contestant().equals(all.holdfast)) {
                 var over = statistics.max() - LEASE.toNanos();
                 verdicts.add(Target.TAKE_OVER.judge(over / 1e6));
@@ -47,7 +51,8 @@ record TakeOver(Contestants all) implements Row {
             lines.add(line(
                     all.redissonLock.name() + ", its default watchdog",
                     REDISSON_DEFAULT,
-                    new Statistics(List.of(new long[] {once}))));
+                    new Statistics(List.of(new long[] {once})),
+                    Optional.empty()));
         }
         return new Section(
                 "Take-over after kill -9 of the holder",
@@ -56,12 +61,20 @@ record TakeOver(Contestants all) implements Row {
                         + " killed at a random moment, one to two leases after the acquisition. Redisson's watchdog"
                         + " is set to the lease here (its default is 30 s). client-go took 15.4–19.7 s with its"
                         + " defaults, in an earlier run on another machine with a real API server.",
-                List.of("contestant", "lease s", "min ms", "p50 ms", "max ms", "max − lease ms", "kills"),
+                List.of(
+                        "contestant",
+                        "lease s",
+                        "min ms",
+                        "p50 ms",
+                        "max ms",
+                        "max − lease ms",
+                        "kills",
+                        "Holdfast / this, max"),
                 lines,
                 verdicts);
     }
 
-    private static List<String> line(String name, Duration lease, Statistics statistics) {
+    private static List<String> line(String name, Duration lease, Statistics statistics, Optional<Double> ratio) {
         return List.of(
                 name,
                 Long.toString(lease.toSeconds()),
@@ -69,7 +82,8 @@ record TakeOver(Contestants all) implements Row {
                 millis(statistics.p50()),
                 millis(statistics.max()),
                 signed(statistics.max() - lease.toNanos()),
-                Integer.toString(statistics.count()));
+                Integer.toString(statistics.count()),
+                Rounds.times(ratio));
     }
 
     private static String signed(long nanos) {

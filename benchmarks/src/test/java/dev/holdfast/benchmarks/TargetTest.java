@@ -5,7 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
@@ -19,19 +21,21 @@ class TargetTest {
     }
 
     @Test
-    void reportEndsWithTheTargetsOfTheProgram() throws IOException {
-        List<String> rows = Files.readAllLines(Path.of("reports/peers.md")).stream()
-                .dropWhile(line -> !line.startsWith("| figure | target |"))
-                .skip(2)
-                .toList();
+    void reportsEndWithTheTargetsOfTheProgram() throws IOException {
+        Set<String> reported = new HashSet<>();
+        for (String report : List.of("peers.md", "busy.md")) {
+            Files.readAllLines(Path.of("reports", report)).stream()
+                    .dropWhile(line -> !line.startsWith("| figure | target |"))
+                    .skip(2)
+                    .map(row -> row.split(" ?\\| ", -1))
+                    .forEach(cells -> reported.add(cells[1] + ": " + cells[2]));
+        }
 
-        assertThat(rows)
-                .as("write it again: benchmarks/run --report benchmarks/reports/peers.md")
-                .zipSatisfy(
-                        Stream.of(Target.values())
-                                .map(target -> target.judge(0))
-                                .toList(),
-                        (row, verdict) ->
-                                assertThat(row).startsWith("| " + verdict.figure() + " | " + verdict.target() + " | "));
+        assertThat(reported)
+                .as("write them again with benchmarks/run --report; see README.md")
+                .containsExactlyInAnyOrderElementsOf(Stream.of(Target.values())
+                        .map(target -> target.judge(0))
+                        .map(verdict -> verdict.figure() + ": " + verdict.target())
+                        .toList());
     }
 }

@@ -1,0 +1,130 @@
+package dev.holdfast.benchmarks;
+
+import static dev.holdfast.benchmarks.Statistics.millis;
+
+import dev.holdfast.benchmarks.Rounds.Result;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.function.ToDoubleFunction;
+
+/** Measures the loops of the rows pair, callers and http, with and without a load that competes for the cores. */
+record Busy(Contestants all) implements Row {
+    private static final int CALLERS = 64;
+    private static final Duration ALONE = Duration.ofMillis(300);
+    private static final Duration TOGETHER = Duration.ofMillis(500);
+
+    @Override
+    public String name() {
+        return "busy";
+    }
+
+    @Override
+    public List<Contestant> contestants() {
+        return List.of(all.nodeRedlock, all.holdfast, all.overHttp, all.nodeRedlockPipelining);
+    }
+
+    /**
+     * The results of one contestant in one state of the machine.
+     *
+     * @param p50 in nanoseconds, of one caller
+     * @param switchesAlone context switches for each pair of one caller
+     * @param rate pairs per second of many callers
+     */
+    private record Figures(long p50, double switchesAlone, double rate, double switchesTogether) {}
+
+    private record Turn(Figures quiet, Figures busy) {}
+
+    @Override
+    public Section run(Testbed testbed, List<Contestant> present, boolean quick) throws Exception {
+        var cores = Runtime.getRuntime().availableProcessors();
+        var rounds = quick ? new Rounds(6, 6) : new Rounds(10, 20);
+        var results = rounds.alternate(present, contestant -> contestant.pairs(testbed), loop -> {
+            var quiet = measure(loop);
+            try (var _ = CompetingLoad.start(cores)) {
+                return new Turn(quiet, measure(loop));
+            }
+        });
+        var quiet = results.stream().map(result -> result.map(Turn::quiet)).toList();
+        var busy = results.stream().map(result -> result.map(Turn::busy)).toList();
+
+        var lines = new ArrayList<List<String>>();
+        quiet.forEach(result -> lines.add(line("quiet", result, quiet)));
+        busy.forEach(result -> lines.add(line("busy", result, busy)));
+        var verdicts = new ArrayList<Verdict>();
+        Result.ratio(all.holdfast, all.nodeRedlock, busy, Figures::p50)
+                .ifPresent(ratio -> verdicts.add(Target.ONE_CALLER_WHEN_BUSY.judge(ratio)));
+        Result.ratio(all.holdfast, all.nodeRedlock, busy, Figures::rate)
+                .ifPresent(ratio -> verdicts.add(Target.MANY_CALLERS_WHEN_BUSY.judge(ratio)));
+        Result.ratio(all.overHttp, all.nodeRedlock, busy, Figures::rate)
+                .ifPresent(ratio -> verdicts.add(Target.MANY_CALLERS_BY_HTTP_WHEN_BUSY.judge(ratio)));
+        return new Section(
+                "Acquire + release on a quiet and on a busy machine, 3 local nodes",
+                rounds.measured() + " rounds, in turn. In each, a contestant runs " + ALONE.toMillis()
+                        + " ms with one caller and " + TOGETHER.toMillis() + " ms with " + CALLERS
+                        + ", first alone and then beside " + cores + " processes that never sleep, one for each core."
+                        + " The sidecar runs with the options of its image, without its archive. Switches are the context"
+                        + " switches of the whole machine for each pair, so they include Redis and the HTTP client."
+                        + " Figures are those of the median round. A ratio is the median of each round's ratio.",
+                List.of(
+                        "machine",
+                        "contestant",
+                        "one caller, p50 ms",
+                        "switches",
+                        "/ node-redlock",
+                        CALLERS + " callers, pairs/s",
+                        "of the rounds",
+                        "switches",
+                        "/ node-redlock",
+                        "/ with auto-pipelining"),
+                lines,
+                verdicts);
+    }
+
+    private static Figures measure(PairLoop loop) throws Exception {
+        var before = contextSwitches();
+        var nanos = loop.latencies(ALONE);
+        var between = contextSwitches();
+        var start = System.nanoTime();
+        var rate = loop.throughput(CALLERS, TOGETHER);
+        var pairs = rate * (System.nanoTime() - start) / 1e9;
+        var after = contextSwitches();
+        return new Figures(
+                new Statistics(List.of(nanos)).p50(),
+                (double) (between - before) / nanos.length,
+                rate,
+                (after - between) / pairs);
+    }
+
+    private static long contextSwitches() throws IOException {
+        try (var lines = Files.lines(Path.of("/proc/stat"))) {
+            var line = lines.filter(each -> each.startsWith("ctxt ")).findFirst();
+            return Long.parseLong(line.orElseThrow().substring("ctxt ".length()));
+        }
+    }
+
+    private List<String> line(String machine, Result<Figures> result, List<Result<Figures>> results) {
+        var own = result.contestant();
+        var rates = result.rounds().stream().mapToDouble(Figures::rate).summaryStatistics();
+        return List.of(
+                machine,
+                own.name(),
+                millis((long) median(result, Figures::p50)),
+                String.format(Locale.ROOT, "%.1f", median(result, Figures::switchesAlone)),
+                Rounds.times(Result.ratio(own, all.nodeRedlock, results, Figures::p50)),
+                String.format(Locale.ROOT, "%,.0f", median(result, Figures::rate)),
+                String.format(Locale.ROOT, "%,.0f–%,.0f", rates.getMin(), rates.getMax()),
+                String.format(Locale.ROOT, "%.2f", median(result, Figures::switchesTogether)),
+                Rounds.times(Result.ratio(own, all.nodeRedlock, results, Figures::rate)),
+                Rounds.times(Result.ratio(own, all.nodeRedlockPipelining, results, Figures::rate)));
+    }
+
+    private static double median(Result<Figures> result, ToDoubleFunction<Figures> figure) {
+        var sorted = result.rounds().stream().mapToDouble(figure).sorted().toArray();
+        return sorted[sorted.length / 2];
+    }
+}
