@@ -14,6 +14,7 @@ import dev.holdfast.sidecar.config.LockConfig;
 import dev.holdfast.sidecar.config.SidecarConfig;
 import dev.holdfast.sidecar.config.SidecarConfig.Cluster;
 import dev.holdfast.sidecar.http.ApiServer;
+import dev.holdfast.sidecar.http.EventLoopEnvironment;
 import dev.holdfast.sidecar.http.HealthServer;
 import dev.holdfast.sidecar.http.WorkGuard;
 import dev.holdfast.sidecar.kubernetes.OwnPod;
@@ -70,7 +71,7 @@ public final class SidecarMain {
     private final SidecarConfig config;
 
     /** Callbacks run on the engine's own threads, because none of them blocks here. */
-    private final Environment environment = new SystemEnvironment(Runnable::run);
+    private final Environment environment = new EventLoopEnvironment(new SystemEnvironment(Runnable::run));
 
     private final Map<String, Redlock> nodeSets = new HashMap<>();
     private final List<Election> elections = new ArrayList<>();
