@@ -17,11 +17,8 @@ record BenchmarkOptions(
         Path home) {
     static final String USAGE = """
             usage: benchmarks/run [--quick] [--only ROW]... [--contestant NAME]... [--redis-server PATH] [--report FILE]
-<<<<<<< HEAD
-              ROW    pair, callers, http, hand-over, waiters, renewals, take-over, application-dies, footprint or pod
-=======
-              ROW    pair, callers, http, busy, hand-over, waiters, take-over, application-dies or footprint
->>>>>>> busy
+              ROW    pair, callers, http, busy, hand-over, waiters, renewals, take-over, application-dies, footprint
+                     or pod
               NAME   as in the report, or the start of it""";
 
     static BenchmarkOptions parse(List<String> arguments) {
