@@ -141,14 +141,6 @@
   <build>
     <plugins>
       <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-surefire-plugin</artifactId>
-        <configuration>
-          <!-- These tests mostly wait. Each process has its own API server. -->
-          <forkCount>2</forkCount>
-        </configuration>
-      </plugin>
-      <plugin>
         <groupId>com.google.cloud.tools</groupId>
         <artifactId>jib-maven-plugin</artifactId>
         <configuration>
@@ -186,4 +178,20 @@
       </plugin>
     </plugins>
   </build>
+
+  <profiles>
+    <!--
+      These tests mostly wait, so two processes run them, each with its own API server. To share the classes out, Surefire
+      loads them in Maven's own Java, which must be new enough for that.
+    -->
+    <profile>
+      <id>two-processes</id>
+      <activation>
+        <jdk>[25,)</jdk>
+      </activation>
+      <properties>
+        <forkCount>2</forkCount>
+      </properties>
+    </profile>
+  </profiles>
 </project>

@@ -60,7 +60,7 @@ final class Engine {
         this.rounds = new SharedRounds(environment, tasks);
     }
 
-    /** Receives each reply, on the node's thread. */
+    /** Receives each reply, on the thread that has read it. */
     @FunctionalInterface
     interface Answers {
         void answered(int node, Request request, Reply reply, long took);

@@ -11,6 +11,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
@@ -45,7 +46,9 @@ class SettingsReachTheSidecarTest {
     @Test
     void eachSettingChangesTheConfiguration() throws Exception {
         Map<String, Record> changed = changes(ONE, OTHER);
-        changed.remove("namespace"); // Only people read it.
+        // Only people read the namespace. This also shows that an unused setting would be found.
+        assertThat(used((LockFile) Objects.requireNonNull(changed.remove("namespace"))))
+                .isEqualTo(used(ONE));
 
         assertThat(changed).containsKeys("holders", "nodeSet.tls");
         changed.forEach((setting, file) -> assertThat(used((LockFile) file))
