@@ -144,8 +144,11 @@ class RealClientsTest {
         holder.api().resign("payments", REPLY);
         awaitOutput(client, "lost false\n");
 
+        // Node tries once, after three seconds, and closes the source if that is refused. A busy machine starts slower.
+        client.freeze();
         holder.program().kill();
         holder.start();
+        client.thaw();
         awaitOutput(client, "state false\n");
     }
 
