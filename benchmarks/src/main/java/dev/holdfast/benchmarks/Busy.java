@@ -1,5 +1,6 @@
 package dev.holdfast.benchmarks;
 
+import static dev.holdfast.benchmarks.Statistics.median;
 import static dev.holdfast.benchmarks.Statistics.millis;
 
 import dev.holdfast.benchmarks.Rounds.Result;
@@ -10,7 +11,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
-import java.util.function.ToDoubleFunction;
 
 /** Measures the loops of the rows pair, callers and http, with and without a load that competes for the cores. */
 record Busy(Contestants all) implements Row {
@@ -113,18 +113,13 @@ record Busy(Contestants all) implements Row {
         return List.of(
                 machine,
                 own.name(),
-                millis((long) median(result, Figures::p50)),
-                String.format(Locale.ROOT, "%.1f", median(result, Figures::switchesAlone)),
+                millis((long) median(result.rounds(), Figures::p50)),
+                String.format(Locale.ROOT, "%.1f", median(result.rounds(), Figures::switchesAlone)),
                 Rounds.times(Result.ratio(own, all.nodeRedlock, results, Figures::p50)),
-                String.format(Locale.ROOT, "%,.0f", median(result, Figures::rate)),
+                String.format(Locale.ROOT, "%,.0f", median(result.rounds(), Figures::rate)),
                 String.format(Locale.ROOT, "%,.0f–%,.0f", rates.getMin(), rates.getMax()),
-                String.format(Locale.ROOT, "%.2f", median(result, Figures::switchesTogether)),
+                String.format(Locale.ROOT, "%.2f", median(result.rounds(), Figures::switchesTogether)),
                 Rounds.times(Result.ratio(own, all.nodeRedlock, results, Figures::rate)),
                 Rounds.times(Result.ratio(own, all.nodeRedlockPipelining, results, Figures::rate)));
-    }
-
-    private static double median(Result<Figures> result, ToDoubleFunction<Figures> figure) {
-        var sorted = result.rounds().stream().mapToDouble(figure).sorted().toArray();
-        return sorted[sorted.length / 2];
     }
 }

@@ -1,5 +1,7 @@
 package dev.holdfast.benchmarks;
 
+import static dev.holdfast.benchmarks.Statistics.median;
+
 import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
 import dev.holdfast.redlock.redis.NodeSet.Security;
@@ -77,11 +79,6 @@ record Footprint(Contestants all, SidecarImage image) implements Row {
                 Files.delete(file);
             }
         }
-    }
-
-    private static double median(List<SidecarInPod.Sample> samples, ToDoubleFunction<SidecarInPod.Sample> of) {
-        var sorted = samples.stream().mapToDouble(of).sorted().toArray();
-        return sorted[sorted.length / 2];
     }
 
     private static List<String> line(int nodes, List<SidecarInPod.Sample> samples) {

@@ -1,5 +1,7 @@
 package dev.holdfast.benchmarks;
 
+import static dev.holdfast.benchmarks.Statistics.median;
+
 import dev.holdfast.redlock.Contender;
 import dev.holdfast.redlock.Lock;
 import java.time.Duration;
@@ -10,7 +12,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.function.ToDoubleFunction;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import redis.clients.jedis.Jedis;
@@ -82,10 +83,6 @@ record Renewals(Contestants all) implements Row {
                 .mapToObj(round -> own.get(round).processor / peer.get(round).processor)
                 .toList();
         return String.format(Locale.ROOT, "%.1f", median(ratios, Double::doubleValue));
-    }
-
-    private static <T> double median(List<T> rounds, ToDoubleFunction<T> figure) {
-        return rounds.stream().mapToDouble(figure).sorted().toArray()[rounds.size() / 2];
     }
 
     private void measure(

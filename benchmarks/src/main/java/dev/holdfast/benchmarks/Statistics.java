@@ -3,6 +3,7 @@ package dev.holdfast.benchmarks;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
+import java.util.function.ToDoubleFunction;
 
 /**
  * Percentiles of all samples of all rounds, and the range of the medians of each round. All values are in nanoseconds.
@@ -65,6 +66,11 @@ final class Statistics {
         var copy = samples.clone();
         Arrays.sort(copy);
         return copy;
+    }
+
+    /** The middle of a figure of several rounds; of two middles, the greater. */
+    static <T> double median(List<T> rounds, ToDoubleFunction<T> figure) {
+        return rounds.stream().mapToDouble(figure).sorted().toArray()[rounds.size() / 2];
     }
 
     static String millis(long nanos) {
