@@ -107,7 +107,7 @@ public final class ApiServer {
         return routes.calls();
     }
 
-    /** Runs this for each call, on the event loop. Call it before {@link #listen}. */
+    /** Runs this for each call of the application, on the event loop. Call it before {@link #listen}. */
     public ApiServer onCall(Runnable observer) {
         routes.onCall(observer);
         return this;

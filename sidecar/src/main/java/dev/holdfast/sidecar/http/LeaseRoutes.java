@@ -7,18 +7,23 @@ import dev.holdfast.sidecar.mutex.KeyLease;
 import dev.holdfast.sidecar.mutex.KeyLease.Ending;
 import dev.holdfast.sidecar.mutex.KeyLease.ReleaseResult;
 import dev.holdfast.sidecar.mutex.Leases;
+import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
+import java.util.Comparator;
+import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** The calls on a held key, by the id of its lease or by a stream that holds it. */
+/** The list of held keys, and the calls on one, by the id of its lease or by a stream that holds it. */
 final class LeaseRoutes {
 
     private static final Duration SHORTEST_KEPT = Duration.ofSeconds(1);
+    private static final Set<String> LISTED = Set.of("lock", "key", "slot", "fencingToken", "since", "validForMs");
 
     private final Leases leases;
 
@@ -27,12 +32,27 @@ final class LeaseRoutes {
     }
 
     void addTo(Routes routes) {
-        routes.get("/v1/leases/:leaseId", onLease((call, lease) -> {
+        routes.list("/v1/leases", this::list)
+                .get("/v1/leases/:leaseId", onLease((call, lease) -> {
                     Input.ofQuery(call);
                     answer(call, lease, json(lease));
                 }))
                 .delete("/v1/leases/:leaseId", onLease(LeaseRoutes::release))
                 .post("/v1/leases/:leaseId/renew", onLease(LeaseRoutes::renew));
+    }
+
+    /** Promises nothing, so it delays no hand-over. It leaves out each id, because that is the right to release. */
+    private void list(Call call) {
+        Optional<String> lock = Input.ofQuery(call, "lock").text("lock");
+        List<JsonObject> held = leases.held().stream()
+                .filter(lease -> lock.map(lease.lock()::equals).orElse(true))
+                .sorted(Comparator.comparing(KeyLease::lock)
+                        .thenComparing(lease -> lease.key().text()))
+                .map(lease -> json(lease, lease.validFor()))
+                .filter(state -> state.getBoolean("held"))
+                .toList();
+        held.forEach(state -> state.fieldNames().retainAll(LISTED));
+        call.answer(200, new JsonObject().put("leases", new JsonArray(held)));
     }
 
     private Consumer<Call> onLease(BiConsumer<Call, KeyLease> action) {

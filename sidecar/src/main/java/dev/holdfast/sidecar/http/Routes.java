@@ -47,6 +47,15 @@ final class Routes {
         return add(HttpMethod.GET, path, action);
     }
 
+    /**
+     * A list for people and their tools, so a call is no sign of the application. The path must not end with a slash,
+     * because that is the path of an item whose name is empty.
+     */
+    Routes list(String path, Consumer<Call> action) {
+        routes.add(new Route(HttpMethod.GET, path, segments(path), action, true));
+        return this;
+    }
+
     Routes delete(String path, Consumer<Call> action) {
         return add(HttpMethod.DELETE, path, action);
     }
@@ -62,13 +71,13 @@ final class Routes {
         return this;
     }
 
-    /** Runs this for each call, on the event loop. */
+    /** Runs this for each call but those of a {@link #list}, on the event loop. */
     void onCall(Runnable observer) {
         onCall = observer;
     }
 
     private Routes add(HttpMethod method, String path, Consumer<Call> action) {
-        routes.add(new Route(method, path, segments(path), action));
+        routes.add(new Route(method, path, segments(path), action, false));
         return this;
     }
 
@@ -99,13 +108,16 @@ final class Routes {
 
     private void answer(HttpServerRequest request) {
         assert Context.isOnEventLoopThread();
-        onCall.run();
-        List<String> path = segments(Objects.requireNonNullElse(request.path(), ""));
+        String asked = Objects.requireNonNullElse(request.path(), "");
+        List<String> path = segments(asked);
         List<Route> matching = new ArrayList<>(2);
         for (Route route : routes) {
-            if (route.matches(path)) {
+            if (route.matches(path) && !(route.isList() && asked.endsWith("/"))) {
                 matching.add(route);
             }
+        }
+        if (matching.isEmpty() || !matching.getFirst().isList()) {
+            onCall.run();
         }
         // A path without a route may have thousands of segments, which the call would keep.
         Call call = matching.isEmpty()
@@ -182,7 +194,7 @@ final class Routes {
     }
 
     /** @param segments of the path. One that begins with a colon matches any text */
-    private record Route(HttpMethod method, String path, List<String> segments, Consumer<Call> action) {
+    private record Route(HttpMethod method, String path, List<String> segments, Consumer<Call> action, boolean isList) {
 
         boolean matches(List<String> asked) {
             if (asked.size() != segments.size()) {

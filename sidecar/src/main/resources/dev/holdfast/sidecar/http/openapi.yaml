@@ -39,7 +39,7 @@ tags:
   - name: keys
     description: Keys of locks of mode Mutex. Each has one holder at a time.
   - name: leases
-    description: Keys that are held, by the id that `acquire` returned.
+    description: Keys that are held. Each has the id that `acquire` returned.
   - name: drop-ins
     description: The API of other sidecars, for their existing clients.
   - name: description
@@ -330,6 +330,26 @@ paths:
         "409": {$ref: "#/components/responses/KeyHeld"}
         "429": {$ref: "#/components/responses/TooManyKeys"}
         "503": {$ref: "#/components/responses/NoQuorum"}
+  /v1/leases:
+    get:
+      operationId: listLeases
+      tags: [leases]
+      summary: The keys that this pod holds
+      description: For people and their tools, such as `kubectl holdfast keys`. The list promises nothing, and has no `leaseId`.
+      parameters:
+        - name: lock
+          in: query
+          description: Lists only the keys of this lock.
+          schema: {type: string}
+          example: orders
+      responses:
+        "200":
+          description: The keys, by lock and name.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/HeldKeys"}
+        "400": {$ref: "#/components/responses/Mistake"}
+        "403": {$ref: "#/components/responses/ForeignHost"}
   /v1/leases/{leaseId}:
     parameters:
       - $ref: "#/components/parameters/LeaseId"
@@ -844,6 +864,28 @@ components:
         since: {type: string, format: date-time}
         slot: {$ref: "#/components/schemas/Slot"}
         reason: {$ref: "#/components/schemas/Ending"}
+    HeldKeys:
+      type: object
+      additionalProperties: false
+      required: [leases]
+      properties:
+        leases:
+          type: array
+          items: {$ref: "#/components/schemas/HeldKey"}
+    HeldKey:
+      type: object
+      additionalProperties: false
+      required: [lock, key, fencingToken, validForMs, since]
+      properties:
+        lock: {type: string}
+        key: {type: string}
+        fencingToken: {type: integer}
+        validForMs:
+          type: integer
+          minimum: 0
+          description: How long the lease lasts without a renewal. A hand-over may end it sooner.
+        since: {type: string, format: date-time}
+        slot: {$ref: "#/components/schemas/Slot"}
     RenewedLease:
       type: object
       additionalProperties: false

@@ -132,6 +132,8 @@ class OpenApiTest {
         get(404, KEY + "/hold", "/v1/locks/unknown/keys/x/hold", pods.portOfA);
         acquire(201, "{\"requestId\":\"a\"}");
         acquire(200, "{\"requestId\":\"a\"}");
+        get(200, "/v1/leases", "/v1/leases", pods.portOfA);
+        get(400, "/v1/leases", "/v1/leases?x=1", pods.portOfA);
         acquire(409, "{\"requestId\":\"a\",\"leaseDuration\":\"1s\"}");
         acquire(409, "{\"wait\":\"10ms\"}");
         hold(409, "");
