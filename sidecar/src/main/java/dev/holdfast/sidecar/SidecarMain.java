@@ -14,6 +14,7 @@ import dev.holdfast.sidecar.config.LockConfig;
 import dev.holdfast.sidecar.config.SidecarConfig;
 import dev.holdfast.sidecar.config.SidecarConfig.Cluster;
 import dev.holdfast.sidecar.http.ApiServer;
+import dev.holdfast.sidecar.http.EarlySocket;
 import dev.holdfast.sidecar.http.EventLoopEnvironment;
 import dev.holdfast.sidecar.http.HealthServer;
 import dev.holdfast.sidecar.http.WorkGuard;
@@ -24,9 +25,11 @@ import dev.holdfast.sidecar.mutex.Leases;
 import dev.holdfast.sidecar.mutex.Mutex;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
+import io.vertx.core.VertxBuilder;
 import io.vertx.core.VertxOptions;
 import io.vertx.core.file.FileSystemOptions;
 import io.vertx.core.internal.VertxInternal;
+import io.vertx.core.transport.Transport;
 import java.security.Security;
 import java.time.Clock;
 import java.time.Duration;
@@ -82,7 +85,7 @@ public final class SidecarMain {
     /** CPU is scarce at startup: open the API first, connect to Redis afterwards. */
     private final CompletableFuture<Void> serving = new CompletableFuture<>();
 
-    private final Vertx vertx = startVertx();
+    private final Vertx vertx;
     private final SidecarMetrics metrics = new SidecarMetrics();
     private final Optional<PodConditions> conditions;
     private final PodEnd end;
@@ -91,8 +94,9 @@ public final class SidecarMain {
     private final LockSettings settings;
     private final ConfigWatch watch;
 
-    private SidecarMain(SidecarConfig config) {
+    private SidecarMain(SidecarConfig config, Optional<Transport> transport) {
         this.config = config;
+        this.vertx = startVertx(transport);
         this.state = new SavedState(config.state());
         this.conditions = conditions(config.cluster());
         this.leases = new Leases(environment, Clock.systemUTC(), metrics::ended);
@@ -121,7 +125,8 @@ public final class SidecarMain {
         Thread.setDefaultUncaughtExceptionHandler(SidecarMain::onBug);
         cacheNamesBriefly();
         try {
-            SidecarMain sidecar = new SidecarMain(SidecarConfig.read(System.getenv()));
+            Optional<Transport> transport = EarlySocket.open(SidecarConfig.apiAddress(System.getenv()));
+            SidecarMain sidecar = new SidecarMain(SidecarConfig.read(System.getenv()), transport);
             Runtime.getRuntime().addShutdownHook(new Thread(sidecar::stop, "holdfast-stop"));
             sidecar.serve();
         } catch (IllegalArgumentException e) {
@@ -141,7 +146,7 @@ public final class SidecarMain {
     }
 
     /** Starts Vert.x with few threads, which sleep while the sidecar is idle. */
-    private static Vertx startVertx() {
+    private static Vertx startVertx(Optional<Transport> transport) {
         VertxOptions options = new VertxOptions()
                 .setEventLoopPoolSize(1)
                 .setWorkerPoolSize(1)
@@ -152,7 +157,9 @@ public final class SidecarMain {
                 .setFileSystemOptions(new FileSystemOptions()
                         .setClassPathResolvingEnabled(false)
                         .setFileCachingEnabled(false));
-        Vertx vertx = Vertx.vertx(options);
+        VertxBuilder builder = Vertx.builder().with(options);
+        transport.ifPresent(builder::withTransport);
+        Vertx vertx = builder.build();
         // Without a scheduled task, an event loop wakes up every second to look for one.
         ((VertxInternal) vertx)
                 .acceptorEventLoopGroup()
@@ -214,11 +221,13 @@ public final class SidecarMain {
 
     private void serve() throws InterruptedException {
         Set<String> resumed = state.resume(elections, mutexes, metrics);
-        Future<?> api = apiServer().onCall(onSignOfLife).listen(config.port(), config.forContainers());
-        Future<?> health =
-                guarded(healthServer()).onEnding(end::onHook).listen(config.healthAddress(), config.healthPort());
+        ApiServer api = apiServer().onCall(onSignOfLife);
+        HealthServer health = guarded(healthServer()).onEnding(end::onHook);
+        // The API comes first, because the first server adopts the early socket.
+        Future<?> listening = api.listen(config.port(), config.forContainers())
+                .compose(_ -> health.listen(config.healthAddress(), config.healthPort()));
         try {
-            Future.all(api, health).toCompletionStage().toCompletableFuture().get(10, TimeUnit.SECONDS);
+            listening.toCompletionStage().toCompletableFuture().get(10, TimeUnit.SECONDS);
         } catch (ExecutionException | TimeoutException e) {
             Throwable cause = e.getCause() == null ? e : e.getCause();
             fail(

@@ -7,6 +7,7 @@ import dev.holdfast.contract.Start;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -52,7 +53,7 @@ public record SidecarConfig(
         if (pod.isEmpty()) {
             throw new IllegalArgumentException("HOLDFAST_POD is not set; set it to the pod's name");
         }
-        int port = port(environment, SidecarVariables.PORT, SidecarVariables.USUAL_PORT);
+        int port = apiAddress(environment).getPort();
         int healthPort = port(environment, SidecarVariables.HEALTH_PORT, port + 1);
         Path directory = Path.of(environment.getOrDefault(SidecarVariables.CONFIG, SidecarFiles.DIRECTORY));
         Path lockFolder = Path.of(environment.getOrDefault(SidecarVariables.LOCKS, directory + "/locks"));
@@ -74,6 +75,12 @@ public record SidecarConfig(
                 Optional.ofNullable(environment.get(SidecarVariables.STATE))
                         .filter(path -> !path.isEmpty())
                         .map(Path::of));
+    }
+
+    /** The address on which the API listens first. This reads no file, so it is quick. */
+    public static InetSocketAddress apiAddress(Map<String, String> environment) {
+        int port = port(environment, SidecarVariables.PORT, SidecarVariables.USUAL_PORT);
+        return new InetSocketAddress(forContainers(environment).orElse(InetAddress.ofLiteral("127.0.0.1")), port);
     }
 
     /** The API has no login, so a pod must not open it to others. */

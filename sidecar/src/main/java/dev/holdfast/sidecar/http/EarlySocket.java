@@ -1,0 +1,91 @@
+package dev.holdfast.sidecar.http;
+
+import io.netty.channel.ChannelFactory;
+import io.netty.channel.ServerChannel;
+import io.netty.channel.socket.nio.NioServerSocketChannel;
+import io.vertx.core.impl.transports.NioTransport;
+import io.vertx.core.transport.Transport;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.SocketAddress;
+import java.nio.channels.ServerSocketChannel;
+import java.util.Optional;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The socket of the API, opened before the rest of the sidecar starts. An application may start beside its sidecar. Its
+ * first calls then wait in the kernel instead of being refused. Thread-safe.
+ */
+public final class EarlySocket implements Transport {
+
+    /** The kernel lowers this to its own limit. */
+    private static final int BACKLOG = Integer.MAX_VALUE;
+
+    private final ServerSocketChannel socket;
+    private final AtomicBoolean isAdopted = new AtomicBoolean();
+
+    private EarlySocket(ServerSocketChannel socket) {
+        this.socket = socket;
+    }
+
+    /**
+     * Listens on the address. Give the result to Vert.x, whose first server must ask for the same port.
+     *
+     * @return empty if that fails. The server then tries again, and reports the reason
+     */
+    public static Optional<Transport> open(InetSocketAddress address) {
+        try {
+            ServerSocketChannel socket = ServerSocketChannel.open();
+            try {
+                return Optional.of(new EarlySocket(socket.bind(address, BACKLOG)));
+            } catch (IOException e) {
+                socket.close();
+                throw e;
+            }
+        } catch (IOException _) {
+            return Optional.empty();
+        }
+    }
+
+    @Override
+    public io.vertx.core.spi.transport.Transport implementation() {
+        return new NioTransport() {
+            @Override
+            public ChannelFactory<? extends ServerChannel> serverChannelFactory(boolean domainSocket) {
+                ChannelFactory<? extends ServerChannel> usual = super.serverChannelFactory(domainSocket);
+                return () -> isAdopted.getAndSet(true) ? usual.newChannel() : new Adopted(socket);
+            }
+        };
+    }
+
+    @Override
+    public String name() {
+        return "nio";
+    }
+
+    @Override
+    public boolean available() {
+        return true;
+    }
+
+    @Override
+    public @Nullable Throwable unavailabilityCause() {
+        return null;
+    }
+
+    private static final class Adopted extends NioServerSocketChannel {
+
+        Adopted(ServerSocketChannel socket) {
+            super(socket);
+        }
+
+        /** The socket is bound already. */
+        @Override
+        protected void doBind(SocketAddress address) throws IOException {
+            if (((InetSocketAddress) address).getPort() != localAddress().getPort()) {
+                throw new IOException("the first server must listen on " + localAddress() + ", not on " + address);
+            }
+        }
+    }
+}
