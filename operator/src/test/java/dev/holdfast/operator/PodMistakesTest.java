@@ -206,7 +206,7 @@ class PodMistakesTest {
         assertThat(warnings(apply("Job", "", LABEL, LOCKS + ", holdfast.dev/start: whenHeld")))
                 .singleElement()
                 .asString()
-                .contains("write Always or WhenHeld");
+                .contains("write Always, WhenServing or WhenHeld");
         assertThat(warnings(apply("Job", "", LABEL, LOCKS + ", holdfast.dev/on-lost: Kill")))
                 .singleElement()
                 .asString()

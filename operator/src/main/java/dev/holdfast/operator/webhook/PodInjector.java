@@ -120,6 +120,7 @@ final class PodInjector {
         // A sidecar that is there keeps its resources, because an autoscaler's webhook may have chosen them.
         if (SidecarContainer.in(pod.getSpec()).isEmpty()) {
             sidecar.setResources(SidecarResources.of(pod, settings.resources(), lookup.limitRanges(namespace)));
+            sidecar = QuickStart.of(sidecar, start, pod.getSpec());
         }
         List<Volume> volumes = new ArrayList<>(SidecarVolumes.of(wanted, credentials, start));
         Optional<StateVolume> state = StateVolume.of(pod.getSpec(), settings);

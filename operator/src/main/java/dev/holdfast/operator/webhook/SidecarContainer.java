@@ -26,11 +26,13 @@ final class SidecarContainer {
     private SidecarContainer() {}
 
     static Container of(InjectionSettings settings, Start start, PodSpec pod) {
+        // Older images do not know WhenServing, and it concerns only the kubelet.
+        Start told = start == Start.WhenServing ? Start.Always : start;
         ContainerBuilder sidecar = new ContainerBuilder(SIDECAR)
                 .withImage(settings.sidecarImage())
                 .withImagePullPolicy(settings.pullPolicy())
                 .withResources(settings.resources())
-                .addToEnv(new EnvVar(SidecarVariables.START, start.name(), null));
+                .addToEnv(new EnvVar(SidecarVariables.START, told.name(), null));
         if (!settings.logLevel().isEmpty()) {
             sidecar.addToEnv(new EnvVar("HOLDFAST_LOG_LEVEL", settings.logLevel(), null));
         }

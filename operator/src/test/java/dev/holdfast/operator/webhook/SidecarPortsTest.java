@@ -40,7 +40,10 @@ class SidecarPortsTest {
             @health-port: '4040'    |                                                        | 14040 |  4040
             """)
     void everythingFollowsThePorts(@Nullable String annotations, @Nullable String container, int api, int health) {
-        PodSpec pod = TestPod.of(annotations, container, "").injected().model().getSpec();
+        PodSpec pod = TestPod.of(annotations, container, "restartPolicy: Never")
+                .injected()
+                .model()
+                .getSpec();
 
         Container sidecar = pod.getInitContainers().getFirst();
         assertThat(pod.getContainers().getFirst().getEnv())

@@ -70,6 +70,7 @@ spec:
       httpGet:
         path: "/livez"
         port: 4041
+      initialDelaySeconds: 10
       periodSeconds: 10
       timeoutSeconds: 3
     name: "holdfast"
@@ -90,13 +91,6 @@ spec:
       runAsNonRoot: true
       seccompProfile:
         type: "RuntimeDefault"
-    startupProbe:
-      failureThreshold: 60
-      httpGet:
-        path: "/startupz"
-        port: 4041
-      periodSeconds: 1
-      timeoutSeconds: 1
     terminationMessagePolicy: "FallbackToLogsOnError"
     volumeMounts:
     - mountPath: "/etc/holdfast"
