@@ -45,7 +45,7 @@ record Footprint(Contestants all, SidecarImage image) implements Row {
                     .toList();
             for (var ports : List.of(testbed.redisPorts(), five)) {
                 var samples = new ArrayList<SidecarInPod.Sample>();
-                for (var i = 0; i < (quick ? 1 : 5); i++) {
+                for (var i = 0; i < (quick ? 1 : 3); i++) {
                     samples.add(sample(testbed, ports));
                 }
                 lines.add(line(ports.size(), samples));
