@@ -502,7 +502,7 @@
         <artifactId>maven-surefire-plugin</artifactId>
         <version>3.5.6</version>
         <configuration>
-          <argLine>--enable-native-access=ALL-UNNAMED -XX:+UseSerialGC ${test.jvm.flags}</argLine>
+          <argLine>--enable-native-access=ALL-UNNAMED -XX:+UseSerialGC -Dtest.process=${surefire.forkNumber} ${test.jvm.flags}</argLine>
           <environmentVariables>
             <HOLDFAST_LOG_FORMAT>text</HOLDFAST_LOG_FORMAT>
           </environmentVariables>

@@ -9,8 +9,12 @@ import java.util.concurrent.ThreadLocalRandom;
 /** Finds ports for servers, below the range that the system uses for outgoing connections. */
 public final class FreePorts {
 
-    private static final int FIRST = 20_000;
-    private static final int LAST = 32_000;
+    private static final int RANGE = 6000;
+
+    /** Two processes may run the tests, and neither knows what the other has returned. So each has its own range. */
+    private static final int FIRST = 20_000 + Integer.getInteger("test.process", 0) % 2 * RANGE;
+
+    private static final int LAST = FIRST + RANGE - 1;
 
     /** A server may bind its port much later, so no port is returned twice. */
     private static final Set<Integer> RETURNED = ConcurrentHashMap.newKeySet();
