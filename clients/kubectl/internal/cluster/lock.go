@@ -6,12 +6,82 @@ import "time"
 type Lock struct {
 	Metadata Metadata
 	Spec     struct {
-		Mode, LeaseDuration string
-		Exposure            struct {
+		Mode, LeaseDuration, LockDelay, NodeSet string
+		Holders                                 int
+		Suspend                                 bool
+		AppHealth                               *struct {
+			HTTPGet struct {
+				Path string
+				Port int
+			}
+		}
+		Exposure struct {
 			ReadinessGate string
 			Service       *struct{}
 		}
 	}
+	Status struct {
+		Conditions       []Condition
+		Holder           *Turn
+		Holders, History []Turn
+		Transitions      int
+	}
+}
+
+// Turn is the time in which a pod holds a lock with one token.
+type Turn struct {
+	Pod string `json:"pod"`
+	// Slot is nil if the lock has one holder.
+	Slot         *int      `json:"slot,omitempty"`
+	FencingToken int64     `json:"fencingToken"`
+	Since        time.Time `json:"since"`
+	// Until is nil while the pod holds the lock.
+	Until *time.Time `json:"until,omitempty"`
+	// Ended is a word such as HandedOver. Later operators may know more words.
+	Ended   string `json:"ended,omitempty"`
+	Message string `json:"message,omitempty"`
+}
+
+// SlotNumber is 0 if the lock has one holder.
+func (t Turn) SlotNumber() int {
+	if t.Slot == nil {
+		return 0
+	}
+	return *t.Slot
+}
+
+// String returns namespace/name.
+func (l Lock) String() string {
+	return l.Metadata.Namespace + "/" + l.Metadata.Name
+}
+
+// Condition is empty if the lock has none of this type.
+func (l Lock) Condition(kind string) Condition {
+	return find(l.Status.Conditions, kind)
+}
+
+// Holders returns the present turns, by slot. The oldest operator writes only status.holder.
+func (l Lock) Holders() []Turn {
+	if len(l.Status.Holders) == 0 && l.Status.Holder != nil {
+		return []Turn{*l.Status.Holder}
+	}
+	return l.Status.Holders
+}
+
+// TurnOf returns the present turn of a pod, if the status names it as a holder.
+func (l Lock) TurnOf(pod string) (Turn, bool) {
+	for _, turn := range l.Holders() {
+		if turn.Pod == pod {
+			return turn, true
+		}
+	}
+	return Turn{}, false
+}
+
+// IsPaused reports whether the operator has proved, for the present spec, that no pod holds the lock or can take it.
+func (l Lock) IsPaused() bool {
+	proof := l.Condition("Suspended")
+	return l.Spec.Suspend && proof.Status == "True" && proof.ObservedGeneration >= l.Metadata.Generation
 }
 
 // IsMutex reports whether applications acquire keys of the lock.

@@ -17,12 +17,16 @@ const (
 	InjectLabel     = "holdfast.dev/inject"
 	LocksAnnotation = "holdfast.dev/locks"
 	HealthPort      = 4041
+	// ClusterNodeSet is the node set of locks that name none. It is in the operator's namespace.
+	ClusterNodeSet = "cluster"
 )
 
 // Metadata is that of any object.
 type Metadata struct {
 	Name, Namespace, UID, ResourceVersion string
 	Labels, Annotations                   map[string]string
+	Generation                            int64
+	CreationTimestamp                     time.Time
 	DeletionTimestamp                     *time.Time
 	OwnerReferences                       []Owner
 }
@@ -58,15 +62,16 @@ type Container struct {
 // Variable is a variable of a container's environment.
 type Variable struct{ Name, Value string }
 
-// Condition is a condition of a pod.
+// Condition is a condition of a pod, a lock or a node set.
 type Condition struct {
 	Type, Status, Reason, Message string
+	ObservedGeneration            int64
 	LastTransitionTime            time.Time
 }
 
 // ContainerStatus is what the kubelet reports about a container.
 type ContainerStatus struct {
-	Name, ContainerID string
+	Name, Image, ContainerID string
 	// Started is whether the startup probe has passed.
 	Started      bool
 	RestartCount int
@@ -193,7 +198,11 @@ func (p Pod) Workload() Owner {
 
 // Condition is empty if the pod has none of this type.
 func (p Pod) Condition(kind string) Condition {
-	for _, condition := range p.Status.Conditions {
+	return find(p.Status.Conditions, kind)
+}
+
+func find(conditions []Condition, kind string) Condition {
+	for _, condition := range conditions {
 		if condition.Type == kind {
 			return condition
 		}

@@ -1,0 +1,31 @@
+package cluster
+
+// NodeSet has the fields of a RedisNodeSet that the plugin reads.
+type NodeSet struct {
+	Metadata Metadata
+	Status   struct {
+		Conditions []Condition
+		Nodes      []Node
+	}
+}
+
+// Node is a Redis node.
+type Node struct{ Name, Address, State, Reason string }
+
+// String returns namespace/name.
+func (s NodeSet) String() string {
+	return s.Metadata.Namespace + "/" + s.Metadata.Name
+}
+
+// Condition is empty if the set has none of this type.
+func (s NodeSet) Condition(kind string) Condition {
+	return find(s.Status.Conditions, kind)
+}
+
+// Serves reports whether the lock votes on the nodes of this set.
+func (s NodeSet) Serves(lock Lock) bool {
+	if lock.Spec.NodeSet == "" {
+		return s.Metadata.Name == ClusterNodeSet
+	}
+	return s.Metadata.Name == lock.Spec.NodeSet && s.Metadata.Namespace == lock.Metadata.Namespace
+}

@@ -1,0 +1,130 @@
+package rules
+
+import (
+	"encoding/json"
+	"math/rand"
+	"os"
+	"reflect"
+	"regexp"
+	"slices"
+	"testing"
+	"time"
+
+	"holdfast.dev/kubectl-holdfast/internal/cluster"
+)
+
+type examples struct {
+	Now   time.Time
+	Spans []struct {
+		Seconds int64
+		Text    string
+	}
+	Locks []struct {
+		Name string
+		Situation
+		Want Assessment
+	}
+	Turns []struct {
+		Name   string
+		Lock   cluster.Lock
+		Events []cluster.ObjectEvent
+		Want   []Turn
+	}
+}
+
+func read(t *testing.T, path string) []byte {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return text
+}
+
+func readExamples(t *testing.T) (all examples) {
+	if err := json.Unmarshal(read(t, "../../testdata/examples.json"), &all); err != nil {
+		t.Fatal(err)
+	}
+	return all
+}
+
+func assertSame(t *testing.T, name string, got, want any) {
+	t.Helper()
+	if !reflect.DeepEqual(got, want) {
+		gotText, _ := json.Marshal(got)
+		wantText, _ := json.Marshal(want)
+		t.Errorf("%s:\n got %s\nwant %s", name, gotText, wantText)
+	}
+}
+
+func TestExamples(t *testing.T) {
+	all := readExamples(t)
+	if len(all.Spans) == 0 || len(all.Locks) == 0 || len(all.Turns) == 0 {
+		t.Fatal("a kind of examples is missing")
+	}
+	for _, example := range all.Spans {
+		assertSame(t, example.Text, Span(time.Duration(example.Seconds)*time.Second), example.Text)
+	}
+	for _, example := range all.Locks {
+		assertSame(t, example.Name, Assess(example.Situation, all.Now), example.Want)
+	}
+	for _, example := range all.Turns {
+		assertSame(t, example.Name, Turns(example.Lock, example.Events), example.Want)
+	}
+}
+
+func TestEachReasonOfAPodHasAnExample(t *testing.T) {
+	var shown []string
+	for _, example := range readExamples(t).Locks {
+		for _, pod := range example.Pods {
+			shown = append(shown, pod.Report(example.Lock.Metadata.Name).Reason)
+		}
+	}
+	source := read(t, "../../../../contract/src/main/java/dev/holdfast/contract/ConditionReasons.java")
+	reasons := regexp.MustCompile(`String \w+ = "(\w+)"`).FindAllSubmatch(source, -1)
+	if len(reasons) < 5 {
+		t.Fatalf("ConditionReasons.java seems to have only %d reasons", len(reasons))
+	}
+	for _, reason := range reasons {
+		if !slices.Contains(shown, string(reason[1])) {
+			t.Errorf("no pod in testdata/examples.json has the reason %s; add one, and a rule in Go and in JavaScript", reason[1])
+		}
+	}
+}
+
+// Combines the locks and pods of different examples, as lists that were read at different moments do.
+func TestAnyPodsGiveOneAnswerThatHidesNoFault(t *testing.T) {
+	all := readExamples(t)
+	var pods []cluster.Pod
+	for _, example := range all.Locks {
+		pods = append(pods, example.Pods...)
+	}
+	for seed := range int64(3000) {
+		random := rand.New(rand.NewSource(seed))
+		situation := all.Locks[random.Intn(len(all.Locks))].Situation
+		situation.Pods, situation.PodsUnknown = nil, false
+		for i := range random.Intn(5) {
+			pod := pods[random.Intn(len(pods))]
+			pod.Metadata.Name = "pay-" + string(rune('a'+i))
+			situation.Pods = append(situation.Pods, pod)
+		}
+		got := Assess(situation, all.Now)
+		slices.Reverse(situation.Pods)
+		if !reflect.DeepEqual(got, Assess(situation, all.Now)) {
+			t.Errorf("seed %d: the order of the pods matters", seed)
+		}
+		hasSickHolder := slices.ContainsFunc(got.Pods, func(v Verdict) bool { return v.State == Holds && v.NeedsPerson })
+		if got.Group != Fine && got.Why == "" || got.Group == Fine && hasSickHolder && !situation.Lock.IsMutex() {
+			t.Errorf("seed %d: %+v", seed, got)
+		}
+	}
+}
+
+func TestEventsInAnyOrderGiveTheSameTurns(t *testing.T) {
+	for _, example := range readExamples(t).Turns {
+		for seed := range int64(20) {
+			events := example.Events
+			rand.New(rand.NewSource(seed)).Shuffle(len(events), func(i, j int) { events[i], events[j] = events[j], events[i] })
+			assertSame(t, example.Name, Turns(example.Lock, events), example.Want)
+		}
+	}
+}

@@ -1,0 +1,206 @@
+package rules
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"holdfast.dev/kubectl-holdfast/internal/cluster"
+)
+
+// Group says whether a lock needs a person.
+type Group string
+
+// The groups, in the order in which lists show them.
+const (
+	NeedsYou Group = "needs-you"
+	Fine     Group = "fine"
+	// Idle means that nobody holds the lock, and that this is no fault.
+	Idle Group = "idle"
+)
+
+// Situation is what is known about a lock.
+type Situation struct {
+	Lock cluster.Lock
+	// Pods are those of its namespace that name the lock.
+	Pods []cluster.Pod
+	// PodsUnknown is whether the pods could not be read.
+	PodsUnknown bool
+	// NodeSet is nil if it is missing, or could not be read.
+	NodeSet *cluster.NodeSet
+}
+
+// Assessment is the state of a lock, and the reason.
+type Assessment struct {
+	Group Group `json:"group"`
+	// Why is empty if there is nothing to say.
+	Why string `json:"why,omitempty"`
+	// Next is the command that helps, if there is one.
+	Next string `json:"next,omitempty"`
+	// Standby counts the pods that can take over, or acquire keys.
+	Standby int `json:"standby"`
+	// Pods are sorted by state, then by name.
+	Pods []Verdict `json:"pods"`
+}
+
+type assessed struct {
+	Situation
+	now time.Time
+	// living has the verdicts of all pods that are neither Off nor Ended.
+	living []Verdict
+}
+
+// Assess says whether a lock needs a person.
+func Assess(situation Situation, now time.Time) Assessment {
+	verdicts := []Verdict{}
+	for _, pod := range situation.Pods {
+		verdicts = append(verdicts, Judge(situation.Lock, pod, now))
+	}
+	slices.SortFunc(verdicts, func(a, b Verdict) int {
+		return cmp.Or(slices.Index(order, a.State)-slices.Index(order, b.State), cmp.Compare(a.Pod, b.Pod))
+	})
+	living := filter(verdicts, func(v Verdict) bool { return v.State != Off && v.State != Ended })
+	result := assessed{situation, now, living}.assessment()
+	result.Pods = verdicts
+	result.Standby = len(filter(verdicts, isStandby))
+	return result
+}
+
+func (a assessed) assessment() Assessment {
+	ready, suspended := a.Lock.Condition("Ready"), a.Lock.Condition("Suspended")
+	isNew := a.now.Sub(a.Lock.Metadata.CreationTimestamp) < timeToStart
+	switch {
+	case a.Lock.IsPaused():
+		return Assessment{Group: Idle, Why: "paused for " + Ago(suspended.LastTransitionTime, a.now), Next: a.plugin("resume " + a.Lock.Metadata.Name)}
+	case a.Lock.Spec.Suspend && suspended.Status == "False":
+		return Assessment{Group: NeedsYou, Why: with("not paused yet", suspended.Message), Next: a.describe()}
+	case a.Lock.Spec.Suspend:
+		return Assessment{Group: NeedsYou, Why: "not paused yet: the operator has not confirmed it", Next: a.plugin("check")}
+	case ready.Type == "" && isNew:
+		return Assessment{Group: Idle, Why: "the operator has not seen it yet"}
+	case ready.Type == "":
+		return Assessment{Group: NeedsYou, Why: "the operator has not seen it", Next: a.plugin("check")}
+	case ready.Reason == "NodeSetStarting" && isNew:
+		return Assessment{Group: Idle, Why: ready.Message}
+	case ready.Status != "True" && a.NodeSet != nil && (ready.Reason == "NoQuorum" || ready.Reason == "NodeSetStarting"):
+		return Assessment{Group: NeedsYou, Why: ready.Message, Next: DescribeNodeSet(*a.NodeSet)}
+	case ready.Status != "True":
+		return Assessment{Group: NeedsYou, Why: ready.Message, Next: a.describe()}
+	case a.PodsUnknown && len(a.Lock.Holders()) > 0:
+		return Assessment{Group: Fine, Why: "its pods are unknown"}
+	case a.PodsUnknown:
+		return Assessment{Group: Idle, Why: "its pods are unknown"}
+	case a.Lock.IsMutex():
+		return a.mutex()
+	case len(a.Lock.Holders()) > 0 || len(a.in(Holds)) > 0:
+		return a.held()
+	}
+	return a.free()
+}
+
+func (a assessed) mutex() Assessment {
+	if len(a.in(Ready)) > 0 {
+		return a.fine()
+	}
+	return a.withoutCandidate()
+}
+
+func (a assessed) held() Assessment {
+	for _, holder := range a.in(Holds) {
+		if holder.NeedsPerson {
+			return Assessment{Group: NeedsYou, Why: holder.Pod + " holds it " + holder.Why, Next: holder.Next}
+		}
+	}
+	for _, turn := range a.Lock.Holders() {
+		if !slices.ContainsFunc(a.Pods, func(pod cluster.Pod) bool { return pod.Metadata.Name == turn.Pod }) {
+			return Assessment{Group: NeedsYou, Why: "its status names " + turn.Pod + ", but that pod is gone", Next: a.plugin("check")}
+		}
+	}
+	broken, free := a.in(Cannot), a.Lock.Spec.Holders-len(a.in(Holds))
+	switch {
+	case len(broken) == 0 || slices.ContainsFunc(a.living, isStandby):
+		return a.fine()
+	case a.Lock.Spec.Holders > 1 && free > 0:
+		why, next := a.commonest(broken)
+		return Assessment{Group: NeedsYou, Why: Count(free, "slot") + " without a holder; " + why, Next: next}
+	}
+	return Assessment{Group: Fine, Why: "no other pod can take over: " + broken[0].Why, Next: broken[0].Next}
+}
+
+// fine mentions a node that does not vote, because the next failure may stop the lock.
+func (a assessed) fine() Assessment {
+	if a.NodeSet != nil {
+		if all := a.NodeSet.Condition("AllNodesVoting"); all.Status == "False" {
+			return Assessment{Group: Fine, Why: all.Message, Next: DescribeNodeSet(*a.NodeSet)}
+		}
+	}
+	return Assessment{Group: Fine}
+}
+
+func (a assessed) free() Assessment {
+	if !slices.ContainsFunc(a.living, isStandby) {
+		return a.withoutCandidate()
+	}
+	// The lease of a holder that has vanished must expire first.
+	delay, _ := time.ParseDuration(a.Lock.Spec.LockDelay)
+	patience := a.Lock.Lease() + delay + timeToShow
+	isOverdue := func(pod cluster.Pod) bool {
+		return Judge(a.Lock, pod, a.now).CanTakeOver && a.now.Sub(pod.Report(a.Lock.Metadata.Name).LastTransitionTime) >= patience
+	}
+	if a.now.Sub(a.Lock.Condition("Held").LastTransitionTime) < patience || !slices.ContainsFunc(a.Pods, isOverdue) {
+		return Assessment{Group: Idle, Why: "a pod is about to acquire it"}
+	}
+	first := filter(a.living, isStandby)[0].Pod
+	return Assessment{Group: NeedsYou, Why: "pods campaign, but none acquires it",
+		Next: "kubectl -n " + a.Lock.Metadata.Namespace + " logs " + first + " -c " + cluster.Sidecar}
+}
+
+// withoutCandidate knows that the lock of a Job has no pods for most of the day.
+func (a assessed) withoutCandidate() Assessment {
+	if len(a.living) == 0 {
+		return Assessment{Group: Idle, Why: "no pod uses it now"}
+	}
+	if faulty := slices.Concat(a.in(Cannot), a.in(Paused)); len(faulty) > 0 {
+		why, next := a.commonest(faulty)
+		return Assessment{Group: NeedsYou, Why: why, Next: next}
+	}
+	why, _ := a.commonest(a.living)
+	return Assessment{Group: Idle, Why: why}
+}
+
+// commonest returns the reason that most of these pods have. Among equals, the first one wins.
+func (a assessed) commonest(verdicts []Verdict) (why, next string) {
+	counts := map[string]int{}
+	for _, verdict := range verdicts {
+		counts[verdict.Why]++
+	}
+	most := slices.MaxFunc(verdicts, func(x, y Verdict) int { return counts[x.Why] - counts[y.Why] })
+	if len(a.living) == 1 {
+		return most.Why, most.Next
+	}
+	return fmt.Sprintf("%d of %d pods: %s", counts[most.Why], len(a.living), most.Why), most.Next
+}
+
+func (a assessed) in(state State) []Verdict {
+	return filter(a.living, func(v Verdict) bool { return v.State == state })
+}
+
+func (a assessed) describe() string {
+	return "kubectl -n " + a.Lock.Metadata.Namespace + " describe dlock " + a.Lock.Metadata.Name
+}
+
+func (a assessed) plugin(arguments string) string {
+	return "kubectl holdfast " + arguments + " -n " + a.Lock.Metadata.Namespace
+}
+
+// DescribeNodeSet returns the command that shows the nodes of a set.
+func DescribeNodeSet(set cluster.NodeSet) string {
+	return "kubectl -n " + set.Metadata.Namespace + " describe rns " + set.Metadata.Name
+}
+
+func isStandby(verdict Verdict) bool { return verdict.CanTakeOver || verdict.State == Ready }
+
+func filter(verdicts []Verdict, keep func(Verdict) bool) []Verdict {
+	return slices.DeleteFunc(slices.Clone(verdicts), func(v Verdict) bool { return !keep(v) })
+}

@@ -1,0 +1,248 @@
+package rules
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"holdfast.dev/kubectl-holdfast/internal/cluster"
+)
+
+// State is what a pod does about one lock.
+type State string
+
+// The states, in the order in which lists show them.
+const (
+	Holds State = "holds"
+	// Ready means that the pod can take over, or acquire keys.
+	Ready State = "ready"
+	// Waits means that its containers wait for this lock, or that it waits for an earlier lock.
+	Waits  State = "waits"
+	Paused State = "paused"
+	// Starts means that the pod is not ready, which is normal at its age.
+	Starts State = "starts"
+	Cannot State = "cannot"
+	// Off means that the pod takes no locks, on purpose.
+	Off   State = "off"
+	Ended State = "ended"
+)
+
+var order = []State{Holds, Ready, Waits, Paused, Starts, Cannot, Off, Ended}
+
+const (
+	// timeToStart is how long a new pod, sidecar or lock may need without a fault.
+	timeToStart = time.Minute
+	// timeToShow is how long the operator may need to show a new holder.
+	timeToShow = 10 * time.Second
+)
+
+// Verdict is the state of a pod, and the reason.
+type Verdict struct {
+	Pod   string `json:"pod"`
+	State State  `json:"state"`
+	Why   string `json:"why"`
+	// Next is the command that helps, if there is one.
+	Next        string `json:"next,omitempty"`
+	NeedsPerson bool   `json:"needsPerson,omitempty"`
+	// CanTakeOver is whether a hand-over to this pod would work.
+	CanTakeOver bool `json:"canTakeOver,omitempty"`
+}
+
+// judged is a pod that names a lock.
+type judged struct {
+	lock cluster.Lock
+	pod  cluster.Pod
+	now  time.Time
+}
+
+// Judge says why a pod does or does not hold a lock that it names.
+func Judge(lock cluster.Lock, pod cluster.Pod, now time.Time) Verdict {
+	verdict := judged{lock, pod, now}.verdict()
+	verdict.Pod = pod.Metadata.Name
+	return verdict
+}
+
+func (j judged) verdict() Verdict {
+	pod := j.pod
+	if pod.Status.Phase == "Succeeded" || pod.Status.Phase == "Failed" {
+		return Verdict{State: Ended, Why: "the pod has ended"}
+	}
+	// A sidecar may acquire a lock before the kubelet shows that it runs.
+	if turn, isShown := j.lock.TurnOf(pod.Metadata.Name); isShown && pod.Is(j.conditionType()) {
+		return j.holds(turn.Since)
+	}
+	if pod.Metadata.DeletionTimestamp != nil {
+		return Verdict{State: Ended, Why: "the pod is being deleted"}
+	}
+	if verdict, isLeftOut := j.leftOut(); isLeftOut {
+		return verdict
+	}
+	switch sidecar := pod.SidecarStatus().State; {
+	case pod.Spec.NodeName == "":
+		return j.notYet(with("the pod has no machine", pod.Condition("PodScheduled").Message), j.describe())
+	case j.hasLostItsMachine():
+		return cannot(j.lostMachine())
+	case sidecar.CannotStart():
+		return cannot(j.failure(pod.SidecarStatus(), "its sidecar"))
+	case sidecar.Terminated != nil:
+		return cannot(fmt.Sprintf("its sidecar has ended with code %d", sidecar.Terminated.ExitCode), j.logs(cluster.Sidecar))
+	case sidecar.Running == nil:
+		return j.notYet("its sidecar has not started", j.describe())
+	case j.lock.IsMutex():
+		return j.unlessStuck(Verdict{State: Ready, Why: "acquires keys on demand"})
+	}
+	return j.reported()
+}
+
+// leftOut is about pods that lack the label or the sidecar.
+func (j judged) leftOut() (Verdict, bool) {
+	label := j.pod.Metadata.Labels[cluster.InjectLabel]
+	switch hasSidecar := j.pod.HasSidecar(); {
+	case label == "true" && hasSidecar:
+		return Verdict{}, false
+	case label == "true":
+		return cannot("the pod has no sidecar, because the webhook did not add one", j.kubectl("delete pod "+j.pod.Metadata.Name)), true
+	case hasSidecar && j.pod.Report(j.lock.Metadata.Name).Type != "":
+		// A sidecar reads the label only at its start.
+		return cannot("the pod has lost its label, so the operator does not see whether it holds the lock",
+			j.kubectl("label --overwrite pod "+j.pod.Metadata.Name+" "+cluster.InjectLabel+"=true")), true
+	case hasSidecar:
+		return Verdict{State: Off, Why: "it takes no lock, because it is a copy without the label holdfast.dev/inject"}, true
+	case label == "false":
+		return Verdict{State: Off, Why: "it takes no lock, because its label holdfast.dev/inject is false"}, true
+	}
+	return cannot(`the pod has no sidecar, because its template lacks the label holdfast.dev/inject: "true"`, ""), true
+}
+
+// reported reads the condition that a running sidecar has written.
+func (j judged) reported() Verdict {
+	report, logs := j.pod.Report(j.lock.Metadata.Name), j.logs(cluster.Sidecar)
+	switch {
+	case report.Type == "" && j.now.Sub(j.pod.SidecarStatus().State.Running.StartedAt) < timeToStart:
+		return Verdict{State: Starts, Why: "its sidecar has not reported yet"}
+	case report.Type == "":
+		return cannot("its sidecar does not report, and may not reach the API server", logs)
+	case report.Status == "True" && j.now.Sub(report.LastTransitionTime) < timeToShow:
+		return j.holds(report.LastTransitionTime)
+	case report.Status == "True":
+		return Verdict{State: Holds, NeedsPerson: true, Next: "kubectl holdfast check -n " + j.pod.Metadata.Namespace,
+			Why: with("by its own report, which the lock's status does not show", report.Message)}
+	case j.lock.Spec.Suspend && (report.Reason == "Suspended" || report.Reason == "Campaigning"):
+		// An older sidecar campaigns during a pause, and the nodes refuse it.
+		return j.unlessStuck(Verdict{State: Paused, Why: "the lock is paused"})
+	case report.Reason == "Suspended":
+		return Verdict{State: Paused, Why: "its sidecar has not seen the end of the pause yet", Next: logs}
+	case report.Reason == "Campaigning" && j.pod.StartsWhenHeld() && !j.pod.ApplicationHasStarted():
+		return j.unlessStuck(Verdict{State: Waits, Why: "its containers start when it holds the lock", CanTakeOver: true})
+	case report.Reason == "Campaigning":
+		return j.unlessStuck(Verdict{State: Ready, Why: "can take over", CanTakeOver: true})
+	case report.Reason == "NoQuorum":
+		return j.notYet(report.Message, logs)
+	case report.Reason == "Superseded":
+		return cannot("another pod has taken the lock, and its sidecar has not reported since", logs)
+	case report.Reason == "NotHeld" && report.Message == "stopping":
+		return Verdict{State: Ended, Why: "its sidecar stops"}
+	case report.Reason == "NotHeld" && strings.Contains(report.Message, "an earlier lock"):
+		return Verdict{State: Waits, Why: "it waits for an earlier lock of its list"}
+	case report.Reason == "NotHeld" && strings.Contains(report.Message, "not healthy"):
+		return j.unhealthy()
+	}
+	return j.notYet(with(report.Reason, report.Message), logs)
+}
+
+func (j judged) holds(since time.Time) Verdict {
+	held := Verdict{State: Holds, Why: "for " + Ago(since, j.now)}
+	fault, next := j.stuck()
+	// The time of a deletion is the end of the grace period.
+	switch end := j.pod.Metadata.DeletionTimestamp; {
+	case j.hasLostItsMachine():
+		fault, next = j.lostMachine()
+	case end != nil && j.now.Sub(*end) >= timeToStart:
+		fault, next = "the pod should have ended "+Ago(*end, j.now)+" ago", j.describe()
+	case end != nil:
+		return Verdict{State: Holds, Why: held.Why + ", until the deleted pod has ended"}
+	}
+	if fault == "" {
+		return held
+	}
+	return Verdict{State: Holds, Why: held.Why + ", but " + fault, Next: next, NeedsPerson: true}
+}
+
+func (j judged) unhealthy() Verdict {
+	if fault, next := j.stuck(); fault != "" {
+		return cannot(fault, next)
+	}
+	if health := j.lock.Spec.AppHealth; health != nil {
+		return j.notYet(fmt.Sprintf("its application does not answer GET :%d%s", health.HTTPGet.Port, health.HTTPGet.Path),
+			j.kubectl("logs "+j.pod.Metadata.Name))
+	}
+	return j.notYet("its application does not run", j.describe())
+}
+
+// unlessStuck knows that a failing pod still campaigns. It would do no work with the lock.
+func (j judged) unlessStuck(verdict Verdict) Verdict {
+	if fault, next := j.stuck(); fault != "" {
+		return cannot(fault, next)
+	}
+	return verdict
+}
+
+// stuck describes the first container of the application that fails. It is empty if none does.
+func (j judged) stuck() (fault, next string) {
+	for _, container := range slices.Concat(j.pod.Status.InitContainerStatuses, j.pod.Status.ContainerStatuses) {
+		switch ended := container.State.Terminated; {
+		case container.Name == cluster.Sidecar:
+		case container.State.CannotStart():
+			return j.failure(container, "its container "+container.Name)
+		case ended != nil && ended.ExitCode != 0:
+			return fmt.Sprintf("its container %s has ended with code %d", container.Name, ended.ExitCode), j.logs(container.Name)
+		}
+	}
+	return "", ""
+}
+
+// failure describes a container that cannot start.
+func (j judged) failure(container cluster.ContainerStatus, subject string) (fault, next string) {
+	switch container.State.Waiting.Reason {
+	case "ErrImagePull", "ImagePullBackOff", "ErrImageNeverPull", "InvalidImageName":
+		return "the image " + container.Image + " cannot be pulled", j.describe()
+	case "CrashLoopBackOff":
+		return subject + " keeps ending", j.logs(container.Name) + " --previous"
+	}
+	return subject + " cannot start: " + container.State.String(), j.describe()
+}
+
+// hasLostItsMachine recognizes the node controller's mark. A kubelet always gives a reason.
+func (j judged) hasLostItsMachine() bool {
+	ready := j.pod.Condition("Ready")
+	return ready.Status == "False" && ready.Reason == "" && j.pod.Is("ContainersReady")
+}
+
+func (j judged) lostMachine() (fault, next string) {
+	return "its machine " + j.pod.Spec.NodeName + " does not answer", "kubectl describe node " + j.pod.Spec.NodeName
+}
+
+// notYet is a fault only in a pod that has had the time to start.
+func (j judged) notYet(why, next string) Verdict {
+	if j.now.Sub(j.pod.Metadata.CreationTimestamp) < timeToStart {
+		return Verdict{State: Starts, Why: why}
+	}
+	return cannot(why, next)
+}
+
+func cannot(why, next string) Verdict {
+	return Verdict{State: Cannot, Why: why, Next: next, NeedsPerson: true}
+}
+
+func (j judged) conditionType() string { return "holdfast.dev/" + j.lock.Metadata.Name }
+
+func (j judged) describe() string { return j.kubectl("describe pod " + j.pod.Metadata.Name) }
+
+func (j judged) logs(container string) string {
+	return j.kubectl("logs " + j.pod.Metadata.Name + " -c " + container)
+}
+
+func (j judged) kubectl(arguments string) string {
+	return "kubectl -n " + j.pod.Metadata.Namespace + " " + arguments
+}
