@@ -10,9 +10,17 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"slices"
+	"strings"
 	"syscall"
 
+	"holdfast.dev/kubectl-holdfast/internal/check"
+	"holdfast.dev/kubectl-holdfast/internal/inspect"
+	"holdfast.dev/kubectl-holdfast/internal/keys"
 	"holdfast.dev/kubectl-holdfast/internal/kubectl"
+	"holdfast.dev/kubectl-holdfast/internal/steer"
+	"holdfast.dev/kubectl-holdfast/internal/survey"
+	"holdfast.dev/kubectl-holdfast/internal/text"
 	"holdfast.dev/kubectl-holdfast/internal/upgrade"
 )
 
@@ -27,8 +35,22 @@ type command interface {
 	Run(ctx context.Context, client *kubectl.Client, arguments []string, out io.Writer) error
 }
 
+// clock is a variable for the sake of tests.
+var clock survey.Clock = survey.SystemClock{}
+
 func commands() []command {
-	return []command{&upgrade.Command{}}
+	return []command{
+		&inspect.Status{Clock: clock},
+		&inspect.Why{Clock: clock},
+		&inspect.History{Clock: clock},
+		&check.Command{Clock: clock},
+		&steer.HandOver{Clock: clock},
+		&steer.Pause{Clock: clock},
+		&steer.Resume{Clock: clock},
+		&keys.List{Clock: clock},
+		&keys.One{Clock: clock},
+		&upgrade.Command{},
+	}
 }
 
 func main() {
@@ -59,8 +81,9 @@ func dispatch(ctx context.Context, arguments []string, out io.Writer) error {
 	options.SetOutput(io.Discard)
 	client.Declare(options)
 
-	err := options.Parse(arguments)
-	words := options.Args()
+	err := options.Parse(separate(options, arguments))
+	// As they were typed, because the command's own options are not declared yet.
+	words := arguments[len(arguments)-options.NArg():]
 	switch {
 	case err != nil && !errors.Is(err, flag.ErrHelp):
 		return fmt.Errorf("%w; see kubectl holdfast help", err)
@@ -70,12 +93,13 @@ func dispatch(ctx context.Context, arguments []string, out io.Writer) error {
 	case words[0] == "help":
 		words = []string{words[1], "--help"}
 	}
+	var names []string
 	for _, command := range commands() {
-		if command.Name() != words[0] {
+		if names = append(names, command.Name()); command.Name() != words[0] {
 			continue
 		}
 		command.Declare(options)
-		operands, err := parseAll(options, words[1:])
+		operands, err := parseAll(options, separate(options, words[1:]))
 		if errors.Is(err, flag.ErrHelp) {
 			fmt.Fprint(out, command.Help(), "\n", kubectl.Help)
 			return nil
@@ -84,7 +108,34 @@ func dispatch(ctx context.Context, arguments []string, out io.Writer) error {
 		}
 		return command.Run(ctx, client, operands, out)
 	}
+	if nearest := text.Nearest(words[0], names); nearest != "" {
+		return fmt.Errorf("there is no command %q; did you mean %s?", words[0], nearest)
+	}
 	return fmt.Errorf("there is no command %q; see kubectl holdfast help", words[0])
+}
+
+// separate writes -nshop as -n=shop, which the package flag understands.
+func separate(options *flag.FlagSet, words []string) []string {
+	takesValue := func(name string) bool {
+		option := options.Lookup(name)
+		if option == nil {
+			return false
+		}
+		_, isSwitch := option.Value.(interface{ IsBoolFlag() bool })
+		return !isSwitch
+	}
+	words = slices.Clone(words)
+	for i := 0; i < len(words); i++ {
+		word := words[i]
+		name, _, hasValue := strings.Cut(strings.TrimLeft(word, "-"), "=")
+		switch {
+		case word == "--" || strings.HasPrefix(word, "-") && takesValue(name) && !hasValue:
+			i++ // The next word is no option.
+		case len(word) > 2 && word[0] == '-' && options.Lookup(name) == nil && takesValue(word[1:2]):
+			words[i] = word[:2] + "=" + word[2:]
+		}
+	}
+	return words
 }
 
 // parseAll also reads options that follow an operand, as kubectl does. It returns the operands.

@@ -33,15 +33,26 @@ func TestHelpAndMistakesNeedNoCluster(t *testing.T) {
 	for _, line := range []string{"help upgrade", "upgrade -A --help"} {
 		assertRun(t, line, 0, "--skip-image-check")
 	}
+	for _, command := range commands() {
+		assertRun(t, "help "+command.Name(), 0, "usage: kubectl holdfast "+command.Name())
+	}
 	for line, want := range map[string]string{
-		"upgarde":                   `there is no command "upgarde"`,
-		"upgrade --imag x":          "see kubectl holdfast help upgrade",
-		"upgrade payments -A":       "select pods with -n, -A and -l",
-		"upgrade --parallel 0":      "1 or more",
-		"upgrade --timeout 0s":      "longer than 0s",
-		"upgrade --accept gap,all":  "write gap, keys or unguarded",
-		"upgrade --dry-run=perhaps": "dry-run",
-		"upgrade":                   "kubectl is not on the PATH",
+		"upgarde":                    `there is no command "upgarde"; did you mean upgrade?`,
+		"handover":                   "did you mean hand-over?",
+		"xyz":                        "see kubectl holdfast help",
+		"history":                    "LOCK is missing; write kubectl holdfast history LOCK",
+		"key pay a b":                `"b" is one word too many`,
+		"check pay":                  "select locks with -n or -A",
+		"status -oyaml":              "write json",
+		"pause pay --timeout 5":      "write a duration such as 30s",
+		"hand-over pay --accept gap": "write unguarded",
+		"upgrade --imag x":           "see kubectl holdfast help upgrade",
+		"upgrade payments -A":        "select pods with -n, -A and -l",
+		"upgrade --parallel 0":       "1 or more",
+		"upgrade --timeout 0s":       "longer than 0s",
+		"upgrade --accept gap,all":   "write gap, keys or unguarded",
+		"upgrade --dry-run=perhaps":  "dry-run",
+		"upgrade":                    "kubectl is not on the PATH",
 	} {
 		assertRun(t, line, 1, want)
 	}
@@ -51,6 +62,8 @@ func TestOptionsReachKubectlFromBothSidesOfTheCommand(t *testing.T) {
 	withKubectl(t, `echo "$@" >&2; exit 7`)
 	assertRun(t, "--context prod -n shop upgrade --as=ann -l app=pay", 1,
 		"get pods --namespace=shop --selector=holdfast.dev/inject=true,app=pay --output=json --context=prod --as=ann\n")
+	assertRun(t, "-nshop status --token -nabc", 1, "--namespace=shop --output=json --token=-nabc\n")
+	assertRun(t, "history pay -namespace shop -ojson", 1, "--namespace=shop --output=json\n")
 	assertRun(t, "upgrade -A", 1, "get pods --all-namespaces ")
 }
 

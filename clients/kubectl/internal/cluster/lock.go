@@ -21,10 +21,10 @@ type Lock struct {
 		}
 	}
 	Status struct {
-		Conditions       []Condition
-		Holder           *Turn
-		Holders, History []Turn
-		Transitions      int
+		Conditions              []Condition
+		Holder                  *Turn
+		Holders, History        []Turn
+		Candidates, Transitions int
 	}
 }
 

@@ -94,3 +94,8 @@ func (c *Client) Run(input, result any, arguments ...string) error {
 func HasReason(err error, reason string) bool {
 	return err != nil && strings.Contains(err.Error(), "Error from server ("+reason+")")
 }
+
+// LacksRight reports whether the user may not make a call. A policy or a quota also answers Forbidden, but in other words.
+func LacksRight(err error) bool {
+	return err != nil && strings.Contains(err.Error(), "is forbidden: User ")
+}

@@ -1,0 +1,222 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func TestStatusListsLocksThatNeedAPersonFirst(t *testing.T) {
+	var locks, pods []object
+	for i, name := range []string{"no pods", healthy, "the health check fails", "all slots are held", "Mutex"} {
+		lock, its := example(t, name)
+		namespace := fmt.Sprintf(`"team%d"`, i)
+		locks, pods = append(locks, edited(lock, `"shop"`, namespace)), append(pods, edited(its, `"shop"`, namespace)...)
+	}
+	f := newFake(t, healthy).on("get distributedlocks*", items(locks...)).on("get pods*", items(pods...))
+	f.expect("status -A", 0, `
+5 locks in all namespaces: 1 needs you
+
+    LOCK       HELD BY       FOR     STANDBY  WHY
+!!  team2/pay  nobody        10 min  0        2 of 2 pods: its application does not answer GET :8080/healthz
+ok  team1/pay  pay-a         10 min  2
+ok  team3/pay  2 of 2 slots  10 min  1
+ok  team4/pay  (keys)                1
+--  team0/pay  nobody        10 min  0        no pod uses it now
+
+See kubectl holdfast status team2/pay
+`)
+	f.expectCalls("get pods", "get pods --all-namespaces --selector=holdfast.dev/inject=true --output=json")
+	f.expect("history pay -A", 1, `
+error: several namespaces have a lock "pay"; write one of team0/pay, team1/pay, team2/pay, team3/pay, team4/pay
+`)
+}
+
+func TestStatusOfManyLocksNeedsNoMoreCalls(t *testing.T) {
+	lock, _ := example(t, "no pods")
+	var locks []object
+	for i := range 300 {
+		locks = append(locks, edited(lock, `"pay"`, fmt.Sprintf(`"pay%d"`, i)))
+	}
+	f := newFake(t, "no pods").on("get distributedlocks*", items(locks...))
+	f.expect("status nothing", 1, `
+error: there is no lock "nothing" in namespace shop; there are: pay0, pay1, pay2, pay3, pay4, pay5, pay6, pay7 and 292 more
+`)
+	assertRun(t, "status", 0, "300 locks in namespace shop: all fine")
+	f.expectCalls("get distributedlocks", strings.Split(strings.Repeat("\nget distributedlocks.holdfast.dev --namespace= --output=json", 2), "\n")[1:]...)
+	f.expectCalls("get events")
+}
+
+func TestStatusOfOneLock(t *testing.T) {
+	newFake(t, "a slot is free, because a pod fails").expect("status shop/pay", 0, `
+pay: 2 of 3 slots are held
+!! 1 slot without a holder; 1 of 3 pods: its application does not answer GET :8080/healthz
+   kubectl -n shop logs pay-c
+
+  nodes          the cluster's Redis
+  after a crash  free within 10s
+  acquired       0 times
+
+      POD    MACHINE  STATE   WHY
+      pay-a  node1    holds   slot 0 with token 1798800000000001, for 10 min
+      pay-b  node1    holds   slot 1 with token 1798800000000002, for 10 min
+  !!  pay-c  node1    cannot  its application does not answer GET :8080/healthz
+
+  FROM (UTC)       SLOT  HOLDER  HELD IT    NOBODY BEFORE  TOKEN             ENDED
+  Jan  1 11:50:00  1     pay-b   until now  ?              1798800000000002
+  Jan  1 11:50:00  0     pay-a   until now  ?              1798800000000001
+`)
+	newFake(t, "the image of the holder cannot be pulled").expect("status pay -ojson", 0, `
+{
+  "locks": [
+    {
+      "namespace": "shop",
+      "name": "pay",
+      "mode": "Leader",
+      "paused": false,
+      "holders": [
+        {
+          "pod": "pay-a",
+          "fencingToken": 1798800000000001,
+          "since": "2027-01-01T11:50:00Z"
+        }
+      ],
+      "group": "needs-you",
+      "why": "pay-a holds it for 10 min, but the image pay:9 cannot be pulled",
+      "next": "kubectl -n shop describe pod pay-a",
+      "standby": 0,
+      "pods": [
+        {
+          "pod": "pay-a",
+          "state": "holds",
+          "why": "for 10 min, but the image pay:9 cannot be pulled",
+          "next": "kubectl -n shop describe pod pay-a",
+          "needsPerson": true
+        }
+      ]
+    }
+  ],
+  "warnings": []
+}
+`)
+	node := object{"address": "vault-1:6379", "state": "Unreachable", "reason": "refused\nok  all is well"}
+	set := object{"metadata": object{"namespace": "shop", "name": "vault"}, "status": object{"nodes": []object{node}}}
+	newFake(t, "no quorum").on("get redisnodesets*=shop*", items(set)).expect("status dlock/pay -n shop", 0, `
+pay: nobody holds it, for 10 min
+!! 1 of 3 nodes vote
+   kubectl -n shop describe rns vault
+
+  nodes          RedisNodeSet vault
+                 !! vault-1:6379 is Unreachable  refused ok  all is well
+  after a crash  free within 10s
+  acquired       0 times
+
+      POD    MACHINE  STATE   WHY
+      pay-b  node1    starts  starting: no quorum of nodes has answered yet
+  !!  pay-a  node1    cannot  no quorum: 1 of 3 nodes, 2 needed
+`)
+}
+
+func TestStatusSaysWhatItCannotSee(t *testing.T) {
+	f := newFake(t, healthy)
+	f.expect("status pya", 1, `
+error: there is no lock "pya" in namespace shop; did you mean pay?
+`)
+	f.on("get pods*", forbidden).on("get leases*", lease("11:50:00")).expect("status", 0, `
+!! The operator has been away for 10 min, so this picture is old. Locks still move between running pods. See kubectl holdfast check
+
+!! You may not list pods in namespace shop, so their faults are missing.
+
+1 lock in namespace shop: no fault is visible
+
+    LOCK  HELD BY  FOR     STANDBY  WHY
+ok  pay   pay-a    10 min  ?        its pods are unknown
+`)
+	f.on("get pods*", failure("connection refused")).expect("status", 1, `
+error: connection refused
+`)
+	f.on("get distributedlocks*", forbidden).expect("status -A", 1, `
+error: you may not list the DistributedLocks of all namespaces; name one with -n
+`)
+	f.expect("status -n bank", 1, `
+error: you may not list DistributedLocks in namespace bank; name another with -n, or ask for the role view there
+`)
+	f.on("get distributedlocks*", failure(`error: the server doesn't have a resource type "distributedlocks"`)).expect("check", 1, `
+error: this cluster has no DistributedLocks; choose another with --context, or install Holdfast
+`)
+}
+
+func TestHistory(t *testing.T) {
+	f := newFake(t, "the history wins over Events")
+	f.expect("history pay", 0, `
+pay: 5 of 5 turns
+
+  FROM (UTC)       HOLDER  HELD IT    NOBODY BEFORE   TOKEN             ENDED
+  Jan  1 11:50:00  pay-b   until now  5 min           1798800000000005
+  Jan  1 11:43:20  pay-a   1 min      50 min, paused  1798800000000004  WordOfALaterOperator
+  Jan  1 10:36:39  pay-c   16 min     under 2 s       1798800000000003  Suspended
+  Jan  1 10:00:10  pay-b   36 min     10 s            1798800000000002  HandedOver: to pay-c
+  Jan  1 09:30:00  pay-a   30 min     ?               1798800000000001  Vanished
+`)
+	f.expectCalls("get events")
+	newFake(t, "Mutex").expect("history pay", 1, `
+error: pay has mode Mutex, and nothing records who held its keys; for the present, see kubectl holdfast keys shop/pay
+`)
+
+	lock, _ := example(t, healthy)
+	lock["status"].(object)["transitions"] = 7
+	event := object{"involvedObject": lock["metadata"], "reason": "Acquired", "message": "pay-z holds with fencing token 5", "lastTimestamp": "2027-01-01T11:30:00Z"}
+	f = newFake(t, healthy).on("get distributedlocks*", items(lock)).on("get events*", items(event))
+	f.expect("history pay", 0, `
+pay: 2 of 7 turns
+
+  FROM (UTC)       HOLDER  HELD IT    NOBODY BEFORE  TOKEN             ENDED
+  Jan  1 11:50:00  pay-a   until now  ?              1798800000000001
+  Jan  1 11:30:00  pay-z   20 min     ?              5
+
+The lock's status has no history, so this comes from Events. They usually last an hour, and have no reasons.
+`)
+	assertRun(t, "history pay -o json", 0, `"fromEvents": true`)
+	f.on("get events*", forbidden).expect("history pay", 1, `
+error: the lock's status has no history, and you may not list Events; ask for the role view
+`)
+}
+
+func TestWhy(t *testing.T) {
+	f := newFake(t, "one standby of two fails")
+	f.expect("why", 0, `
+pay-b
+  !! pay: its container app keeps ending; pay-a holds it
+     kubectl -n shop logs pay-b -c app --previous
+
+No other pod needs you (2 with locks).
+`)
+	f.expect("why pod/pay-c", 0, `
+pay-c
+  ok pay: can take over; pay-a holds it
+`)
+	f.expect("why pay-bb", 1, `
+error: there is no pod of "pay-bb" in namespace shop; did you mean pay-b?
+`)
+	newFake(t, "no sidecar").expect("why pay", 0, `
+pay-a
+  !! pay: the pod has no sidecar, because its template lacks the label holdfast.dev/inject: "true"
+pay-b
+  !! pay: the pod has no sidecar, because the webhook did not add one
+     kubectl -n shop delete pod pay-b
+`)
+	newFake(t, "pods campaign in vain").expect("why shop/pay-a", 0, `
+pay-a
+  ok pay: can take over
+  !! pay itself: pods campaign, but none acquires it
+     kubectl -n shop logs pay-a -c holdfast
+`)
+
+	refused := func(name string) object {
+		return object{"involvedObject": object{"name": name}, "message": "refused " + name, "lastTimestamp": "2027-01-01T11:53:00Z"}
+	}
+	f.on("get events*FailedCreate*", items(refused("mail-worker"), refused("mail-595c5465b9"))).expect("why deploy/mail", 0, `
+mail has no pods. Kubernetes refused the last one 7 min ago:
+  !! refused mail-595c5465b9
+`)
+}

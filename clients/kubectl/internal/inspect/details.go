@@ -1,0 +1,106 @@
+package inspect
+
+import (
+	"fmt"
+	"io"
+	"strconv"
+
+	"holdfast.dev/kubectl-holdfast/internal/cluster"
+	"holdfast.dev/kubectl-holdfast/internal/rules"
+	"holdfast.dev/kubectl-holdfast/internal/survey"
+	"holdfast.dev/kubectl-holdfast/internal/text"
+)
+
+// lastTurns is how many turns the status of one lock shows.
+const lastTurns = 5
+
+func printDetails(out io.Writer, api cluster.API, s *survey.Survey, lock cluster.Lock) {
+	situation, assessment := s.Situation(lock), s.Assess(lock)
+	text.Linef(out, "%s: %s", lock.Metadata.Name, headline(s, lock))
+	if assessment.Why != "" {
+		text.Linef(out, "%s %s", marks[assessment.Group], assessment.Why)
+	}
+	if assessment.Next != "" {
+		text.Linef(out, "   %s", assessment.Next)
+	}
+	fmt.Fprintln(out)
+	text.Table(out, "  ", facts(situation))
+	if len(assessment.Pods) > 0 {
+		fmt.Fprintln(out)
+		text.Table(out, "  ", podRows(situation, assessment))
+	}
+	if lock.IsMutex() {
+		return
+	}
+	turns, err := turnsOf(api, lock)
+	if err != nil {
+		fmt.Fprintln(out)
+		text.Linef(out, "  Earlier turns are missing: %v", err)
+	} else if len(turns) > 0 {
+		fmt.Fprintln(out)
+		text.Table(out, "  ", turnRows(turns[max(0, len(turns)-lastTurns):], s.Now))
+	}
+}
+
+func headline(s *survey.Survey, lock cluster.Lock) string {
+	switch by, since := heldBy(s, lock); {
+	case lock.IsMutex():
+		return fmt.Sprintf("each key has its own holder; see kubectl holdfast keys %v", lock)
+	case since == "":
+		return "nobody holds it"
+	case len(lock.Holders()) > 1 || len(lock.Holders()) == 1 && lock.Spec.Holders > 1:
+		return by + " are held"
+	default:
+		return by + " holds it, for " + since
+	}
+}
+
+func facts(situation rules.Situation) [][]string {
+	lock := situation.Lock
+	nodes := "the cluster's Redis"
+	if lock.Spec.NodeSet != "" {
+		nodes = "RedisNodeSet " + lock.Spec.NodeSet
+	}
+	if votes := lock.Condition("NodeSetReady").Message; votes != "" {
+		nodes += ": " + votes
+	}
+	rows := [][]string{{"nodes", nodes}}
+	if situation.NodeSet != nil {
+		for _, node := range situation.NodeSet.Status.Nodes {
+			if node.State != "Voting" {
+				rows = append(rows, []string{"", fmt.Sprintf("!! %s is %s  %s", node.Address, node.State, node.Reason)})
+			}
+		}
+	}
+	crash := "free within " + lock.Spec.LeaseDuration
+	if delay := lock.Spec.LockDelay; delay != "" && delay != "0s" {
+		crash += " plus " + delay
+	}
+	rows = append(rows, []string{"after a crash", crash})
+	if holders := lock.Holders(); len(holders) == 1 {
+		rows = append(rows, []string{"token", strconv.FormatInt(holders[0].FencingToken, 10)})
+	}
+	if !lock.IsMutex() {
+		rows = append(rows, []string{"acquired", rules.Count(lock.Status.Transitions, "time")})
+	}
+	return rows
+}
+
+func podRows(situation rules.Situation, assessment rules.Assessment) [][]string {
+	machines := map[string]string{}
+	for _, pod := range situation.Pods {
+		machines[pod.Metadata.Name] = pod.Spec.NodeName
+	}
+	rows := [][]string{{"", "POD", "MACHINE", "STATE", "WHY"}}
+	for _, verdict := range assessment.Pods {
+		mark, why := "", verdict.Why
+		if verdict.NeedsPerson {
+			mark = "!!"
+		}
+		if turn, holds := situation.Lock.TurnOf(verdict.Pod); holds && turn.Slot != nil && verdict.State == rules.Holds {
+			why = fmt.Sprintf("slot %d with token %d, %s", *turn.Slot, turn.FencingToken, why)
+		}
+		rows = append(rows, []string{mark, verdict.Pod, machines[verdict.Pod], string(verdict.State), why})
+	}
+	return rows
+}

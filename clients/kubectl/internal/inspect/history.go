@@ -1,0 +1,123 @@
+package inspect
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"strconv"
+	"time"
+
+	"holdfast.dev/kubectl-holdfast/internal/cluster"
+	"holdfast.dev/kubectl-holdfast/internal/kubectl"
+	"holdfast.dev/kubectl-holdfast/internal/rules"
+	"holdfast.dev/kubectl-holdfast/internal/survey"
+	"holdfast.dev/kubectl-holdfast/internal/text"
+)
+
+// History is "kubectl holdfast history".
+type History struct {
+	Clock  survey.Clock
+	isJSON bool
+}
+
+// Name returns the word that selects the command.
+func (*History) Name() string { return "history" }
+
+// Summary returns the command's line in the list of commands.
+func (*History) Summary() string { return "shows who held a lock when, and why each turn ended" }
+
+// Help describes the command and its options.
+func (*History) Help() string {
+	return `usage: kubectl holdfast history LOCK [-n NAMESPACE] [-o json]
+
+Shows the last turns of a lock, newest first: the pod, for how long it held, for how long nobody did before, and why
+the turn ended. With an older operator, it reads Events, which usually last an hour and have no reasons.
+
+  -o, --output json  print JSON, newest last
+`
+}
+
+// Declare adds the command's options.
+func (c *History) Declare(flags *flag.FlagSet) { declareOutput(flags, &c.isJSON) }
+
+// Run prints the history.
+func (c *History) Run(_ context.Context, client *kubectl.Client, arguments []string, out io.Writer) error {
+	if err := survey.Operands(arguments, "history LOCK"); err != nil {
+		return err
+	}
+	api := cluster.API{Client: client}
+	s, lock, err := survey.ReadLock(api, c.Clock, arguments[0], survey.Operator)
+	if err != nil {
+		return err
+	} else if lock.IsMutex() {
+		return fmt.Errorf("%s has mode Mutex, and nothing records who held its keys; for the present, see kubectl holdfast keys %v", lock.Metadata.Name, lock)
+	}
+	turns, err := turnsOf(api, lock)
+	if err != nil {
+		return err
+	} else if c.isJSON {
+		return text.JSON(out, map[string]any{"turns": turns, "fromEvents": !rules.HasHistory(lock), "warnings": s.Warnings()})
+	}
+	s.Warn(out)
+	if len(turns) == 0 && lock.Status.Transitions == 0 {
+		text.Linef(out, "%s: no pod has held it yet", lock.Metadata.Name)
+		return nil
+	}
+	text.Linef(out, "%s: %d of %s", lock.Metadata.Name, len(turns), rules.Count(max(len(turns), lock.Status.Transitions), "turn"))
+	if len(turns) > 0 {
+		fmt.Fprintln(out)
+		text.Table(out, "  ", turnRows(turns, s.Now))
+	}
+	if !rules.HasHistory(lock) {
+		fmt.Fprintln(out)
+		text.Linef(out, "The lock's status has no history, so this comes from Events. They usually last an hour, and have no reasons.")
+	}
+	return nil
+}
+
+func turnsOf(api cluster.API, lock cluster.Lock) ([]rules.Turn, error) {
+	if rules.HasHistory(lock) || lock.Status.Transitions == 0 {
+		return rules.Turns(lock, nil), nil
+	}
+	events, err := api.EventsOf(lock)
+	if kubectl.LacksRight(err) {
+		return nil, errors.New("the lock's status has no history, and you may not list Events; ask for the role view")
+	}
+	return rules.Turns(lock, events), err
+}
+
+func turnRows(turns []rules.Turn, now time.Time) [][]string {
+	rows := [][]string{{"FROM (" + now.Format("MST") + ")", "", "HOLDER", "HELD IT", "NOBODY BEFORE", "TOKEN", "ENDED"}}
+	for i := len(turns) - 1; i >= 0; i-- {
+		turn := turns[i]
+		from, slot, held, ended := "", "", "until now", turn.Ended
+		if !turn.Since.IsZero() {
+			from = turn.Since.In(now.Location()).Format("Jan _2 15:04:05")
+		}
+		if turn.Slot != nil {
+			rows[0][1], slot = "SLOT", strconv.Itoa(*turn.Slot)
+		}
+		if turn.Until != nil {
+			held = rules.Ago(turn.Since, *turn.Until)
+		}
+		if turn.Message != "" {
+			ended += ": " + turn.Message
+		}
+		rows = append(rows, []string{from, slot, turn.Pod, held, gap(turn), strconv.FormatInt(turn.FencingToken, 10), ended})
+	}
+	return rows
+}
+
+func gap(turn rules.Turn) string {
+	switch {
+	case turn.GapSeconds == nil:
+		return "?"
+	case turn.AfterPause:
+		return rules.Span(time.Duration(*turn.GapSeconds)*time.Second) + ", paused"
+	case *turn.GapSeconds < 2: // Both times have whole seconds.
+		return "under 2 s"
+	}
+	return rules.Span(time.Duration(*turn.GapSeconds) * time.Second)
+}

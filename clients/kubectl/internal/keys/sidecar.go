@@ -1,0 +1,101 @@
+// Package keys has the commands that ask sidecars about the keys of a Mutex lock: keys and key. They go through
+// kubectl port-forward, so Kubernetes decides by namespace who may see keys.
+package keys
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+	"unicode"
+
+	"holdfast.dev/kubectl-holdfast/internal/cluster"
+	"holdfast.dev/kubectl-holdfast/internal/kubectl"
+	"holdfast.dev/kubectl-holdfast/internal/survey"
+)
+
+const (
+	// timeout is for one pod. The lists before have logged the user in.
+	timeout       = 15 * time.Second
+	longestAnswer = 64 << 20
+)
+
+// refusal is an answer of a sidecar other than 200.
+type refusal struct {
+	status int
+	Detail string
+}
+
+func (r refusal) Error() string {
+	return strings.TrimSuffix(fmt.Sprintf("status %d: %s", r.status, r.Detail), ": ")
+}
+
+// readMutex returns a lock, and those of its pods whose sidecar has ever run and has not ended for good.
+func readMutex(client *kubectl.Client, clock survey.Clock, name string) (cluster.Lock, []cluster.Pod, error) {
+	s, lock, err := survey.ReadLock(cluster.API{Client: client}, clock, name, survey.LabelledPods)
+	if err != nil {
+		return lock, nil, err
+	} else if !lock.IsMutex() {
+		return lock, nil, fmt.Errorf("%s has mode Leader, and so no keys; see kubectl holdfast status %v", lock.Metadata.Name, lock)
+	}
+	return lock, slices.DeleteFunc(slices.Clone(s.Situation(lock).Pods), func(pod cluster.Pod) bool {
+		hasRun := pod.SidecarRuns() || pod.SidecarStatus().ContainerID != ""
+		return !pod.HasSidecar() || !hasRun || pod.Status.Phase == "Succeeded" || pod.Status.Phase == "Failed"
+	}), s.NeedPods()
+}
+
+// ask sends GET to a pod's sidecar, and reads the JSON of the answer.
+func ask(ctx context.Context, client *kubectl.Client, pod cluster.Pod, path string, result any) error {
+	if !pod.SidecarRuns() {
+		return errors.New("its sidecar does not run")
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	port := cmp.Or(pod.SidecarVariable("HOLDFAST_PORT"), "4040")
+	err := client.Forward(ctx, pod.Metadata.Namespace, pod.Metadata.Name, port, func(address string) error {
+		request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+path, nil)
+		if err != nil {
+			return err
+		}
+		// A bare transport uses no proxy, and follows no redirect that a pod could aim at this computer.
+		response, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(request)
+		if err != nil {
+			return fmt.Errorf("port %s of the pod does not answer", port)
+		}
+		defer response.Body.Close()
+		body := json.NewDecoder(io.LimitReader(response.Body, longestAnswer))
+		if response.StatusCode != http.StatusOK {
+			refused := refusal{status: response.StatusCode}
+			_ = body.Decode(&refused) // The status is enough.
+			return refused
+		}
+		if err := body.Decode(result); err != nil {
+			return fmt.Errorf("its answer cannot be read: %w", err)
+		}
+		return nil
+	})
+	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		return fmt.Errorf("no answer within %v", timeout)
+	}
+	return err
+}
+
+func missingRight(lock cluster.Lock) error {
+	return fmt.Errorf("you may not forward ports in namespace %s, and only sidecars know keys\n"+
+		"Ask for the rights get on pods and create on pods/portforward. The role edit has them, and view does not", lock.Metadata.Namespace)
+}
+
+// show quotes a key that would otherwise look like another one.
+func show(key string) string {
+	if strings.ContainsFunc(key, func(r rune) bool { return r == ' ' || r == '"' || !unicode.IsPrint(r) }) {
+		return strconv.Quote(key)
+	}
+	return key
+}

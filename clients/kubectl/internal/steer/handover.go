@@ -1,0 +1,206 @@
+package steer
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"slices"
+
+	"holdfast.dev/kubectl-holdfast/internal/cluster"
+	"holdfast.dev/kubectl-holdfast/internal/kubectl"
+	"holdfast.dev/kubectl-holdfast/internal/rules"
+	"holdfast.dev/kubectl-holdfast/internal/survey"
+	"holdfast.dev/kubectl-holdfast/internal/text"
+)
+
+// HandOver is "kubectl holdfast hand-over".
+type HandOver struct {
+	Clock survey.Clock
+	patience
+	consent
+	from string
+}
+
+// Name returns the word that selects the command.
+func (*HandOver) Name() string { return "hand-over" }
+
+// Summary returns the command's line in the list of commands.
+func (*HandOver) Summary() string { return "moves a lock to another pod" }
+
+// Help describes the command and its options.
+func (*HandOver) Help() string {
+	return `usage: kubectl holdfast hand-over LOCK [POD] [-n NAMESPACE] [OPTION]...
+
+Asks the holder to hand the lock over to POD, and returns when that pod holds it. Without POD, it chooses a pod that can
+take over, on another machine if there is one. You need the right to patch pods.
+
+  --from POD          the holder that hands over; needed if several pods hold the lock
+  --timeout DURATION  how long to wait (default 2m)
+  --accept unguarded  also take the lock from a WhenHeld application that runs on without it
+`
+}
+
+// Declare adds the command's options.
+func (c *HandOver) Declare(flags *flag.FlagSet) {
+	c.patience.declare(flags)
+	c.consent.declare(flags)
+	flags.StringVar(&c.from, "from", "", "")
+}
+
+// Run moves the lock. It reads the pods and not the lock's status, because a hand-over needs no operator.
+func (c *HandOver) Run(ctx context.Context, client *kubectl.Client, arguments []string, out io.Writer) error {
+	if err := survey.Operands(arguments, "hand-over LOCK [POD]"); err != nil {
+		return err
+	}
+	api := cluster.API{Client: client}
+	s, lock, err := survey.ReadLock(api, c.Clock, arguments[0], survey.LabelledPods)
+	if err != nil {
+		return err
+	} else if err := s.NeedPods(); err != nil {
+		return err
+	}
+	name, wanted, pods := lock.Metadata.Name, append(arguments, "")[1], s.Situation(lock).Pods
+	holders := holdersAmong(pods, lock)
+	switch {
+	case lock.IsMutex():
+		return fmt.Errorf("%s has mode Mutex, and only applications release its keys; see kubectl holdfast keys %v", name, lock)
+	case lock.Spec.Suspend:
+		return fmt.Errorf("%s is paused; first run kubectl holdfast resume %v", name, lock)
+	case len(holders) == 0:
+		return fmt.Errorf("nobody holds %s; see kubectl holdfast status %v", name, lock)
+	case slices.Contains(names(holders), wanted):
+		text.Linef(out, "%s holds %s already.", wanted, name)
+		return nil
+	}
+	holder, err := c.holder(lock, holders)
+	if err != nil {
+		return err
+	}
+	next, err := successor(s, lock, holder, wanted)
+	if err != nil {
+		return err
+	}
+	instead := fmt.Sprintf("Delete the pod instead: kubectl -n %s delete pod %s", lock.Metadata.Namespace, holder.Metadata.Name)
+	if err := c.allowsLoss(holder, instead); err != nil {
+		return err
+	}
+
+	began := c.Clock.Now()
+	if err := api.RequestHandOver(holder, name, next); kubectl.LacksRight(err) {
+		return fmt.Errorf("you may not patch pods in %s, which a hand-over needs; the role edit allows it", s.Where())
+	} else if err != nil {
+		return fmt.Errorf("%s cannot be asked to hand over: %w", holder.Metadata.Name, err)
+	}
+	defer removeRequest(out, api, holder, name)
+	text.Linef(out, "%s hands %s over to %s. It keeps the lock until its last promise to the application ends.", holder.Metadata.Name, name, next)
+	var taker cluster.Pod
+	err = c.until(ctx, c.Clock, func() (err error) {
+		taker, err = newHolder(api, lock, holder, holders, next)
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("%w\nThe hand-over may still happen. See kubectl holdfast status %v", err, lock)
+	}
+	text.Linef(out, "%s holds %s with token %s, after %s.", taker.Metadata.Name, name, taker.Token(name), rules.Ago(began, c.Clock.Now()))
+	c.awaitStatus(ctx, api, lock, holder)
+	if took := taker.Metadata.Name; took != next && (wanted != "" || took == holder.Metadata.Name) {
+		return fmt.Errorf("%s did not acquire the lock in time; run the command again, or see kubectl holdfast why %s/%[1]s", next, lock.Metadata.Namespace)
+	}
+	return nil
+}
+
+// awaitStatus lets the operator read the request before it is removed, because the history takes its reason from it.
+func (c *HandOver) awaitStatus(ctx context.Context, api cluster.API, lock cluster.Lock, old cluster.Pod) {
+	// The hand-over has worked even if the operator is away.
+	_ = patience{timeToAnswer}.until(ctx, c.Clock, func() error {
+		now, err := reread(api, lock)
+		turn, holds := now.TurnOf(old.Metadata.Name)
+		if err == nil && (len(now.Holders()) == 0 || holds && fmt.Sprint(turn.FencingToken) == old.Token(lock.Metadata.Name)) {
+			return errors.New("the status is old")
+		}
+		return err
+	})
+}
+
+func (c *HandOver) holder(lock cluster.Lock, holders []cluster.Pod) (cluster.Pod, error) {
+	index := slices.Index(names(holders), c.from)
+	switch {
+	case index >= 0:
+		return holders[index], nil
+	case c.from != "":
+		return cluster.Pod{}, fmt.Errorf("%s does not hold %s; write --from with one of: %s", c.from, lock.Metadata.Name, text.Some(names(holders)))
+	case len(holders) > 1:
+		return cluster.Pod{}, fmt.Errorf("%d pods hold %s; write --from with one of: %s", len(holders), lock.Metadata.Name, text.Some(names(holders)))
+	}
+	return holders[0], nil
+}
+
+// successor prefers a pod whose containers are ready, and then one that outlives the holder's machine.
+func successor(s *survey.Survey, lock cluster.Lock, holder cluster.Pod, wanted string) (string, error) {
+	all := s.Situation(lock).Pods
+	able := slices.DeleteFunc(slices.Clone(all), func(pod cluster.Pod) bool { return !rules.Judge(lock, pod, s.Now).CanTakeOver })
+	index := slices.Index(names(all), wanted)
+	switch {
+	case slices.Contains(names(able), wanted):
+		return wanted, nil
+	case index >= 0:
+		return "", fmt.Errorf("%s cannot take %s over: %s", wanted, lock.Metadata.Name, text.Line(rules.Judge(lock, all[index], s.Now).Why))
+	case len(able) == 0:
+		return "", fmt.Errorf("no other pod can take %s over; see kubectl holdfast status %v", lock.Metadata.Name, lock)
+	case wanted != "":
+		return "", fmt.Errorf("%s has no pod %q%s", lock.Metadata.Name, wanted, text.Hint(wanted, names(able)))
+	}
+	flaws := func(pod cluster.Pod) (sum int) {
+		if !pod.Is("ContainersReady") && !pod.StartsWhenHeld() {
+			sum += 2
+		}
+		if pod.Spec.NodeName == holder.Spec.NodeName {
+			sum++
+		}
+		return sum
+	}
+	return slices.MinFunc(able, func(a, b cluster.Pod) int { return flaws(a) - flaws(b) }).Metadata.Name, nil
+}
+
+// newHolder returns the pod with a token that none had before. Another slot may change hands at the same time, so the
+// successor counts first.
+func newHolder(api cluster.API, lock cluster.Lock, holder cluster.Pod, before []cluster.Pod, successor string) (cluster.Pod, error) {
+	pods, err := api.Pods(cluster.Scope{Namespace: lock.Metadata.Namespace}, "")
+	if err != nil {
+		return cluster.Pod{}, err
+	}
+	name, now := lock.Metadata.Name, holdersAmong(pods, lock)
+	isAmong := func(pods []cluster.Pod, pod cluster.Pod) bool {
+		return slices.ContainsFunc(pods, func(other cluster.Pod) bool {
+			return other.Metadata.Name == pod.Metadata.Name && other.Token(name) == pod.Token(name)
+		})
+	}
+	if isAmong(now, holder) {
+		return cluster.Pod{}, fmt.Errorf("%s still holds %s", holder.Metadata.Name, name)
+	}
+	if now = slices.DeleteFunc(now, func(pod cluster.Pod) bool { return isAmong(before, pod) }); len(now) == 0 {
+		return cluster.Pod{}, fmt.Errorf("%s has released %s, but no pod has acquired it", holder.Metadata.Name, name)
+	}
+	return now[max(0, slices.Index(names(now), successor))], nil
+}
+
+func removeRequest(out io.Writer, api cluster.API, holder cluster.Pod, lock string) {
+	if err := api.RemoveRequest(holder, lock); err != nil && !errors.Is(err, cluster.ErrGone) {
+		text.Linef(out, "!! The request could not be removed. Run kubectl -n %s annotate pod %s resign.holdfast.dev/%s-",
+			holder.Metadata.Namespace, holder.Metadata.Name, lock)
+	}
+}
+
+func holdersAmong(pods []cluster.Pod, lock cluster.Lock) []cluster.Pod {
+	return slices.DeleteFunc(slices.Clone(pods), func(pod cluster.Pod) bool { return pod.Token(lock.Metadata.Name) == "" })
+}
+
+func names(pods []cluster.Pod) []string {
+	var all []string
+	for _, pod := range pods {
+		all = append(all, pod.Metadata.Name)
+	}
+	return all
+}

@@ -1,0 +1,224 @@
+package steer
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"holdfast.dev/kubectl-holdfast/internal/cluster"
+	"holdfast.dev/kubectl-holdfast/internal/kubectl"
+	"holdfast.dev/kubectl-holdfast/internal/rules"
+	"holdfast.dev/kubectl-holdfast/internal/survey"
+	"holdfast.dev/kubectl-holdfast/internal/text"
+)
+
+// timeToAnswer is how long an operator that has processed a spec may say nothing about suspend.
+const timeToAnswer = 5 * time.Second
+
+var errOlderOperator = errors.New("the operator is too old to pause a lock; upgrade Holdfast")
+
+// Pause is "kubectl holdfast pause".
+type Pause struct {
+	Clock survey.Clock
+	patience
+	consent
+}
+
+// Name returns the word that selects the command.
+func (*Pause) Name() string { return "pause" }
+
+// Summary returns the command's line in the list of commands.
+func (*Pause) Summary() string { return "lets no pod hold a lock, until resume" }
+
+// Help describes the command and its options.
+func (*Pause) Help() string {
+	return `usage: kubectl holdfast pause LOCK [-n NAMESPACE] [OPTION]...
+
+Sets spec.suspend of a lock, and returns when no pod holds it or can take it. Only the exit code 0 promises that.
+You need the right to patch DistributedLocks.
+
+  --timeout DURATION  how long to wait (default 2m)
+  --accept unguarded  also take the lock from a WhenHeld application that runs on without it
+`
+}
+
+// Declare adds the command's options.
+func (c *Pause) Declare(flags *flag.FlagSet) {
+	c.patience.declare(flags)
+	c.consent.declare(flags)
+}
+
+// Run pauses the lock.
+func (c *Pause) Run(ctx context.Context, client *kubectl.Client, arguments []string, out io.Writer) error {
+	if err := survey.Operands(arguments, "pause LOCK"); err != nil {
+		return err
+	}
+	api := cluster.API{Client: client}
+	s, lock, err := survey.ReadLock(api, c.Clock, arguments[0], survey.LabelledPods)
+	if err != nil {
+		return err
+	} else if lock.IsMutex() {
+		return fmt.Errorf("%s has mode Mutex, which cannot pause; scale its workloads to zero, and see kubectl holdfast keys %v", lock.Metadata.Name, lock)
+	}
+	s.Warn(out)
+	for _, holder := range holdersAmong(s.Situation(lock).Pods, lock) {
+		if err := c.allowsLoss(holder, "Scale its workload to zero instead"); err != nil && !lock.Spec.Suspend {
+			return err
+		}
+	}
+	stored, err := setSuspend(api, s, lock, true)
+	if err != nil {
+		return err
+	} else if !stored.Spec.Suspend {
+		return fmt.Errorf("%s is NOT paused: the cluster's definition of locks has no spec.suspend; upgrade Holdfast with its CRDs", lock.Metadata.Name)
+	}
+	if holders := holderNames(stored); holders != "" {
+		text.Linef(out, "Waiting for %s to release %s.", holders, lock.Metadata.Name)
+	}
+	err = c.until(ctx, c.Clock, c.proof(api, lock))
+	if errors.Is(err, final{errOlderOperator}) && !lock.Spec.Suspend {
+		// Otherwise the lock would pause at the next upgrade.
+		if _, undo := api.SetSuspend(lock, false); undo == nil {
+			return fmt.Errorf("%s is NOT paused: %w", lock.Metadata.Name, err)
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("%s is NOT paused: %w\nRun the command again to wait longer. To withdraw the request, run kubectl holdfast resume %v", lock.Metadata.Name, err, lock)
+	}
+	text.Linef(out, "%s is paused: no pod holds it or can take it. To end that, run kubectl holdfast resume %v", lock.Metadata.Name, lock)
+	return nil
+}
+
+// proof returns a function that says what is missing for the pause.
+func (c *Pause) proof(api cluster.API, lock cluster.Lock) func() error {
+	var silentSince time.Time
+	return func() error {
+		now, err := reread(api, lock)
+		suspended, generation := now.Condition("Suspended"), now.Metadata.Generation
+		switch {
+		case err != nil || now.IsPaused():
+			return err
+		case !now.Spec.Suspend:
+			return final{errors.New("somebody has removed spec.suspend; if a tool applies the lock from Git, set it there")}
+		case suspended.ObservedGeneration >= generation:
+			return stillHeld(text.Line(suspended.Message), now)
+		case now.Condition("Ready").ObservedGeneration < generation:
+			return stillHeld("the operator has not seen the request; see kubectl holdfast check", now)
+		case silentSince.IsZero():
+			silentSince = c.Clock.Now()
+		case c.Clock.Now().Sub(silentSince) >= timeToAnswer:
+			return final{errOlderOperator}
+		}
+		return stillHeld("the operator does not answer the request", now)
+	}
+}
+
+func stillHeld(why string, lock cluster.Lock) error {
+	if holders := holderNames(lock); !strings.Contains(why, holders) {
+		return fmt.Errorf("it is still held by %s; %s", holders, why)
+	}
+	return errors.New(why)
+}
+
+// Resume is "kubectl holdfast resume".
+type Resume struct {
+	Clock survey.Clock
+	patience
+}
+
+// Name returns the word that selects the command.
+func (*Resume) Name() string { return "resume" }
+
+// Summary returns the command's line in the list of commands.
+func (*Resume) Summary() string { return "ends the pause of a lock" }
+
+// Help describes the command and its options.
+func (*Resume) Help() string {
+	return `usage: kubectl holdfast resume LOCK [-n NAMESPACE] [--timeout DURATION]
+
+Removes spec.suspend of a lock, and returns when a pod holds it. If the lock has no pods, it returns when the operator
+has ended the pause. You need the right to patch DistributedLocks.
+
+  --timeout DURATION  how long to wait (default 2m)
+`
+}
+
+// Declare adds the command's options.
+func (c *Resume) Declare(flags *flag.FlagSet) { c.declare(flags) }
+
+// Run resumes the lock.
+func (c *Resume) Run(ctx context.Context, client *kubectl.Client, arguments []string, out io.Writer) error {
+	if err := survey.Operands(arguments, "resume LOCK"); err != nil {
+		return err
+	}
+	api := cluster.API{Client: client}
+	s, lock, err := survey.ReadLock(api, c.Clock, arguments[0])
+	if err != nil {
+		return err
+	}
+	name := lock.Metadata.Name
+	if !lock.Spec.Suspend && lock.Condition("Suspended").Type == "" {
+		text.Linef(out, "%s is not paused.", name)
+		return nil
+	}
+	if _, err := setSuspend(api, s, lock, false); err != nil {
+		return err
+	}
+	text.Linef(out, "Waiting for a pod to acquire %s.", name)
+	began := c.Clock.Now()
+	var now cluster.Lock
+	err = c.until(ctx, c.Clock, func() (err error) {
+		switch now, err = reread(api, lock); {
+		case err != nil:
+			return err
+		case now.Spec.Suspend:
+			return final{errors.New("somebody has set spec.suspend again; if a tool applies the lock from Git, remove it there")}
+		case now.Condition("Ready").ObservedGeneration < now.Metadata.Generation:
+			return errors.New("the operator has not seen the request")
+		case len(now.Holders()) > 0:
+			return nil
+		case now.Condition("Suspended").Type != "":
+			return errors.New("the operator has not ended the pause: " + text.Line(now.Condition("Suspended").Message))
+		case now.Status.Candidates > 0:
+			return errors.New("the pause is over, but no pod has acquired the lock")
+		}
+		return nil
+	})
+	switch {
+	case err != nil:
+		return fmt.Errorf("%w\nSee kubectl holdfast status %v", err, lock)
+	case len(now.Holders()) == 0:
+		text.Linef(out, "%s is resumed. No pod campaigns for it now.", name)
+	default:
+		text.Linef(out, "%s is resumed, and held by %s after %s.", name, holderNames(now), rules.Ago(began, c.Clock.Now()))
+	}
+	return nil
+}
+
+func setSuspend(api cluster.API, s *survey.Survey, lock cluster.Lock, suspend bool) (cluster.Lock, error) {
+	stored, err := api.SetSuspend(lock, suspend)
+	if kubectl.LacksRight(err) {
+		return stored, fmt.Errorf("you may not patch DistributedLocks in %s; ask for that right", s.Where())
+	}
+	return stored, err
+}
+
+func reread(api cluster.API, lock cluster.Lock) (cluster.Lock, error) {
+	now, err := api.RereadLock(lock)
+	if kubectl.HasReason(err, "NotFound") || kubectl.LacksRight(err) {
+		return now, final{err}
+	}
+	return now, err
+}
+
+func holderNames(lock cluster.Lock) string {
+	var pods []string
+	for _, turn := range lock.Holders() {
+		pods = append(pods, turn.Pod)
+	}
+	return text.Some(pods)
+}

@@ -1,0 +1,118 @@
+// Package text lays out what the commands print.
+package text
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+)
+
+// Line puts a text from the cluster on one line, so that it cannot pose as a line of the plugin. It also removes the
+// characters that turn the direction of writing.
+func Line(text string) string {
+	return strings.Map(func(r rune) rune {
+		switch {
+		case unicode.IsSpace(r):
+			return ' '
+		case unicode.IsControl(r) || unicode.Is(unicode.Cf, r):
+			return -1
+		}
+		return r
+	}, text)
+}
+
+// Linef prints one line.
+func Linef(out io.Writer, format string, arguments ...any) {
+	fmt.Fprintln(out, strings.TrimRight(Line(fmt.Sprintf(format, arguments...)), " "))
+}
+
+// Table prints columns that are as wide as their content. A column whose cells are all empty takes no room.
+func Table(out io.Writer, indent string, rows [][]string) {
+	var widths []int
+	for _, row := range rows {
+		for i, cell := range row {
+			if i == len(widths) {
+				widths = append(widths, 0)
+			}
+			widths[i] = max(widths[i], width(cell))
+		}
+	}
+	for _, row := range rows {
+		line := indent
+		for i, cell := range row {
+			if widths[i] > 0 {
+				line += cell + strings.Repeat(" ", widths[i]-width(cell)+2)
+			}
+		}
+		Linef(out, "%s", line)
+	}
+}
+
+func width(cell string) int { return utf8.RuneCountInString(Line(cell)) }
+
+// JSON prints a value for programs.
+func JSON(out io.Writer, value any) error {
+	encoder := json.NewEncoder(out)
+	encoder.SetIndent("", "  ")
+	return encoder.Encode(value)
+}
+
+// Some lists the first names, and counts the others.
+func Some(names []string) string {
+	const most = 8
+	if len(names) <= most {
+		return strings.Join(names, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
+}
+
+// Nearest returns the name that a person has probably meant, or "".
+func Nearest(typed string, names []string) string {
+	typed = strings.ToLower(typed)
+	best, least := "", max(1, len(typed)/3)+1
+	for _, name := range names {
+		if d := distance(typed, name); d < least {
+			best, least = name, d
+		}
+	}
+	begun := slices.IndexFunc(names, func(name string) bool { return strings.HasPrefix(name, typed) })
+	if best == "" && len(typed) >= 3 && begun >= 0 {
+		return names[begun]
+	}
+	return best
+}
+
+// Hint ends the message about a name that does not exist.
+func Hint(typed string, names []string) string {
+	if nearest := Nearest(typed, names); nearest != "" {
+		return "; did you mean " + nearest + "?"
+	} else if len(names) > 0 {
+		return "; there are: " + Some(names)
+	}
+	return ""
+}
+
+// distance counts the letters that are missing, surplus, wrong, or swapped with their neighbour.
+func distance(a, b string) int {
+	d := make([][]int, len(a)+1)
+	for i := range d {
+		d[i] = make([]int, len(b)+1)
+		for j := range d[i] {
+			switch {
+			case i == 0 || j == 0:
+				d[i][j] = i + j
+			case a[i-1] == b[j-1]:
+				d[i][j] = d[i-1][j-1]
+			case i > 1 && j > 1 && a[i-1] == b[j-2] && a[i-2] == b[j-1]:
+				d[i][j] = 1 + min(d[i-2][j-2], d[i-1][j], d[i][j-1], d[i-1][j-1])
+			default:
+				d[i][j] = 1 + min(d[i-1][j], d[i][j-1], d[i-1][j-1])
+			}
+		}
+	}
+	return d[len(a)][len(b)]
+}

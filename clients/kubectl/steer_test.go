@@ -1,0 +1,170 @@
+package main
+
+import "testing"
+
+// moved has the pods after pay-a and another pod have changed places.
+func moved(pods []object, to string) object {
+	return items(edited(pods, `"pay-a"`, `"`+to+`"`, `"`+to+`"`, `"pay-a"`, "token 1798800000000001", "token 1798800000000009")...)
+}
+
+func request(pod, value string) string {
+	return "patch pod " + pod + ` --namespace=shop --type=merge --patch={"metadata":{"annotations":{"resign.holdfast.dev/pay":` + value + "}}} --dry-run=none"
+}
+
+func TestHandOverPrefersAnotherMachineAndRemovesItsRequest(t *testing.T) {
+	_, pods := example(t, healthy)
+	pods[2] = edited(pods[2], "node1", "node2")
+	f := newFake(t, healthy).on("patch*", object{}).on("get pods*", items(pods...), failure("timeout"), items(pods...), moved(pods, "pay-b"))
+	f.expect("hand-over pay", 0, `
+pay-a hands pay over to pay-b. It keeps the lock until its last promise to the application ends.
+pay-b holds pay with token 1798800000000009, after 1 s.
+`)
+	f.expectCalls("patch", request("pay-a", `"1798800000000001 pay-b"`), request("pay-a", "null"))
+}
+
+func TestHandOverFailsUnlessTheNamedPodHolds(t *testing.T) {
+	_, pods := example(t, healthy)
+	f := newFake(t, healthy).on("patch*", object{})
+	f.expect("hand-over pay pay-b --timeout 1s", 1, `
+pay-a hands pay over to pay-b. It keeps the lock until its last promise to the application ends.
+error: after 1s: pay-a still holds pay
+The hand-over may still happen. See kubectl holdfast status shop/pay
+`)
+	f.on("get pods*", items(pods...), moved(pods, "pay-c")).expect("hand-over pay pay-b", 1, `
+pay-a hands pay over to pay-b. It keeps the lock until its last promise to the application ends.
+pay-c holds pay with token 1798800000000009, after 0 s.
+error: pay-b did not acquire the lock in time; run the command again, or see kubectl holdfast why shop/pay-b
+`)
+}
+
+func TestHandOverOfOneSlot(t *testing.T) {
+	_, pods := example(t, "all slots are held")
+	f := newFake(t, "all slots are held").on("patch*", object{})
+	f.expect("hand-over pay", 1, `
+error: 2 pods hold pay; write --from with one of: pay-a, pay-b
+`)
+	f.expect("hand-over pay --from pay-c", 1, `
+error: pay-c does not hold pay; write --from with one of: pay-a, pay-b
+`)
+	f.on("get pods*", items(pods...), moved(pods, "pay-c")).expect("hand-over pay --from pay-a", 0, `
+pay-a hands pay over to pay-c. It keeps the lock until its last promise to the application ends.
+pay-c holds pay with token 1798800000000009, after 0 s.
+`)
+}
+
+func TestRefusalsChangeNothing(t *testing.T) {
+	f := newFake(t, "one standby of two fails")
+	f.expect("hand-over pay pay-a", 0, `
+pay-a holds pay already.
+`)
+	f.expect("hand-over pay pay-b", 1, `
+error: pay-b cannot take pay over: its container app keeps ending
+`)
+	f.expect("hand-over pay payc", 1, `
+error: pay has no pod "payc"; did you mean pay-c?
+`)
+	f.expectCalls("patch")
+	f = newFake(t, "WhenHeld")
+	f.expect("hand-over pay", 1, `
+error: pay-a has holdfast.dev/start: WhenHeld without holdfast.dev/on-lost: Stop, so its application would run on without the lock
+Delete the pod instead: kubectl -n shop delete pod pay-a. If the application asks its sidecar before it works, add --accept unguarded
+`)
+	f.expect("pause pay", 1, `
+error: pay-a has holdfast.dev/start: WhenHeld without holdfast.dev/on-lost: Stop, so its application would run on without the lock
+Scale its workload to zero instead. If the application asks its sidecar before it works, add --accept unguarded
+`)
+	f.expectCalls("patch")
+	f.expect("hand-over pay --accept unguarded", 1, `
+error: you may not patch pods in namespace shop, which a hand-over needs; the role edit allows it
+`)
+	f.expect("pause pay --accept unguarded", 1, `
+error: you may not patch DistributedLocks in namespace shop; ask for that right
+`)
+	newFake(t, "no pods").expect("hand-over pay", 1, `
+error: nobody holds pay; see kubectl holdfast status shop/pay
+`)
+	newFake(t, "superseded").expect("hand-over pay", 1, `
+error: no other pod can take pay over; see kubectl holdfast status shop/pay
+`)
+	newFake(t, "Mutex").expect("pause pay", 1, `
+error: pay has mode Mutex, which cannot pause; scale its workloads to zero, and see kubectl holdfast keys shop/pay
+`)
+	newFake(t, paused).expect("hand-over pay", 1, `
+error: pay is paused; first run kubectl holdfast resume shop/pay
+`)
+	newFake(t, healthy).expect("resume pay", 0, `
+pay is not paused.
+`)
+}
+
+const (
+	paused     = "paused, with a new and an old sidecar"
+	rereadLock = "get distributedlocks* pay *"
+	setSuspend = `patch distributedlocks.holdfast.dev pay --namespace=shop --type=merge --patch={"spec":{"suspend":true}} --output=json`
+	unsuspend  = `patch distributedlocks.holdfast.dev pay --namespace=shop --type=merge --patch={"spec":{"suspend":null}} --output=json`
+)
+
+// seen returns the lock of an example, after the operator has processed its spec.
+func seen(t *testing.T, name string) object {
+	lock, _ := example(t, name)
+	return edited(lock, `"type":"Ready"`, `"type":"Ready","observedGeneration":2`)
+}
+
+func TestPauseReturnsOnlyWithAProofOfThisPause(t *testing.T) {
+	held, done := seen(t, "a pod still holds a lock that should pause"), seen(t, paused)
+	stale, _ := example(t, "the proof is that of an earlier pause")
+	f := newFake(t, healthy).on("patch*", held).on(rereadLock, held, done)
+	f.expect("pause pay", 0, `
+Waiting for pay-a to release pay.
+pay is paused: no pod holds it or can take it. To end that, run kubectl holdfast resume shop/pay
+`)
+	f.expectCalls("patch", setSuspend)
+	f.on(rereadLock, stale).expect("pause pay --timeout 1s", 1, `
+Waiting for pay-a to release pay.
+error: pay is NOT paused: after 1s: the operator has not seen the request; see kubectl holdfast check
+Run the command again to wait longer. To withdraw the request, run kubectl holdfast resume shop/pay
+`)
+	f.on(rereadLock, held).expect("pause pay --timeout 1s", 1, `
+Waiting for pay-a to release pay.
+error: pay is NOT paused: after 1s: pay-a still holds the lock
+Run the command again to wait longer. To withdraw the request, run kubectl holdfast resume shop/pay
+`)
+	f.on(rereadLock, seen(t, healthy)).expect("pause pay", 1, `
+Waiting for pay-a to release pay.
+error: pay is NOT paused: somebody has removed spec.suspend; if a tool applies the lock from Git, set it there
+Run the command again to wait longer. To withdraw the request, run kubectl holdfast resume shop/pay
+`)
+}
+
+func TestPauseWithAnOlderInstallation(t *testing.T) {
+	newFake(t, healthy).on("patch*", seen(t, healthy)).expect("pause pay", 1, `
+error: pay is NOT paused: the cluster's definition of locks has no spec.suspend; upgrade Holdfast with its CRDs
+`)
+	ignored := seen(t, "an older operator ignores suspend")
+	f := newFake(t, healthy).on("patch*", ignored).on(rereadLock, ignored)
+	f.expect("pause pay", 1, `
+Waiting for pay-a to release pay.
+error: pay is NOT paused: the operator is too old to pause a lock; upgrade Holdfast
+`)
+	f.expectCalls("patch", setSuspend, unsuspend)
+}
+
+func TestResume(t *testing.T) {
+	free := seen(t, "no pods")
+	wanted := edited(free, `"holders":[]`, `"candidates":2`)
+	f := newFake(t, paused).on("patch*", free).on(rereadLock, edited(seen(t, paused), `"suspend":true`, `"suspend":false`), wanted, seen(t, healthy))
+	f.expect("resume pay", 0, `
+Waiting for a pod to acquire pay.
+pay is resumed, and held by pay-a after 1 s.
+`)
+	f.expectCalls("patch", unsuspend)
+	f.on(rereadLock, free).expect("resume pay", 0, `
+Waiting for a pod to acquire pay.
+pay is resumed. No pod campaigns for it now.
+`)
+	f.on(rereadLock, wanted).expect("resume pay --timeout 1s", 1, `
+Waiting for a pod to acquire pay.
+error: after 1s: the pause is over, but no pod has acquired the lock
+See kubectl holdfast status shop/pay
+`)
+}
