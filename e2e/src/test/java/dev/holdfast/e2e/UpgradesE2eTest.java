@@ -164,8 +164,22 @@ class UpgradesE2eTest {
         assertHoldersStay("helm upgrade", this::upgrade);
     }
 
+    /** Released sidecars do not know {@code suspend}, so only the nodes keep them from the lock. */
     @Test
     @Order(2)
+    @EnabledIf(value = "dev.holdfast.e2e.Plugin#canBeBuilt", disabledReason = "needs Go 1.22 or later on the PATH")
+    void releasedSidecarsObeyAPause(@TempDir Path scratch) {
+        assumeFalse(isFormat0, "its sidecars are too old for the plugin");
+        Workers workers = workloads.getFirst();
+        assertThat(workers.pods()).allMatch(older.runsIn());
+
+        Plugin.build(scratch, installation, kube).assertPauseStopsTheWork(workers);
+
+        workers.awaitShown(workers.holder());
+    }
+
+    @Test
+    @Order(3)
     void newPodsGetTheNewerSidecarAndTakeTheLocksOver() {
         assertWorkGoesOn("new pods, and a hand-over to them", () -> {
             workloads.forEach(workers -> workers.apply(3));
@@ -178,7 +192,7 @@ class UpgradesE2eTest {
     }
 
     @Test
-    @Order(3)
+    @Order(4)
     void redisNodesRestartOneByOne() {
         assertHoldersStay("each Redis node restarts, and an external one is replaced", () -> {
             external.lead(0, 3);
@@ -194,7 +208,7 @@ class UpgradesE2eTest {
     }
 
     @Test
-    @Order(4)
+    @Order(5)
     void rollbackKeepsTheHolders() {
         assertHoldersStay("helm rollback", () -> {
             helm("rollback", "holdfast", "--wait");
@@ -206,7 +220,7 @@ class UpgradesE2eTest {
     }
 
     @Test
-    @Order(5)
+    @Order(6)
     void olderOperatorShowsTheHoldersOfBothVersions() {
         assertWorkGoesOn("hand-overs in both directions", () -> {
             handOverTo(older);
@@ -215,14 +229,14 @@ class UpgradesE2eTest {
     }
 
     @Test
-    @Order(6)
+    @Order(7)
     void secondUpgradeKeepsTheHolders() {
         assertHoldersStay("helm upgrade again", this::upgrade);
     }
 
     /** If the operator took the empty nodes for new ones, they would vote while their old leases are still valid. */
     @Test
-    @Order(7)
+    @Order(8)
     void nodesThatAllLoseTheirMemoryWaitForTheOldLeases() {
         Instant began = Instant.now();
 
@@ -235,7 +249,7 @@ class UpgradesE2eTest {
     }
 
     @Test
-    @Order(8)
+    @Order(9)
     @Tag("nightly")
     @EnabledIf(value = "dev.holdfast.e2e.Plugin#canBeBuilt", disabledReason = "needs Go 1.22 or later on the PATH")
     void pluginUpgradesTheReleasedSidecarsAndRollsAllBack(@TempDir Path scratch) {

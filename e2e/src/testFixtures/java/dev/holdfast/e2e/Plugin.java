@@ -1,6 +1,11 @@
 package dev.holdfast.e2e;
 
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
 import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.stream.Stream;
 
 /** The plugin {@code kubectl holdfast}, built from this tree. */
@@ -33,5 +38,32 @@ record Plugin(Path folder, Kubectl kubectl) {
                 ProgramRun.of(Stream.concat(program, Stream.of(arguments)).toArray(String[]::new));
         System.out.printf("$ kubectl holdfast %s%n%s", String.join(" ", arguments), run.output());
         return run;
+    }
+
+    /** Pauses and resumes the lock of these workers. None may do a step between the two commands. */
+    void assertPauseStopsTheWork(Workers workers) {
+        Instant began = Instant.now();
+        Leaders.Leader before = workers.holder();
+        Duration pause;
+        try {
+            assertThat(run("pause", workers.name()).orThrow()).contains(workers.name() + " is paused");
+            Instant paused = Instant.now();
+            // A free lock finds a holder within two seconds.
+            await("a lock that stays paused")
+                    .during(Duration.ofSeconds(3))
+                    .atMost(Duration.ofSeconds(30))
+                    .pollInterval(Duration.ofSeconds(1))
+                    .untilAsserted(
+                            () -> assertThat(run("status", workers.name()).orThrow())
+                                    .contains("nobody holds it", "-- paused for"));
+            pause = Duration.between(paused, Instant.now());
+        } finally {
+            run("resume", workers.name()).orThrow();
+        }
+
+        assertThat(workers.awaitWork(workers.name()).since(began).longestGap())
+                .as("%s: work during a pause", Leaders.BROKEN)
+                .isGreaterThan(pause);
+        assertThat(workers.holder().token()).isGreaterThan(before.token());
     }
 }
