@@ -67,17 +67,14 @@ error: pay has no pod "payc"; did you mean pay-c?
 	f = newFake(t, "WhenHeld")
 	f.expect("hand-over pay", 1, `
 error: pay-a has holdfast.dev/start: WhenHeld without holdfast.dev/on-lost: Stop, so its application would run on without the lock
-Delete the pod instead: kubectl -n shop delete pod pay-a. If the application asks its sidecar before it works, add --accept unguarded
-`)
-	f.expect("pause pay", 1, `
-error: pay-a has holdfast.dev/start: WhenHeld without holdfast.dev/on-lost: Stop, so its application would run on without the lock
-Scale its workload to zero instead. If the application asks its sidecar before it works, add --accept unguarded
+Delete the pod instead: kubectl -n shop delete pod pay-a
+If the application asks its sidecar before it works, add --accept unguarded
 `)
 	f.expectCalls("patch")
 	f.expect("hand-over pay --accept unguarded", 1, `
 error: you may not patch pods in namespace shop, which a hand-over needs; the role edit allows it
 `)
-	f.expect("pause pay --accept unguarded", 1, `
+	f.expect("pause pay", 1, `
 error: you may not patch DistributedLocks in namespace shop; ask for that right
 `)
 	newFake(t, "no pods").expect("hand-over pay", 1, `

@@ -82,8 +82,7 @@ func (c *HandOver) Run(ctx context.Context, client *kubectl.Client, arguments []
 	if err != nil {
 		return err
 	}
-	instead := fmt.Sprintf("Delete the pod instead: kubectl -n %s delete pod %s", lock.Metadata.Namespace, holder.Metadata.Name)
-	if err := c.allowsLoss(holder, instead); err != nil {
+	if err := c.allowsLoss(holder); err != nil {
 		return err
 	}
 

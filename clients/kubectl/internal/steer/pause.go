@@ -25,7 +25,6 @@ var errOlderOperator = errors.New("the operator is too old to pause a lock; upgr
 type Pause struct {
 	Clock survey.Clock
 	patience
-	consent
 }
 
 // Name returns the word that selects the command.
@@ -36,21 +35,17 @@ func (*Pause) Summary() string { return "lets no pod hold a lock, until resume" 
 
 // Help describes the command and its options.
 func (*Pause) Help() string {
-	return `usage: kubectl holdfast pause LOCK [-n NAMESPACE] [OPTION]...
+	return `usage: kubectl holdfast pause LOCK [-n NAMESPACE] [--timeout DURATION]
 
 Sets spec.suspend of a lock, and returns when no pod holds it or can take it. Only the exit code 0 promises that.
 You need the right to patch DistributedLocks.
 
   --timeout DURATION  how long to wait (default 2m)
-  --accept unguarded  also take the lock from a WhenHeld application that runs on without it
 `
 }
 
 // Declare adds the command's options.
-func (c *Pause) Declare(flags *flag.FlagSet) {
-	c.patience.declare(flags)
-	c.consent.declare(flags)
-}
+func (c *Pause) Declare(flags *flag.FlagSet) { c.declare(flags) }
 
 // Run pauses the lock.
 func (c *Pause) Run(ctx context.Context, client *kubectl.Client, arguments []string, out io.Writer) error {
@@ -58,18 +53,13 @@ func (c *Pause) Run(ctx context.Context, client *kubectl.Client, arguments []str
 		return err
 	}
 	api := cluster.API{Client: client}
-	s, lock, err := survey.ReadLock(api, c.Clock, arguments[0], survey.LabelledPods)
+	s, lock, err := survey.ReadLock(api, c.Clock, arguments[0], survey.Operator)
 	if err != nil {
 		return err
 	} else if lock.IsMutex() {
 		return fmt.Errorf("%s has mode Mutex, which cannot pause; scale its workloads to zero, and see kubectl holdfast keys %v", lock.Metadata.Name, lock)
 	}
 	s.Warn(out)
-	for _, holder := range holdersAmong(s.Situation(lock).Pods, lock) {
-		if err := c.allowsLoss(holder, "Scale its workload to zero instead"); err != nil && !lock.Spec.Suspend {
-			return err
-		}
-	}
 	stored, err := setSuspend(api, s, lock, true)
 	if err != nil {
 		return err

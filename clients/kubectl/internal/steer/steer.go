@@ -66,11 +66,12 @@ func (c *consent) declare(flags *flag.FlagSet) {
 }
 
 // allowsLoss refuses to take a lock from an application that may never ask whether it still has it.
-func (c consent) allowsLoss(holder cluster.Pod, otherwise string) error {
+func (c consent) allowsLoss(holder cluster.Pod) error {
 	isUnguarded := holder.HasSidecar() && holder.StartsWhenHeld() && holder.Metadata.Annotations["holdfast.dev/on-lost"] != "Stop"
 	if !isUnguarded || c.isUnguardedAccepted {
 		return nil
 	}
 	return fmt.Errorf("%s has holdfast.dev/start: WhenHeld without holdfast.dev/on-lost: Stop, so its application would run on without the lock\n"+
-		"%s. If the application asks its sidecar before it works, add --accept unguarded", holder.Metadata.Name, otherwise)
+		"Delete the pod instead: kubectl -n %s delete pod %[1]s\nIf the application asks its sidecar before it works, add --accept unguarded",
+		holder.Metadata.Name, holder.Metadata.Namespace)
 }
