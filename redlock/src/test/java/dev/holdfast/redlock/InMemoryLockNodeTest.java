@@ -30,4 +30,9 @@ class InMemoryLockNodeTest extends LockNodeContract {
     protected void wipe() {
         node.wipe();
     }
+
+    @Override
+    protected void bar(String lock, String step) {
+        node.bar(lock, step);
+    }
 }

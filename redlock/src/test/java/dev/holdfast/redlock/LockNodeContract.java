@@ -44,6 +44,9 @@ public abstract class LockNodeContract {
     /** Deletes all data without a restart, like FLUSHALL. */
     protected abstract void wipe();
 
+    /** Carries out a step of bar.lua. */
+    protected abstract void bar(String lock, String step);
+
     /** Sends a request and waits for the reply. Tries again while the node is unreachable. */
     protected final Reply ask(Request request) {
         long giveUpAt = System.nanoTime() + TimeUnit.SECONDS.toNanos(10);
@@ -449,6 +452,40 @@ public abstract class LockNodeContract {
         Awaitility.await().until(() -> observe().equals(new Reply.Observed(NOT_HELD, 5, 0)));
         assertThat(System.nanoTime() - began).isGreaterThan(TimeUnit.MILLISECONDS.toNanos(millis - 1));
         assertThat(acquire("z@p", 9)).isEqualTo(granted(9));
+    }
+
+    @Test
+    void barRefusesEveryClientAndKeepsADisplacedLeaseUntilItHasExpired() {
+        LockRecord bar = new LockRecord(LockRecord.KEPT, 4_102_444_800_000L, 315_360_000_000L);
+        bar("a", "bar");
+        admit(3);
+        assertThat(acquire("x@p", 5)).as("barred before the node voted").isEqualTo(new Reply.Held(bar, 3));
+        assertThat(takeOver("x@p", bar.attempt(), bar.operation(), KEEP, 5)).isEqualTo(new Reply.Held(bar, 3));
+        bar("a", "lift");
+        assertThat(acquire("x@p", 5)).isEqualTo(granted(5));
+
+        bar("a", "bar");
+        bar("a", "y@p");
+        bar("a", "lift");
+        assertThat(renew("x@p", 2, 5))
+                .as("only its own name displaces a holder")
+                .isEqualTo(new Reply.Done());
+
+        bar("a", "x@p");
+        assertThat(renew("x@p", 3, 5)).isEqualTo(new Reply.Held(bar, 5));
+        bar("a", "x@p,1,2000");
+        bar("a", "lift");
+        assertThat(acquire("y@p", 6)).as("the lease is back").isEqualTo(held("x@p", 2, 5));
+
+        bar("a", "x@p");
+        bar("a", "x@p,2,2000");
+        bar("a", "lift");
+        assertThat(acquire("y@p", 1)).isEqualTo(new Reply.Granted(6, true));
+
+        release("y@p", Departure.IN_ORDER);
+        bar("a", "bar");
+        bar("a", "lift");
+        assertThat(acquire("z@p", 1)).isEqualTo(granted(7));
     }
 
     @Test

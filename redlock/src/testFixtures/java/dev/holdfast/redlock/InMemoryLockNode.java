@@ -62,6 +62,10 @@ final class InMemoryLockNode implements LockNode {
         return state.entry(lock, System.currentTimeMillis());
     }
 
+    synchronized void bar(String lock, String step) {
+        state.bar(lock, step, System.currentTimeMillis());
+    }
+
     synchronized void wipe() {
         state.wipe();
     }

@@ -22,6 +22,9 @@ final class NodeState {
 
     private static final long WAITERS_STAY_MILLIS = 600_000;
 
+    private static final long BAR_UNTIL = 4_102_444_800_000L;
+    private static final long BAR_MILLIS = 315_360_000_000L;
+
     private final NodeRules rules;
     private final BiConsumer<String, Reply.Observed> publisher;
     private final Map<String, Entry> entries = new HashMap<>(4);
@@ -275,6 +278,28 @@ final class NodeState {
         }
         store(ask, at.number, "-", LockRecord.KEPT, ask.until(), ask.millis(), false, ask.millis(), now);
         return new Reply.Done();
+    }
+
+    /**
+     * One step of bar.lua on one slot, without the successor's places. External nodes add nothing to it.
+     *
+     * @param step {@code bar}, {@code lift}, an attempt to displace, or a displaced record that has expired
+     */
+    void bar(String lock, String step, long now) {
+        Entry at = entry(lock, now);
+        Request.OnLock on = new Request.Observe(lock, "", 0);
+        boolean isBarred = at.attempt.equals(LockRecord.KEPT) && at.leaseMillis == BAR_MILLIS;
+        if (step.equals("lift")) {
+            if (isBarred) {
+                String[] was = (at.owner.equals("-") ? "-,0,0" : at.owner).split(",", -1);
+                store(on, at.number, "-", was[0], Long.parseLong(was[1]), Long.parseLong(was[2]), at.dirty, 0, now);
+            }
+        } else if (isBarred ? at.owner.equals(step) : isFree(at) || !mayVanish(at)) {
+            store(on, at.number, "-", LockRecord.KEPT, BAR_UNTIL, BAR_MILLIS, at.dirty || isBarred, 0, now);
+        } else if (at.attempt.equals(step)) {
+            String displaced = at.attempt + ',' + at.operation + ',' + at.leaseMillis;
+            store(on, at.number, displaced, LockRecord.KEPT, BAR_UNTIL, BAR_MILLIS, at.dirty, 0, now);
+        }
     }
 
     private Reply observe(Request.Observe ask, long now) {

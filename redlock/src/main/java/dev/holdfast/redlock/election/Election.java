@@ -79,6 +79,7 @@ public final class Election implements AutoCloseable {
     private volatile @Nullable Term term;
     private volatile @Nullable Contender contender;
     private volatile Quorum votes = Quorum.UNKNOWN;
+    private volatile boolean suspended;
     private volatile boolean stopping;
     private volatile boolean over;
     private volatile Lock lock;
@@ -305,7 +306,7 @@ public final class Election implements AutoCloseable {
      */
     public void allow(Condition condition, boolean met) {
         tasks.add(() -> {
-            boolean campaigned = mayLead();
+            boolean campaigned = mayCampaign();
             Set<Condition> now = EnumSet.noneOf(Condition.class);
             now.addAll(unmet);
             if (met) {
@@ -321,17 +322,44 @@ public final class Election implements AutoCloseable {
                         "",
                         Duration.ZERO);
             }
-            if (campaign != null && mayLead() != campaigned) {
+            if (campaign != null && mayCampaign() != campaigned) {
                 campaign();
             }
         });
+    }
+
+    /**
+     * Stops campaigning, or campaigns again at once. Unlike a {@link Condition}, this does not end a term. Observers
+     * receive {@link ElectionEvent.HolderChanged} if this process waited for the lock.
+     */
+    public void suspend(boolean isSuspended) {
+        tasks.add(() -> {
+            Contender contending = contender;
+            if (suspended != isSuspended) {
+                suspended = isSuspended;
+                if (campaign != null && contending != null) {
+                    Optional<Holder> holder = contending.holder();
+                    campaign();
+                    notifyListeners(new ElectionEvent.HolderChanged(holder));
+                }
+            }
+        });
+    }
+
+    /** Calls of {@link #suspend} that the election has not processed yet do not count. */
+    public boolean isSuspended() {
+        return suspended;
+    }
+
+    private boolean mayCampaign() {
+        return mayLead() && !suspended;
     }
 
     /** Sets this process's standing among the candidates. At first it is {@link Standing#WORKS}. */
     public void stand(Standing now) {
         tasks.add(() -> {
             Contender contending = contender;
-            if (standing != now && contending != null && mayLead()) {
+            if (standing != now && contending != null && mayCampaign()) {
                 contending.stand(now);
             }
             standing = now;
@@ -497,9 +525,9 @@ public final class Election implements AutoCloseable {
         campaign = next;
         contender = contending;
         // One that only watches must not look like a better candidate to others.
-        contending.stand(mayLead() ? standing : Standing.LEAVING);
+        contending.stand(mayCampaign() ? standing : Standing.LEAVING);
         Duration left = standDown.minusNanos(redlock.now().leastSince(standDownSince));
-        contending.start(mayLead() ? left : Contender.FOREVER);
+        contending.start(mayCampaign() ? left : Contender.FOREVER);
     }
 
     private void withdraw() {

@@ -230,11 +230,11 @@ public final class SharedNodes {
 
     /** Work on one node. Any exception means that the node cannot be used now. */
     @FunctionalInterface
-    private interface OnNode<T> {
+    interface OnNode<T> {
         T on(int node, NodeConnection connection);
     }
 
-    private <T> List<Outcome<T>> onEach(OnNode<T> work) {
+    <T> List<Outcome<T>> onEach(OnNode<T> work) {
         List<Callable<Outcome<T>>> calls = IntStream.range(0, nodes.nodes().size())
                 .<Callable<Outcome<T>>>mapToObj(node -> () -> on(node, work))
                 .toList();

@@ -20,12 +20,14 @@ import org.junit.jupiter.api.Timeout;
 class RedisLockNodeTest extends LockNodeContract {
 
     private RedisProcess server;
+    private NodeSet nodeSet;
     private LockNode node;
 
     @BeforeEach
     void start() throws Exception {
         server = server();
-        node = set(server).connect(patient()).getFirst();
+        nodeSet = set(server);
+        node = nodeSet.connect(patient()).getFirst();
     }
 
     /**
@@ -99,6 +101,13 @@ class RedisLockNodeTest extends LockNodeContract {
             server.command("FLUSHALL");
         } catch (IOException e) {
             throw new UncheckedIOException(e);
+        }
+    }
+
+    @Override
+    protected void bar(String lock, String step) {
+        try (NodeConnection connection = new Handshake(nodeSet, 0).open()) {
+            new BarScript(nodeSet, 0, connection, lock).call("", _ -> step);
         }
     }
 }
