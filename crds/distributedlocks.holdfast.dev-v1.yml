@@ -304,6 +304,47 @@ spec:
                   \ get."
                 maxLength: 2048
                 type: "string"
+              history:
+                description: "The last 20 turns, newest last. A lock with many holders\
+                  \ keeps all turns that still run, and 10 that have ended. Absent\
+                  \ in mode Mutex."
+                items:
+                  properties:
+                    ended:
+                      description: "How the turn ended: Released, HandedOver, Suspended,\
+                        \ PodDeleted, Unhealthy, LostQuorum, Vanished or Unknown.\
+                        \ Later versions may add words. Absent while the pod holds."
+                      maxLength: 64
+                      type: "string"
+                    fencingToken:
+                      description: "Its fencing token."
+                      format: "int64"
+                      type: "integer"
+                    message:
+                      description: "More about the end, for people."
+                      maxLength: 256
+                      type: "string"
+                    pod:
+                      description: "The pod that held the lock."
+                      maxLength: 253
+                      type: "string"
+                    since:
+                      description: "When the pod acquired the lock, by the clock of\
+                        \ its machine."
+                      maxLength: 64
+                      type: "string"
+                    slot:
+                      description: "Its slot, from 0. Absent if the lock had one holder."
+                      format: "int64"
+                      type: "integer"
+                    until:
+                      description: "When the turn ended, or when the end was noticed.\
+                        \ Absent while the pod holds."
+                      maxLength: 64
+                      type: "string"
+                  type: "object"
+                maxItems: 60
+                type: "array"
               holder:
                 description: "The first of holders. Absent if no pod holds the lock."
                 properties:

@@ -63,6 +63,9 @@ public final class PodContract {
     /** The prefix of {@link #resignAnnotation}. The lock's name follows. */
     public static final String RESIGN_ANNOTATION_PREFIX = "resign.holdfast.dev/";
 
+    /** The successor in the {@link ResignRequest} to the holder of a suspended lock. It stands for no pod. */
+    public static final String SUSPENDING_SUCCESSOR = "holdfast-suspend";
+
     private PodContract() {}
 
     /** The type of the pod condition that shows whether the pod holds a lock, and of the readiness gate. */
@@ -83,6 +86,11 @@ public final class PodContract {
     /** The annotation with a {@link ResignRequest}. */
     public static String resignAnnotation(String lock) {
         return RESIGN_ANNOTATION_PREFIX + lock;
+    }
+
+    /** The annotation with the fencing token for which the operator has requested a hand-over in a rollout. */
+    public static String rolloutAnnotation(String lock) {
+        return "rollout.holdfast.dev/" + lock;
     }
 
     /**

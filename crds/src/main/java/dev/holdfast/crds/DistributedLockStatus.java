@@ -33,11 +33,39 @@ public record DistributedLockStatus(
         long transitions,
 
         @JsonPropertyDescription("The generation of the spec that this status describes.")
-        long observedGeneration) {
+        long observedGeneration,
+
+        @JsonPropertyDescription(
+                "The last 20 turns, newest last. A lock with many holders keeps all turns that still run, and 10 that"
+                        + " have ended. Absent in mode Mutex.")
+        @Size(max = LONGEST_HISTORY)
+        @Nullable
+        List<Turn> history) {
+
+    /** How many turns the history has. */
+    public static final int TURNS = 20;
+
+    /** So many turns that have ended stay, however many still run. */
+    public static final int ENDED_TURNS = 10;
+
+    public static final int LONGEST_HISTORY = DistributedLockSpec.MOST_HOLDERS + ENDED_TURNS;
 
     public DistributedLockStatus {
         conditions = conditions == null ? List.of() : List.copyOf(conditions);
         holders = holders == null ? null : List.copyOf(holders);
+        history = history == null || history.isEmpty() ? null : List.copyOf(history);
+    }
+
+    /** A status without a history. */
+    public DistributedLockStatus(
+            List<Condition> conditions,
+            @Nullable Holder holder,
+            @Nullable List<Holder> holders,
+            @Nullable String heldBy,
+            int candidates,
+            long transitions,
+            long observedGeneration) {
+        this(conditions, holder, holders, heldBy, candidates, transitions, observedGeneration, null);
     }
 
     @JsonInclude(JsonInclude.Include.NON_NULL)
@@ -53,4 +81,43 @@ public record DistributedLockStatus(
 
             @JsonPropertyDescription("When the pod acquired the lock, by the clock of its machine.") @Nullable
             String since) {}
+
+    /** The time for which one pod held the lock with one fencing token. */
+    @JsonInclude(JsonInclude.Include.NON_NULL)
+    public record Turn(
+            @JsonPropertyDescription("The pod that held the lock.") @Size(max = 253)
+            String pod,
+
+            @JsonPropertyDescription("Its slot, from 0. Absent if the lock had one holder.") @Nullable
+            Integer slot,
+
+            @JsonPropertyDescription("Its fencing token.") long fencingToken,
+
+            @JsonPropertyDescription("When the pod acquired the lock, by the clock of its machine.") @Size(max = 64)
+            String since,
+
+            @JsonPropertyDescription("When the turn ended, or when the end was noticed. Absent while the pod holds.")
+            @Size(max = 64)
+            @Nullable
+            String until,
+
+            @JsonPropertyDescription(
+                    "How the turn ended: Released, HandedOver, Suspended, PodDeleted, Unhealthy, LostQuorum, Vanished"
+                            + " or Unknown. Later versions may add words. Absent while the pod holds.")
+            @Size(max = 64)
+            @Nullable
+            String ended,
+
+            @JsonPropertyDescription("More about the end, for people.") @Size(max = 256) @Nullable
+            String message) {
+
+        /** The operator has each lock in several caches, and turns repeat their texts. So they share them. */
+        public Turn {
+            pod = pod == null ? "" : pod.intern();
+            since = since == null ? "" : since.intern();
+            until = until == null ? null : until.intern();
+            ended = ended == null ? null : ended.intern();
+            message = message == null ? null : message.intern();
+        }
+    }
 }

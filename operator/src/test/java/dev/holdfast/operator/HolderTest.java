@@ -83,6 +83,30 @@ class HolderTest {
     }
 
     @Test
+    void theHistoryHasEachTurnWithItsEndAlsoAfterARestartOfTheOperator(ApiServer server) {
+        namespace.createLock("payments", "{}");
+        namespace.bringUpNodes();
+        pods.create("app-1", "10.1.1.1", "payments");
+        pods.create("app-2", "10.1.1.2", "payments");
+        pods.acquire("app-1", "payments", 100);
+        namespace.awaitHolder("payments", "app-1:100");
+
+        pods.annotate("app-1", "resign.holdfast.dev/payments", "100 app-2");
+        pods.report("app-1", "payments", "Campaigning", "no pod holds it");
+        pods.acquire("app-2", "payments", 200);
+        namespace.awaitHolder("payments", "app-2:200");
+        loops.close();
+        pods.delete("app-2");
+        pods.acquire("app-1", "payments", 300);
+        loops = Loops.start(server, namespace, loops.nodes);
+        namespace.awaitHolder("payments", "app-1:300");
+
+        assertThat(namespace.status("payments").orElseThrow().history())
+                .extracting(turn -> turn.pod() + ' ' + turn.fencingToken() + ' ' + turn.ended())
+                .containsExactly("app-1 100 HandedOver", "app-2 200 PodDeleted", "app-1 300 null");
+    }
+
+    @Test
     void severalHoldersAreShownEachInItsSlot() {
         namespace.createLock("payments", "{holders: 2, exposure: {service: {ports: [{port: 80, targetPort: 8080}]}}}");
         namespace.bringUpNodes();

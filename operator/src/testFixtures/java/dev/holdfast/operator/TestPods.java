@@ -11,6 +11,8 @@ import io.fabric8.kubernetes.api.model.PodStatusBuilder;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import io.fabric8.kubernetes.client.dsl.base.PatchContext;
 import io.fabric8.kubernetes.client.dsl.base.PatchType;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Map;
 
@@ -144,7 +146,7 @@ record TestPods(KubernetesClient client, String namespace) {
         annotate(pod, DELETION_COST, cost);
     }
 
-    private void annotate(String pod, String name, String value) {
+    void annotate(String pod, String name, String value) {
         client.pods()
                 .inNamespace(namespace)
                 .withName(pod)
@@ -155,7 +157,7 @@ record TestPods(KubernetesClient client, String namespace) {
                         .build());
     }
 
-    private String annotation(String pod, String name) {
+    String annotation(String pod, String name) {
         return client.pods()
                 .inNamespace(namespace)
                 .withName(pod)
@@ -180,6 +182,23 @@ record TestPods(KubernetesClient client, String namespace) {
                 {"metadata":{"annotations":{"fencing-token.holdfast.dev/%1$s":"%2$s"}},
                  "status":{"conditions":[{"type":"holdfast.dev/%1$s","status":"True","reason":"Held","message":"holds it",
                   "lastTransitionTime":"2026-01-01T00:00:00Z"}]}}""".formatted(lock, token));
+    }
+
+    /** Its sidecar reports this now. It holds if the reason is {@code Held}. */
+    void report(String pod, String lock, String reason, String message) {
+        patchStatus(pod, PatchType.STRATEGIC_MERGE, """
+                {"status":{"conditions":[{"type":"holdfast.dev/%s","status":"%s","reason":"%s","message":"%s",
+                  "lastTransitionTime":"%s"}]}}""".formatted(
+                        lock,
+                        reason.equals("Held") ? "True" : "False",
+                        reason,
+                        message,
+                        Instant.now().truncatedTo(ChronoUnit.SECONDS)));
+    }
+
+    /** Its sidecar reports now that it holds. */
+    void acquire(String pod, String lock, long token) {
+        report(pod, lock, "Held", "holds with fencing token " + token);
     }
 
     /** Its sidecar has reported this for a long time. */

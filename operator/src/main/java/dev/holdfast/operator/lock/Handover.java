@@ -71,8 +71,11 @@ final class Handover {
 
     private void request(DistributedLock lock, String name, Hold hold, String successor) {
         String annotation = PodContract.resignAnnotation(name);
+        // The second annotation tells the lock's history that no person has asked.
+        Map<String, String> request = Map.of(
+                annotation, text(hold, successor), PodContract.rolloutAnnotation(name), Long.toString(hold.token()));
         if (!annotation(hold.pod(), annotation).equals(text(hold, successor))
-                && patches.annotate(hold.pod(), annotation, text(hold, successor))) {
+                && patches.annotate(hold.pod(), request)) {
             events.normal(
                     lock,
                     "HandOverRequested",

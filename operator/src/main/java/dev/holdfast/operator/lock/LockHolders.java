@@ -37,8 +37,9 @@ import org.jspecify.annotations.Nullable;
  * @param holds the pods that hold, by slot
  * @param claims pods whose condition wrongly says that they hold; they are superseded, or their sidecar is gone
  * @param living the lock's pods that have not ended
+ * @param all also those that have ended
  */
-record LockHolders(String lock, List<Hold> holds, List<Pod> claims, List<Pod> living) {
+record LockHolders(String lock, List<Hold> holds, List<Pod> claims, List<Pod> living, Collection<Pod> all) {
 
     /**
      * How long the operator waits for the next holder after a release. The real wait is one to two seconds, because
@@ -69,7 +70,15 @@ record LockHolders(String lock, List<Hold> holds, List<Pod> claims, List<Pod> li
                 lock,
                 List.copyOf(bySlot.values()),
                 claims,
-                pods.stream().filter(pod -> !isOver(pod)).toList());
+                pods.stream().filter(pod -> !isOver(pod)).toList(),
+                pods);
+    }
+
+    /** The pod of this name, even if it has ended. */
+    Optional<Pod> pod(String name) {
+        return all.stream()
+                .filter(pod -> pod.getMetadata().getName().equals(name))
+                .findAny();
     }
 
     /** The pods that hold, by slot. */
@@ -168,7 +177,7 @@ record LockHolders(String lock, List<Hold> holds, List<Pod> claims, List<Pod> li
                 .collect(toSet());
     }
 
-    private static Optional<PodCondition> condition(String lock, Pod pod) {
+    static Optional<PodCondition> condition(String lock, Pod pod) {
         return Stream.ofNullable(pod.getStatus())
                 .flatMap(status -> status.getConditions().stream())
                 .filter(condition -> condition.getType().equals(PodContract.conditionType(lock)))
@@ -209,7 +218,7 @@ record LockHolders(String lock, List<Hold> holds, List<Pod> claims, List<Pod> li
         return pod.getMetadata().getDeletionTimestamp() == null && sidecarRuns(pod);
     }
 
-    private static boolean isOver(Pod pod) {
+    static boolean isOver(Pod pod) {
         String phase = pod.getStatus() == null ? "" : pod.getStatus().getPhase();
         return "Succeeded".equals(phase) || "Failed".equals(phase);
     }
@@ -237,11 +246,14 @@ record LockHolders(String lock, List<Hold> holds, List<Pod> claims, List<Pod> li
      * the pod's machine.
      */
     private static boolean isGone(Hold hold) {
-        return isOver(hold.pod)
-                || sidecar(hold.pod)
-                        .anyMatch(container -> endedSince(hold.since, container.getState())
-                                || endedSince(hold.since, container.getLastState())
-                                || startedSince(hold.since, container.getState()));
+        return isOver(hold.pod) || hasSidecarEndedSince(hold.since, hold.pod);
+    }
+
+    static boolean hasSidecarEndedSince(@Nullable String time, Pod pod) {
+        return sidecar(pod)
+                .anyMatch(container -> endedSince(time, container.getState())
+                        || endedSince(time, container.getLastState())
+                        || startedSince(time, container.getState()));
     }
 
     private static boolean endedSince(@Nullable String time, @Nullable ContainerState state) {

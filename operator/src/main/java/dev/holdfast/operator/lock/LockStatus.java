@@ -95,7 +95,12 @@ final class LockStatus {
                 holders.isEmpty() ? null : names(holders),
                 lockHolders.candidates(),
                 before.map(DistributedLockStatus::transitions).orElse(0L) + acquired.size(),
-                generation);
+                generation,
+                LockHistory.next(
+                        before.map(DistributedLockStatus::history).orElse(List.of()),
+                        known,
+                        holders,
+                        new TurnEnds(lock.getSpec(), lockHolders, wallClock.instant())));
         if (before.equals(Optional.of(status))) {
             return true;
         }

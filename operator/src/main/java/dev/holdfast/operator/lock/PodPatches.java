@@ -80,8 +80,13 @@ final class PodPatches {
 
     /** Sets an annotation. False if the pod is gone or another pod has its name now. */
     boolean annotate(Pod pod, String name, String value) {
+        return annotate(pod, Map.of(name, value));
+    }
+
+    /** Sets several annotations in one request. */
+    boolean annotate(Pod pod, Map<String, String> annotations) {
         var metadata = metadata(pod);
-        metadata.put("annotations", object(name, value));
+        metadata.put("annotations", annotations);
         return patch(pod, object("metadata", metadata));
     }
 

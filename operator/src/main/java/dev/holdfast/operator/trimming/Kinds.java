@@ -9,6 +9,7 @@ import static dev.holdfast.operator.trimming.Shape.text;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.holdfast.contract.PodContract;
+import dev.holdfast.crds.DistributedLockStatus;
 import dev.holdfast.operator.api.Labels;
 import dev.holdfast.operator.api.SecretView;
 import dev.holdfast.operator.api.Trimmed;
@@ -168,7 +169,10 @@ final class Kinds {
         Fields condition = fields().with(WORD, "type", "status", "reason", "lastTransitionTime", "observedGeneration")
                 .with(start(8 * KIB), "message");
         Fields holder = fields().with(NAME, "pod").with(WORD, "uid", "slot", "fencingToken", "since");
+        Fields turn =
+                fields().with(NAME, "pod", "message").with(WORD, "slot", "fencingToken", "since", "until", "ended");
         Fields status = fields().with(items(32, condition), "conditions")
+                .with(items(DistributedLockStatus.LONGEST_HISTORY, turn), "history")
                 .with(items(1000, holder), "holders")
                 .andRest();
         // Any annotation of Holdfast makes the operator look at a node set again.

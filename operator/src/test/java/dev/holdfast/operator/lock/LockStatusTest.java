@@ -66,7 +66,7 @@ class LockStatusTest {
 
     /** The operator caches each status, and every reader of the lock gets it. */
     @ParameterizedTest
-    @CsvSource({"1, 2500", "50, 22000"})
+    @CsvSource({"1, 2500", "50, 40000"})
     void aStatusGrowsWithItsHoldersAndNotWithItsCandidates(int holders, int mostBytes, KubernetesClient client) {
         DistributedLock lock = create(client);
         List<Pod> pods =

@@ -1,0 +1,128 @@
+package dev.holdfast.operator.lock;
+
+import dev.holdfast.crds.DistributedLockSpec;
+import dev.holdfast.crds.DistributedLockStatus;
+import dev.holdfast.crds.DistributedLockStatus.Holder;
+import dev.holdfast.crds.DistributedLockStatus.Turn;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Folds the present holders of a lock into its history. The status is the only memory, so each replica of the operator
+ * goes on where another stopped. The same holders and pods give the same history again, so a steady lock causes no write.
+ */
+final class LockHistory {
+
+    private final List<Turn> turns;
+    private final List<Holder> known;
+    private final TurnEnds ends;
+
+    private LockHistory(List<Turn> before, List<Holder> known, TurnEnds ends) {
+        this.turns = new ArrayList<>(before);
+        this.known = known;
+        this.ends = ends;
+    }
+
+    /**
+     * The history for the next status.
+     *
+     * @param known the holders in the status that has the history {@code before}
+     * @param holders the present holders
+     */
+    static List<Turn> next(List<Turn> before, List<Holder> known, List<Holder> holders, TurnEnds ends) {
+        LockHistory history = new LockHistory(before, known, ends);
+        if (before.isEmpty()) {
+            history.begin(known); // An older operator writes holders, but no history.
+        }
+        history.begin(holders);
+        history.end(holders);
+        history.shorten();
+        return List.copyOf(history.turns);
+    }
+
+    private void begin(List<Holder> holders) {
+        holders.stream()
+                // A pod can report any slot.
+                .filter(holder -> slot(holder.slot()) < DistributedLockSpec.MOST_HOLDERS)
+                .sorted(Comparator.comparing(holder -> ends.time(holder.since())))
+                .forEach(this::begin);
+    }
+
+    private void begin(Holder holder) {
+        int last = lastIn(slot(holder.slot()));
+        if (last >= 0 && isOf(holder, turns.get(last))) {
+            // The turn goes on. It may have seemed to end, until a restarted sidecar resumed the lease.
+            turns.set(last, running(holder, turns.get(last).since()));
+            return;
+        }
+        if (holder.fencingToken() != 0 && turns.stream().anyMatch(turn -> isOf(holder, turn))) {
+            return; // An earlier holder's condition is outdated, and shows since its successor is gone.
+        }
+        Instant since = ends.time(holder.since());
+        if (last >= 0) {
+            Turn previous = turns.get(last);
+            if (previous.ended() == null) {
+                previous = ends.end(previous, holderOf(previous), Optional.of(since));
+                turns.set(last, previous);
+            }
+            // The clocks of two machines differ, but the turns of a slot never overlap.
+            Instant free = ends.time(previous.until());
+            since = since.isBefore(free) ? free : since;
+        }
+        turns.add(running(holder, since.toString()));
+    }
+
+    private void end(List<Holder> holders) {
+        turns.replaceAll(turn -> {
+            if (turn.ended() != null) {
+                return ends.correct(turn);
+            }
+            return holders.stream().anyMatch(holder -> isOf(holder, turn))
+                    ? turn
+                    : ends.end(turn, holderOf(turn), Optional.empty());
+        });
+    }
+
+    /** Removes the oldest turns that have ended. */
+    private void shorten() {
+        long ended = turns.stream().filter(turn -> turn.ended() != null).count();
+        long surplus = Math.min(turns.size() - DistributedLockStatus.TURNS, ended - DistributedLockStatus.ENDED_TURNS);
+        for (var each = turns.iterator(); surplus > 0 && each.hasNext(); ) {
+            if (each.next().ended() != null) {
+                each.remove();
+                surplus--;
+            }
+        }
+    }
+
+    private int lastIn(int slot) {
+        int index = turns.size() - 1;
+        while (index >= 0 && slot(turns.get(index).slot()) != slot) {
+            index--;
+        }
+        return index;
+    }
+
+    private Optional<Holder> holderOf(Turn turn) {
+        return known.stream().filter(holder -> isOf(holder, turn)).findAny();
+    }
+
+    private static Turn running(Holder holder, String since) {
+        return new Turn(holder.pod(), holder.slot(), holder.fencingToken(), since, null, null, null);
+    }
+
+    private static boolean isOf(Holder holder, Turn turn) {
+        return turn.pod().equals(holder.pod())
+                && turn.fencingToken() == holder.fencingToken()
+                && slot(turn.slot()) == slot(holder.slot());
+    }
+
+    static int slot(@Nullable Integer slot) {
+        return Objects.requireNonNullElse(slot, 0);
+    }
+}

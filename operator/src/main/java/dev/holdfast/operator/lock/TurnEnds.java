@@ -1,0 +1,149 @@
+package dev.holdfast.operator.lock;
+
+import dev.holdfast.contract.ConditionReasons;
+import dev.holdfast.contract.PodContract;
+import dev.holdfast.contract.ResignRequest;
+import dev.holdfast.crds.DistributedLockSpec;
+import dev.holdfast.crds.DistributedLockStatus.Holder;
+import dev.holdfast.crds.DistributedLockStatus.Turn;
+import io.fabric8.kubernetes.api.model.Pod;
+import io.fabric8.kubernetes.api.model.PodCondition;
+import java.time.DateTimeException;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.Objects;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/** Tells from a former holder's pod when and why its turn ended. It says only what the pod shows. */
+record TurnEnds(DistributedLockSpec spec, LockHolders pods, Instant now) {
+
+    /** After this time, a pod's state may be that of a later turn, and its deletion may have another cause. */
+    private static final Duration LATE = Duration.ofMinutes(1);
+
+    /** Conditions have whole seconds. */
+    private static final Duration ROUNDING = Duration.ofSeconds(1);
+
+    private static final Ending SILENT = new Ending("Vanished", "it reported no release");
+    private static final Ending CRASHED = new Ending("Vanished", "its sidecar ended without a release");
+
+    private record Ending(String word, @Nullable String message) {
+
+        Turn of(Turn turn, Instant until) {
+            return new Turn(
+                    turn.pod(), turn.slot(), turn.fencingToken(), turn.since(), until.toString(), word, message);
+        }
+    }
+
+    /**
+     * Ends a turn.
+     *
+     * @param holder the turn's holder in the last status
+     * @param next when the next turn of the slot began
+     */
+    Turn end(Turn turn, Optional<Holder> holder, Optional<Instant> next) {
+        Optional<Pod> pod = pods.pod(turn.pod())
+                .filter(it -> holder.isEmpty()
+                        || Objects.equals(holder.get().uid(), it.getMetadata().getUid()));
+        Instant since = time(turn.since());
+        Instant noticed = pod.flatMap(this::report)
+                .map(report -> time(report.getLastTransitionTime()))
+                .orElseGet(() -> time(null));
+        Instant end = next.filter(noticed::isAfter).orElse(noticed);
+        Instant until = end.isBefore(since) ? since : end;
+        Optional<Ending> requested = pod.flatMap(it -> requested(it, turn));
+        if (until.plus(LATE).isBefore(now)) {
+            return requested
+                    .orElse(new Ending("Unknown", "the operator saw the end late; later turns may be missing"))
+                    .of(turn, until);
+        }
+        if (pod.isEmpty() || (requested.isEmpty() && pod.get().getMetadata().getDeletionTimestamp() != null)) {
+            return new Ending("PodDeleted", null).of(turn, until);
+        }
+        // A sidecar that has resumed the lease began later than the turn.
+        String reported = holder.map(Holder::since).orElse(turn.since());
+        return ending(pod.get(), turn, reported, until).of(turn, until);
+    }
+
+    /**
+     * A successor may report sooner than the pod that released the lock, which then seems to have vanished. The report
+     * of a pod that really vanished comes later, or never.
+     */
+    Turn correct(Turn turn) {
+        if (!Objects.equals(SILENT.message, turn.message())) {
+            return turn;
+        }
+        Instant until = time(turn.until());
+        return pods.pod(turn.pod())
+                .filter(pod -> report(pod)
+                        .map(report -> time(report.getLastTransitionTime()))
+                        .filter(at -> !at.isBefore(time(turn.since())) && !at.isAfter(until.plus(ROUNDING)))
+                        .isPresent())
+                .map(pod -> ending(pod, turn, turn.since(), until).of(turn, until))
+                .orElse(turn);
+    }
+
+    private Ending ending(Pod pod, Turn turn, String reportedSince, Instant until) {
+        Optional<PodCondition> report = report(pod);
+        String message = report.map(PodCondition::getMessage).orElse("");
+        if (message.equals("stopping")) {
+            return requested(pod, turn).orElse(new Ending("Released", "its pod or its sidecar ended"));
+        }
+        if (LockHolders.isOver(pod)
+                || LockHolders.hasSidecarEndedSince(reportedSince, pod)
+                || message.startsWith("starting")) {
+            return CRASHED;
+        }
+        if (report.filter(it -> ConditionReasons.NO_QUORUM.equals(it.getReason()))
+                .isPresent()) {
+            return new Ending("LostQuorum", "too few nodes renewed its lease");
+        }
+        return requested(pod, turn).orElseGet(() -> report.isEmpty() ? SILENT : unrequested(turn, message, until));
+    }
+
+    /** The sidecar has reported the end. Its message has no fixed words, so another text only gives a vaguer end. */
+    private Ending unrequested(Turn turn, String message, Instant until) {
+        Duration maxHold = spec.maxHold();
+        if (message.contains("not healthy")) {
+            return new Ending("Unhealthy", "its application was not healthy or did not run");
+        }
+        if (message.contains("earlier lock")) {
+            return new Ending("Released", "it no longer held an earlier lock");
+        }
+        if (LockHistory.slot(turn.slot()) >= spec.holders()) {
+            return new Ending("Released", "the lock has fewer holders now");
+        }
+        if (maxHold != null && !time(turn.since()).plus(maxHold).isAfter(until.plus(ROUNDING))) {
+            return new Ending("Released", "maxHold was over");
+        }
+        return new Ending("Released", null);
+    }
+
+    private Optional<Ending> requested(Pod pod, Turn turn) {
+        var annotations = pod.getMetadata().getAnnotations();
+        boolean isRollout =
+                Long.toString(turn.fencingToken()).equals(annotations.get(PodContract.rolloutAnnotation(pods.lock())));
+        return ResignRequest.parse(annotations.getOrDefault(PodContract.resignAnnotation(pods.lock()), ""))
+                .filter(request -> request.token() == turn.fencingToken())
+                .map(request -> request.successor().equals(PodContract.SUSPENDING_SUCCESSOR)
+                        ? new Ending("Suspended", null)
+                        : new Ending("HandedOver", isRollout ? "in a rollout" : "on request"));
+    }
+
+    /** The pod's condition, if its own sidecar has written that it does not hold. */
+    private Optional<PodCondition> report(Pod pod) {
+        return LockHolders.condition(pods.lock(), pod)
+                .filter(condition -> condition.getStatus().equals("False")
+                        && !ConditionReasons.SUPERSEDED.equals(condition.getReason()));
+    }
+
+    /** In whole seconds. Now, if the text is absent or no time. */
+    Instant time(@Nullable String text) {
+        try {
+            return (text == null ? now : Instant.parse(text)).truncatedTo(ChronoUnit.SECONDS);
+        } catch (DateTimeException _) {
+            return time(null);
+        }
+    }
+}
