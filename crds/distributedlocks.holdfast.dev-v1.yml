@@ -246,6 +246,11 @@ spec:
                     \ it has only lower-case letters, digits and '-'"
                   optionalOldSelf: true
                   rule: "oldSelf.hasValue() || self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')"
+              suspend:
+                description: "Pauses the lock: its holders hand over, and no pod acquires\
+                  \ it until you remove this field. The condition Suspended says when\
+                  \ that is certain. Only for mode Leader."
+                type: "boolean"
             type: "object"
             x-kubernetes-validations:
             - message: "exposure is only for locks of mode Leader; remove it"
@@ -257,16 +262,24 @@ spec:
               rule: "has(self.nodeSet) == has(oldSelf.nodeSet)"
             - message: "appHealth is only for locks of mode Leader; remove it"
               rule: "!has(self.appHealth) || self.mode == 'Leader'"
+            - message: "suspend is only for locks of mode Leader; remove it, and stop\
+                \ the callers of a Mutex lock instead"
+              rule: "!has(self.suspend) || !self.suspend || self.mode == 'Leader'"
           status:
             description: "The observed state, written by the operator."
             properties:
+              barred:
+                description: "True from a pause until every Redis node has confirmed\
+                  \ its end. Otherwise absent."
+                type: "boolean"
               candidates:
                 description: "How many pods of the lock have a running sidecar, including\
                   \ the holder."
                 format: "int64"
                 type: "integer"
               conditions:
-                description: "Ready, NodeSetReady and Held."
+                description: "Ready, NodeSetReady and Held. With spec.suspend, also\
+                  \ Suspended."
                 items:
                   properties:
                     lastTransitionTime:

@@ -11,6 +11,15 @@ resource.customizations.health.holdfast.dev_DistributedLock: |
       end
     end
   end
+  for _, condition in ipairs(obj.status and obj.status.conditions or {}) do
+    if condition.type == "Suspended" and condition.observedGeneration == obj.metadata.generation then
+      if condition.status == "True" then
+        return {status = "Suspended", message = condition.message}
+      elseif health.status == "Healthy" then
+        return {status = "Progressing", message = condition.message}
+      end
+    end
+  end
   return health
 resource.customizations.health.holdfast.dev_RedisNodeSet: |
   local health = {status = "Progressing", message = "the operator has not processed the latest change yet"}

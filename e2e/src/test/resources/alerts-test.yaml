@@ -28,6 +28,19 @@ tests:
           - labels: 'ALERTS{alertname="HoldfastLockWithoutHolder", alertstate="firing", severity="critical", namespace="shop", lock="payments"}'
             value: 1
 
+  - name: the lock is paused, and only one of its sidecars is new enough to say so
+    interval: 15s
+    input_series:
+      - series: 'holdfast_lock_held{namespace="shop", lock="payments", pod="a"}'
+        values: '1x8 0x40'
+      - series: 'holdfast_lock_held{namespace="shop", lock="payments", pod="b"}'
+        values: '0x50'
+      - series: 'holdfast_lock_suspended{namespace="shop", lock="payments", pod="b"}'
+        values: '0x8 1x40'
+    promql_expr_test:
+      - expr: 'count_over_time(ALERTS{alertname="HoldfastLockWithoutHolder", alertstate="firing"}[2h])'
+        eval_time: 10m
+
   - name: a follower acquires the lock 90 seconds after a crash
     interval: 15s
     input_series:

@@ -15,6 +15,9 @@ public final class ConditionReasons {
     /** The pod neither holds nor campaigns. */
     public static final String NOT_HELD = "NotHeld";
 
+    /** The pod does not campaign, because the lock has {@code spec.suspend}. */
+    public static final String SUSPENDED = "Suspended";
+
     /** The operator has corrected a condition that wrongly said {@link #HELD}. */
     public static final String SUPERSEDED = "Superseded";
 

@@ -15,6 +15,7 @@ import java.util.Optional;
  * @param namespace only for people who read the file; empty if it has none
  * @param maxHold absent for no limit
  * @param appHealth the health check that must succeed while a pod leads
+ * @param suspend whether sidecars do not campaign
  */
 public record LockFile(
         String lock,
@@ -25,7 +26,8 @@ public record LockFile(
         Duration lockDelay,
         Optional<Duration> maxHold,
         Optional<AppHealth> appHealth,
-        Nodes nodeSet) {
+        Nodes nodeSet,
+        boolean suspend) {
 
     /** The end of the name of each such file. */
     public static final String SUFFIX = ".json";
@@ -47,6 +49,9 @@ public record LockFile(
         maxHold.ifPresent(longest -> json.put("maxHold", DurationText.format(longest)));
         appHealth.ifPresent(health -> json.put("appHealth", health.toJson()));
         json.put("nodeSet", nodeSet.toJson());
+        if (suspend) {
+            json.put("suspend", true);
+        }
         return json;
     }
 
@@ -68,7 +73,8 @@ public record LockFile(
                 json.object("appHealth").map(AppHealth::ofJson),
                 json.object("nodeSet")
                         .map(Nodes::ofJson)
-                        .orElseThrow(() -> new IllegalArgumentException("nodeSet is missing")));
+                        .orElseThrow(() -> new IllegalArgumentException("nodeSet is missing")),
+                json.flag("suspend"));
     }
 
     private static LockMode mode(String text) {

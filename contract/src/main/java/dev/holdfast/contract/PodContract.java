@@ -18,6 +18,9 @@ public final class PodContract {
     /** {@code Stop} if the pod's containers end when it loses a lock, or {@code Continue}. */
     public static final String ON_LOST_ANNOTATION = "holdfast.dev/on-lost";
 
+    /** The value of {@link #ON_LOST_ANNOTATION} that ends the containers. */
+    public static final String STOP_ON_LOSS = "Stop";
+
     /** The port of the sidecar's API on 127.0.0.1, from 1024 to 65535. */
     public static final String PORT_ANNOTATION = "holdfast.dev/sidecar-port";
 
@@ -91,6 +94,11 @@ public final class PodContract {
     /** The annotation with the fencing token for which the operator has requested a hand-over in a rollout. */
     public static String rolloutAnnotation(String lock) {
         return "rollout.holdfast.dev/" + lock;
+    }
+
+    /** An annotation that the operator changes, so that the kubelet brings the lock's Secret at once. */
+    public static String nudgeAnnotation(String lock) {
+        return "nudge.holdfast.dev/" + lock;
     }
 
     /**

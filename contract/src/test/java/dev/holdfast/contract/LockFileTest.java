@@ -78,7 +78,8 @@ class LockFileTest {
                         Duration.ZERO,
                         Optional.empty(),
                         Optional.empty(),
-                        nodes));
+                        nodes,
+                        false));
     }
 
     @Test

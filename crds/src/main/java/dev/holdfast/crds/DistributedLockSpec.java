@@ -32,6 +32,9 @@ import org.jspecify.annotations.Nullable;
 @ValidationRule(
         value = "!has(self.appHealth) || self.mode == 'Leader'",
         message = "appHealth is only for locks of mode Leader; remove it")
+@ValidationRule(
+        value = "!has(self.suspend) || !self.suspend || self.mode == 'Leader'",
+        message = "suspend is only for locks of mode Leader; remove it, and stop the callers of a Mutex lock instead")
 public record DistributedLockSpec(
         @JsonPropertyDescription(
                 "Leader: the sidecars campaign for the lock, and one pod holds it. Mutex: applications acquire keys of"
@@ -105,7 +108,13 @@ public record DistributedLockSpec(
                         + " it fails. With holdfast.dev/start: WhenHeld, a pod campaigns at once, and after a refused"
                         + " connection, failures do not count until the next success. Only for mode Leader.")
         @Nullable
-        AppHealth appHealth) {
+        AppHealth appHealth,
+
+        @JsonPropertyDescription(
+                "Pauses the lock: its holders hand over, and no pod acquires it until you remove this field. The"
+                        + " condition Suspended says when that is certain. Only for mode Leader.")
+        @Nullable
+        Boolean suspend) {
 
     private static final String IS_NAME = "self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')";
 
@@ -124,6 +133,24 @@ public record DistributedLockSpec(
         exposure = exposure == null ? Exposure.NONE : exposure;
     }
 
+    /** A spec without {@code suspend}. */
+    public DistributedLockSpec(
+            Mode mode,
+            int holders,
+            @Nullable String nodeSet,
+            Duration leaseDuration,
+            Duration lockDelay,
+            @Nullable Duration maxHold,
+            Exposure exposure,
+            @Nullable AppHealth appHealth) {
+        this(mode, holders, nodeSet, leaseDuration, lockDelay, maxHold, exposure, appHealth, null);
+    }
+
+    /** Whether the lock must be paused. */
+    public boolean suspends() {
+        return Boolean.TRUE.equals(suspend);
+    }
+
     /** What the sidecars of a lock with this spec read. */
     public LockFile file(String lock, String namespace, LockFile.Nodes nodes) {
         return new LockFile(
@@ -140,7 +167,8 @@ public record DistributedLockSpec(
                                 health.httpGet.port,
                                 Duration.ofSeconds(health.periodSeconds),
                                 health.failureThreshold)),
-                nodes);
+                nodes,
+                suspends());
     }
 
     public enum Mode {

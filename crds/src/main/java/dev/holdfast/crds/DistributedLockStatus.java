@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 /** The observed state of a lock. It changes with the holders, candidates, spec or conditions, never on renewals. */
 @JsonInclude(JsonInclude.Include.NON_NULL)
 public record DistributedLockStatus(
-        @JsonPropertyDescription("Ready, NodeSetReady and Held.")
+        @JsonPropertyDescription("Ready, NodeSetReady and Held. With spec.suspend, also Suspended.")
         List<Condition> conditions,
 
         @JsonPropertyDescription("The first of holders. Absent if no pod holds the lock.") @Nullable
@@ -40,7 +40,11 @@ public record DistributedLockStatus(
                         + " have ended. Absent in mode Mutex.")
         @Size(max = LONGEST_HISTORY)
         @Nullable
-        List<Turn> history) {
+        List<Turn> history,
+
+        @JsonPropertyDescription("True from a pause until every Redis node has confirmed its end. Otherwise absent.")
+        @Nullable
+        Boolean barred) {
 
     /** How many turns the history has. */
     public static final int TURNS = 20;
@@ -56,7 +60,7 @@ public record DistributedLockStatus(
         history = history == null || history.isEmpty() ? null : List.copyOf(history);
     }
 
-    /** A status without a history. */
+    /** A status without a history and a pause. */
     public DistributedLockStatus(
             List<Condition> conditions,
             @Nullable Holder holder,
@@ -65,7 +69,7 @@ public record DistributedLockStatus(
             int candidates,
             long transitions,
             long observedGeneration) {
-        this(conditions, holder, holders, heldBy, candidates, transitions, observedGeneration, null);
+        this(conditions, holder, holders, heldBy, candidates, transitions, observedGeneration, null, null);
     }
 
     @JsonInclude(JsonInclude.Include.NON_NULL)

@@ -24,7 +24,7 @@ class SettingsReachTheFileTest {
             {"mode": "Leader", "holders": 2, "leaseDuration": "11s", "lockDelay": "1s", "maxHold": "1h",
              "appHealth": {"httpGet": {"path": "/a", "port": 80}, "periodSeconds": 90, "failureThreshold": 1}}""";
     private static final String OTHER = """
-            {"mode": "Mutex", "holders": 3, "leaseDuration": "12s", "lockDelay": "2s", "maxHold": "2h",
+            {"mode": "Mutex", "holders": 3, "leaseDuration": "12s", "lockDelay": "2s", "maxHold": "2h", "suspend": true,
              "appHealth": {"httpGet": {"path": "/b", "port": 81}, "periodSeconds": 2, "failureThreshold": 2}}""";
 
     private final ObjectMapper json = new ObjectMapper();

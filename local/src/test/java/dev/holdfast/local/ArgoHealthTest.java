@@ -85,6 +85,18 @@ class ArgoHealthTest {
                 .isEqualTo("Progressing");
     }
 
+    @ParameterizedTest
+    @CsvSource({"True, 2, Suspended", "False, 2, Progressing", "True, 1, Progressing"})
+    void aPausedLockIsSuspended(String status, int observed, String health) throws Exception {
+        var resource = """
+                {"metadata":{"generation":2},"status":{"conditions":[
+                {"type":"Ready","status":"True","observedGeneration":%2$d},
+                {"type":"Suspended","status":"%1$s","observedGeneration":%2$d}]}}
+                """.formatted(status, observed);
+
+        assertThat(check("DistributedLock", resource)).isEqualTo(health);
+    }
+
     private static Object check(String kind, String resource) throws Exception {
         return run("holdfast.dev_" + kind, resource);
     }

@@ -8,6 +8,7 @@ import dev.holdfast.operator.api.EventRecorder;
 import dev.holdfast.operator.lock.HolderSweep;
 import dev.holdfast.operator.lock.LockReconciler;
 import dev.holdfast.operator.nodeset.ClusterNodeSet;
+import dev.holdfast.operator.nodeset.NodeBars;
 import dev.holdfast.operator.nodeset.NodeClient;
 import dev.holdfast.operator.nodeset.NodeClient.YieldingClient;
 import dev.holdfast.operator.nodeset.NodeSetReconciler;
@@ -94,17 +95,22 @@ final class Reconciliation implements AutoCloseable {
                 .withExecutorService(threads.executor)
                 .withReconciliationTerminationTimeout(LAST_WORDS)
                 .withMetrics(metrics));
+        NodeSetReconciler setReconciler = new NodeSetReconciler(
+                client,
+                patient,
+                sources -> new TenantDirectory(sources, patient, namespaces, wallClock, settings),
+                wallClock,
+                settings);
         this.lockReconciler = new LockReconciler(
-                client, wallClock, System::nanoTime, settings, namespaces::provide, new OwnNodeSet(client, ownNodeSet));
+                client,
+                wallClock,
+                System::nanoTime,
+                settings,
+                namespaces::provide,
+                new OwnNodeSet(client, ownNodeSet),
+                new NodeBars(patient, setReconciler::credentials));
         this.locks = register(lockReconciler, served);
-        this.nodeSets = register(
-                new NodeSetReconciler(
-                        client,
-                        patient,
-                        sources -> new TenantDirectory(sources, patient, namespaces, wallClock, settings),
-                        wallClock,
-                        settings),
-                served.isEmpty() ? served : settings.watched(served));
+        this.nodeSets = register(setReconciler, served.isEmpty() ? served : settings.watched(served));
     }
 
     private boolean mayRead(String namespace) {

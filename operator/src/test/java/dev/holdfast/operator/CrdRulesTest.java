@@ -103,6 +103,7 @@ class CrdRulesTest {
                     exposure: {service: {ports: [{port: 0}]}} | should be greater than or equal to 1
                     {mode: Mutex, exposure: {readinessGate: Holder}} | exposure is only for locks of mode Leader
                     exposure: {service: {ports: [{port: 1, targetPort: sixteen-letters1}]}} | targetPort: Too long
+                    {mode: Mutex, suspend: true}        | suspend is only for locks of mode Leader
                     appHealth: {}                       | spec.appHealth.httpGet: Required value
                     exposure: {service: {name: kubernetes, ports: [{port: 1}]}} | set exposure.service.name to another
                     exposure: {service: {name: kubernetes-service, ports: [{port: 1}]}} | set exposure.service.name to another

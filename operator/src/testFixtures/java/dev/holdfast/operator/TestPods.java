@@ -215,6 +215,13 @@ record TestPods(KubernetesClient client, String namespace) {
                 "state":{"terminated":{"exitCode":137,"finishedAt":"2026-01-01T00:00:05Z"}}}]}}""".formatted(PodContract.SIDECAR));
     }
 
+    /** The kubelet reports that the sidecar runs. */
+    void runSidecar(String pod) {
+        patchStatus(pod, PatchType.JSON_MERGE, """
+                {"status":{"initContainerStatuses":[{"name":"%s","image":"sidecar","imageID":"","ready":true,"restartCount":0,\
+                "state":{"running":{}}}]}}""".formatted(PodContract.SIDECAR));
+    }
+
     /** The kubelet has not reported the sidecar yet. */
     void hideSidecar(String pod) {
         patchStatus(pod, PatchType.JSON_MERGE, "{\"status\":{\"initContainerStatuses\":[]}}");

@@ -53,6 +53,9 @@ final class LockSettings implements AutoCloseable {
         }
         for (LockConfig lock : locks) {
             Election election = elections.get(lock.lock().name());
+            if (election != null) {
+                election.suspend(lock.suspend());
+            }
             if (election != null && lock.appHealth().isPresent()) {
                 boolean presumedHealthy = startsWhenHeld || resumed.contains(election.lock());
                 election.allow(Condition.HEALTHY, presumedHealthy);
@@ -94,6 +97,10 @@ final class LockSettings implements AutoCloseable {
         String name = now.lock().name();
         Election election = elections.get(name);
         Mutex mutex = mutexes.get(name);
+        if (election != null) {
+            // The operator requests the hand-over, because it knows which holders may be asked.
+            election.suspend(now.suspend());
+        }
         if (election != null && !now.lock().equals(before.lock())) {
             election.change(now.lock());
         }
@@ -111,6 +118,7 @@ final class LockSettings implements AutoCloseable {
                         "maxHold", now.lock().maxHold().map(Object::toString).orElse("none"))
                 .addKeyValue("holders", now.lock().holders())
                 .addKeyValue("appHealth", now.appHealth().isPresent())
+                .addKeyValue("suspend", now.suspend())
                 .log("settings have changed");
     }
 

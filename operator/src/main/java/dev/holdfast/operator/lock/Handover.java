@@ -49,7 +49,7 @@ final class Handover {
     void request(DistributedLock lock, LockHolders lockHolders) {
         Exposure exposure = lock.getSpec().exposure();
         boolean isExposed = exposure.readinessGate() != ReadinessGate.Off || exposure.service() != null;
-        if (!isExposed || lockHolders.holds().isEmpty() || !isRollout(lockHolders)) {
+        if (!isExposed || lock.getSpec().suspends() || lockHolders.holds().isEmpty() || !isRollout(lockHolders)) {
             return;
         }
         List<Member> members = members(lockHolders.living());

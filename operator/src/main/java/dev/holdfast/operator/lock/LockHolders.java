@@ -208,9 +208,18 @@ record LockHolders(String lock, List<Hold> holds, List<Pod> claims, List<Pod> li
 
     /** Whether the pod's sidecar campaigns for the lock. */
     boolean isCampaigning(Pod pod) {
+        return says(pod, ConditionReasons.CAMPAIGNING);
+    }
+
+    /** Whether the pod's sidecar has read {@code suspend}, and does not hold the lock. */
+    boolean isSuspended(Pod pod) {
+        return says(pod, ConditionReasons.SUSPENDED);
+    }
+
+    private boolean says(Pod pod, String reason) {
         return isCandidate(pod)
                 && condition(lock, pod)
-                        .filter(condition -> ConditionReasons.CAMPAIGNING.equals(condition.getReason()))
+                        .filter(condition -> reason.equals(condition.getReason()))
                         .isPresent();
     }
 

@@ -12,6 +12,8 @@ import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.operator.api.TidyEventSource;
 import dev.holdfast.operator.api.UnknownValues;
 import dev.holdfast.operator.nodeset.LockNodes;
+import dev.holdfast.operator.nodeset.NodeBars;
+import dev.holdfast.operator.nodeset.NodeBars.Finding;
 import dev.holdfast.operator.nodeset.NodeSetReconciler;
 import dev.holdfast.operator.nodeset.OwnNodeSet;
 import io.fabric8.kubernetes.api.model.Pod;
@@ -37,6 +39,7 @@ import java.time.Clock;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -65,7 +68,7 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
     private static final Duration LOOK_AGAIN = Duration.ofSeconds(10);
 
     /** The cache usually shows a new status within this time. A new status starts no reconciliation by itself. */
-    private static final Duration CACHE_DELAY = Duration.ofMillis(200);
+    static final Duration CACHE_DELAY = Duration.ofMillis(200);
 
     private static final String WITHOUT_CLUSTER =
             "there is no Redis for the cluster yet; if it is switched off (clusterNodeSet.enabled of the chart), delete the lock"
@@ -80,6 +83,8 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
     private final NodeSetMigration migration;
     private final Handover handover;
     private final WaitingPods waiting;
+    private final Suspension suspension;
+    private final PodNudges nudges;
     private final ManagedResources<Secret, DistributedLock> secrets = new ManagedResources<>(Secret.class);
     private final ManagedResources<Service, DistributedLock> services =
             new ManagedResources<>(Service.class, (_, service) -> LockResources.isHolderService(service));
@@ -99,6 +104,7 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
      * @param nodeSets the settings of the node sets
      * @param clusterNodes returns a namespace's nodes on the cluster's Redis; may block
      * @param ownNodeSet creates the set of a namespace that asks for its own nodes
+     * @param bars makes the nodes refuse suspended locks
      */
     public LockReconciler(
             KubernetesClient client,
@@ -106,7 +112,8 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
             LongSupplier nanoClock,
             NodeSetReconciler.Settings nodeSets,
             Function<String, LockNodes> clusterNodes,
-            OwnNodeSet ownNodeSet) {
+            OwnNodeSet ownNodeSet,
+            NodeBars bars) {
         this.wallClock = wallClock;
         this.nodeSets = nodeSets;
         this.clusterNodes = clusterNodes;
@@ -116,6 +123,8 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
         this.patches = new PodPatches(client, wallClock);
         this.migration = new NodeSetMigration(nanoClock);
         this.handover = new Handover(client, patches, events);
+        this.suspension = new Suspension(bars, patches, nanoClock);
+        this.nudges = new PodNudges(patches, wallClock);
         this.waiting = new WaitingPods(
                 (pod, message) -> events.normal(pod, WaitingPods.REASON, Long.toString(wallClock.millis()), message),
                 nanoClock);
@@ -123,7 +132,10 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
 
     @Override
     public UpdateControl<DistributedLock> reconcile(DistributedLock lock, Context<DistributedLock> context) {
-        LockNodes nodes = nodes(lock, context);
+        Optional<RedisNodeSet> set = context.getSecondaryResource(RedisNodeSet.class);
+        LockHolders earlier = LockHolders.of(lock.getMetadata().getName(), context.getSecondaryResources(Pod.class));
+        LockNodes nodes = nodes(lock, set, earlier, context);
+        Optional<Finding> finding = suspension.bar(lock, set, nodes, earlier);
         // Read after the nodes, which may take seconds. An older holder would undo the work of a sweep.
         Set<Pod> pods = context.getSecondaryResources(Pod.class);
         LockHolders holders = LockHolders.of(lock.getMetadata().getName(), pods);
@@ -131,20 +143,33 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
         boolean isChangingHands = holders.isChangingHands(lock, wallClock.instant());
         showHolders(lock, pods, holders, isChangingHands, errors, context);
         errors.applyOrThrow("Pod", () -> handover.request(lock, holders));
+        finding.ifPresent(found -> errors.applyOrThrow("Pod", () -> suspension.askHolders(lock, found, holders)));
+        List<Duration> next = new ArrayList<>();
+        if (nodes instanceof LockNodes.Ready) {
+            errors.applyOrThrow("Pod", () -> nudges.send(lock, holders).ifPresent(next::add));
+        }
         LockNodes shown = errors.isEmpty() ? nodes : refused(nodes, errors);
-        UpdateControl<DistributedLock> done = UpdateControl.noUpdate();
-        boolean isShown = status.show(lock, shown, holders);
+        boolean isShown = status.show(lock, shown, holders, suspension.shown(lock, nodes, finding, holders));
         boolean areAllTold = waiting.tell(lock, holders);
+        if (lock.getSpec().suspends()) {
+            next.add(Suspension.untilNextStep(nodes, finding, holders));
+        } else if (isShown) {
+            suspension.lift(lock, set, nodes, holders).ifPresent(next::add);
+        }
         if (!isShown) {
-            return done.rescheduleAfter(CACHE_DELAY);
+            next.add(CACHE_DELAY);
         }
         if (isChangingHands) {
-            return done.rescheduleAfter(LockHolders.HANDOVER);
+            next.add(LockHolders.HANDOVER);
         }
         boolean isWell = shown instanceof LockNodes.Ready ready
                 && ready.quorum()
                 && holders.withoutQuorumSince().isEmpty();
-        return isWell && areAllTold ? done : done.rescheduleAfter(LOOK_AGAIN);
+        if (!isWell || !areAllTold) {
+            next.add(LOOK_AGAIN);
+        }
+        UpdateControl<DistributedLock> done = UpdateControl.noUpdate();
+        return next.isEmpty() ? done : done.rescheduleAfter(Collections.min(next));
     }
 
     /**
@@ -181,9 +206,8 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
     }
 
     /** The nodes that the lock's sidecars may use, or why there are none. */
-    private LockNodes nodes(DistributedLock lock, Context<DistributedLock> context) {
-        LockHolders holders = LockHolders.of(lock.getMetadata().getName(), context.getSecondaryResources(Pod.class));
-        Optional<RedisNodeSet> set = context.getSecondaryResource(RedisNodeSet.class);
+    private LockNodes nodes(
+            DistributedLock lock, Optional<RedisNodeSet> set, LockHolders holders, Context<DistributedLock> context) {
         Instant made = set.map(it -> Instant.parse(it.getMetadata().getCreationTimestamp()))
                 .orElse(Instant.MAX);
         return migration.check(lock, configuration(holders.lock(), context), nodes(lock, set), made, holders);

@@ -58,7 +58,7 @@ final class LockStatus {
      *
      * @return false if the lock has changed since it was read. Then its status stays, because it may be newer
      */
-    boolean show(DistributedLock lock, LockNodes nodes, LockHolders lockHolders) {
+    boolean show(DistributedLock lock, LockNodes nodes, LockHolders lockHolders, Suspension.Shown pause) {
         Optional<DistributedLockStatus> before = Optional.ofNullable(lock.getStatus());
         List<Holder> known = before.map(LockStatus::holders).orElse(List.of());
         boolean isOneOfSeveral =
@@ -84,10 +84,12 @@ final class LockStatus {
                 !holders.isEmpty(),
                 holders.isEmpty() ? "NotHeld" : "Held",
                 holders.isEmpty()
-                        ? notHeld(lockHolders.candidates())
+                        ? notHeld(lock, lockHolders.candidates())
                         : isOneOfSeveral
                                 ? holders.size() + " of " + lock.getSpec().holders() + " slots are held"
                                 : holds(holders.getFirst()));
+        pause.condition()
+                .ifPresent(it -> conditions.set(SuspendedCondition.TYPE, it.isProven(), it.reason(), it.message()));
         DistributedLockStatus status = new DistributedLockStatus(
                 conditions.list(),
                 holders.isEmpty() ? null : holders.getFirst(),
@@ -100,7 +102,8 @@ final class LockStatus {
                         before.map(DistributedLockStatus::history).orElse(List.of()),
                         known,
                         holders,
-                        new TurnEnds(lock.getSpec(), lockHolders, wallClock.instant())));
+                        new TurnEnds(lock.getSpec(), lockHolders, wallClock.instant())),
+                pause.isBarred() ? true : null);
         if (before.equals(Optional.of(status))) {
             return true;
         }
@@ -110,12 +113,26 @@ final class LockStatus {
                 lock, "Released", Long.toString(holder.fencingToken()), holder.pod() + " no longer holds the lock"));
         try {
             StatusPatch.writeIfUnchanged(client, lock, status);
+            announce(lock, pause.condition());
             return true;
         } catch (KubernetesClientException e) {
             if (e.getCode() == HttpURLConnection.HTTP_CONFLICT) {
                 return false;
             }
             throw e;
+        }
+    }
+
+    /** @param lock with the status from before the change */
+    private void announce(DistributedLock lock, Optional<SuspendedCondition> now) {
+        String occasion = Long.toString(wallClock.millis());
+        if (now.isEmpty()) {
+            SuspendedCondition.shown(lock)
+                    .ifPresent(_ -> events.normal(lock, "Resumed", occasion, "the pause is over"));
+        } else if (now.get().isProven() && !SuspendedCondition.isProven(lock)) {
+            events.normal(lock, "Suspended", occasion, now.get().message());
+        } else if (!now.get().isProven() && SuspendedCondition.isProven(lock)) {
+            events.warning(lock, "SuspensionBroken", occasion, now.get().message());
         }
     }
 
@@ -151,7 +168,10 @@ final class LockStatus {
                 + "with fencing token " + holder.fencingToken();
     }
 
-    private static String notHeld(int candidates) {
+    private static String notHeld(DistributedLock lock, int candidates) {
+        if (lock.getSpec().suspends()) {
+            return "no pod holds the lock, because it has spec.suspend";
+        }
         return candidates == 0
                 ? "no pod campaigns; label pods holdfast.dev/inject=true and name the lock in the annotation"
                         + " holdfast.dev/locks"

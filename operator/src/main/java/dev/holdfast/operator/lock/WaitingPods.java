@@ -79,7 +79,10 @@ final class WaitingPods {
         long now = nanoClock.getAsLong();
         List<Pod> waiting =
                 holders.living().stream().filter(pod -> waits(pod, holders)).toList();
-        String message = message(holders);
+        boolean isSuspended = lock.getSpec().suspends();
+        String message = isSuspended
+                ? "waits for lock " + holders.lock() + ", which is suspended; remove its spec.suspend to resume"
+                : message(holders);
         Memory memory = locks.computeIfAbsent(lock.getMetadata().getUid(), _ -> {
             Memory first = new Memory(now);
             // An earlier leader has seen this state, and a restart must not cause writes.
@@ -92,7 +95,7 @@ final class WaitingPods {
         forgetDeletedLocks(now);
         Set<String> uids = waiting.stream().map(WaitingPods::uid).collect(Collectors.toSet());
         memory.told.keySet().retainAll(uids);
-        if (holders.holds().isEmpty()) {
+        if (holders.holds().isEmpty() && !isSuspended) {
             return true;
         }
         if (now - memory.roundStart >= ROUND.toNanos()) {
@@ -128,7 +131,7 @@ final class WaitingPods {
     /** A pod whose containers run has lost the lock, and does not wait to start. */
     private static boolean waits(Pod pod, LockHolders holders) {
         return Start.WhenHeld.name().equals(pod.getMetadata().getAnnotations().get(PodContract.START_ANNOTATION))
-                && holders.isCampaigning(pod)
+                && (holders.isCampaigning(pod) || holders.isSuspended(pod))
                 && "Pending".equals(pod.getStatus().getPhase());
     }
 

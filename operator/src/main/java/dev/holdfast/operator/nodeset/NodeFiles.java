@@ -138,6 +138,12 @@ public record NodeFiles(String password, List<NodeUser> users, String functions,
                 OPERATOR, password, tls.map(Tls::authorities).orElse(""));
     }
 
+    /** The same from the nodes' Secret, of which a cache may have no more than these values. */
+    static NodeClient.Credentials credentials(Secret nodes) {
+        return new NodeClient.Credentials(
+                OPERATOR, SecretStore.value(nodes, PASSWORD), SecretStore.value(nodes, AUTHORITIES));
+    }
+
     /** A hash of the secrets that a running node cannot load. If it changes, the nodes are replaced. */
     String fingerprint() {
         return NodeUser.hash(

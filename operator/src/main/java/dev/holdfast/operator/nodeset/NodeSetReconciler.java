@@ -233,6 +233,21 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
         return show(set.getSpec().external() == null ? keep(set, tenants, context) : watch(set, tenants), tenants);
     }
 
+    /** What the operator logs in with on the nodes of a set. May block for a call to the API server. Thread-safe. */
+    public NodeClient.Credentials credentials(RedisNodeSet set) {
+        SecretStore secrets = Objects.requireNonNull(store);
+        if (set.getSpec().external() != null) {
+            return ExternalLogin.of(set, secrets).credentials();
+        }
+        NodeSetNames names = NodeSetNames.of(set);
+        return Optional.of(secrets.cache())
+                .filter(InformerEventSource::isRunning)
+                .flatMap(cache -> cache.get(new ResourceID(names.nodeFiles(), names.namespace())))
+                .or(() -> secrets.read(names.namespace(), names.nodeFiles()))
+                .map(NodeFiles::credentials)
+                .orElse(NodeClient.Credentials.NONE);
+    }
+
     /** Inspects external nodes, which the operator does not run. */
     private NodeSetStatus watch(RedisNodeSet set, Tenants tenants) {
         ExternalLogin login = ExternalLogin.of(set, Objects.requireNonNull(store));

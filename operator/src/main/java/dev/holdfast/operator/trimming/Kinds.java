@@ -158,7 +158,7 @@ final class Kinds {
         Shape ports = items(20, fields().with(start(64), "targetPort").andRest());
         Shape service = fields().with(ports, "ports").andRest();
         return custom(
-                fields().with(WORD, "mode", "nodeSet")
+                fields().with(WORD, "mode", "nodeSet", "suspend")
                         .with(fields().with(service, "service").andRest(), "exposure")
                         .andRest(),
                 16 * KIB);
@@ -173,6 +173,7 @@ final class Kinds {
                 fields().with(NAME, "pod", "message").with(WORD, "slot", "fencingToken", "since", "until", "ended");
         Fields status = fields().with(items(32, condition), "conditions")
                 .with(items(DistributedLockStatus.LONGEST_HISTORY, turn), "history")
+                .with(WORD, "barred")
                 .with(items(1000, holder), "holders")
                 .andRest();
         // Any annotation of Holdfast makes the operator look at a node set again.
@@ -196,7 +197,11 @@ final class Kinds {
                 .with(OWN_KEYS.with(WORD, Labels.NODE_SET, "controller-revision-hash"), "labels")
                 .with(
                         OWN_KEYS.with(text(8 * KIB), PodContract.LOCKS_ANNOTATION, PodContract.NODE_SETS_ANNOTATION)
-                                .with(WORD, PodContract.START_ANNOTATION, "controller.kubernetes.io/pod-deletion-cost"),
+                                .with(
+                                        WORD,
+                                        PodContract.START_ANNOTATION,
+                                        PodContract.ON_LOST_ANNOTATION,
+                                        "controller.kubernetes.io/pod-deletion-cost"),
                         "annotations");
         Shape ports = items(100, fields().with(WORD, "name", "containerPort")).where((port, _) -> port.has("name"));
         Shape containers = items(10, fields().with(ports, "ports"))

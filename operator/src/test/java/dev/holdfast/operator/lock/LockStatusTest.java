@@ -34,7 +34,10 @@ class LockStatusTest {
         LockStatus status = new LockStatus(client, new EventRecorder(client, Clock.systemUTC()), Clock.systemUTC());
 
         assertThatThrownBy(() -> status.show(
-                        old, new LockNodes.Waiting("NodeSetMissing", "none"), LockHolders.of("late", List.of())))
+                        old,
+                        new LockNodes.Waiting("NodeSetMissing", "none"),
+                        LockHolders.of("late", List.of()),
+                        Suspension.Shown.NOTHING))
                 .isInstanceOfSatisfying(
                         KubernetesClientException.class,
                         refused -> assertThat(refused.getCode()).isEqualTo(422));
@@ -48,10 +51,12 @@ class LockStatusTest {
         DistributedLock cached = create(client);
         LockHolders none = LockHolders.of("late", List.of());
         LockStatus status = new LockStatus(client, new EventRecorder(client, Clock.systemUTC()), Clock.systemUTC());
-        assertThat(status.show(cached, new LockNodes.Waiting("NodeSetStarting", "newer"), none))
+        assertThat(status.show(
+                        cached, new LockNodes.Waiting("NodeSetStarting", "newer"), none, Suspension.Shown.NOTHING))
                 .isTrue();
 
-        assertThat(status.show(cached, new LockNodes.Waiting("NodeSetMissing", "older"), none))
+        assertThat(status.show(
+                        cached, new LockNodes.Waiting("NodeSetMissing", "older"), none, Suspension.Shown.NOTHING))
                 .isFalse();
 
         assertThat(client.resource(cached)
@@ -73,7 +78,11 @@ class LockStatusTest {
                 IntStream.range(0, 5000).mapToObj(i -> pod(i, i < holders)).toList();
         LockStatus status = new LockStatus(client, new EventRecorder(client, Clock.systemUTC()), Clock.systemUTC());
 
-        status.show(lock, new LockNodes.Waiting("NodeSetStarting", "starting"), LockHolders.of("late", pods));
+        status.show(
+                lock,
+                new LockNodes.Waiting("NodeSetStarting", "starting"),
+                LockHolders.of("late", pods),
+                Suspension.Shown.NOTHING);
 
         DistributedLockStatus shown = client.resource(lock).get().getStatus();
         client.resource(lock).delete();

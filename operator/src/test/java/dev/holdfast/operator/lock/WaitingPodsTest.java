@@ -3,6 +3,7 @@ package dev.holdfast.operator.lock;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.crds.DistributedLock;
+import dev.holdfast.crds.DistributedLockSpec;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.client.utils.Serialization;
 import java.time.Duration;
@@ -87,6 +88,15 @@ class WaitingPodsTest {
         assertThat(events).hasSize(1);
     }
 
+    @Test
+    void aPodLearnsThatItsLockIsSuspended() {
+        lock.setSpec(Serialization.unmarshal("suspend: true", DistributedLockSpec.class));
+
+        tell(lock, List.of(pod("c", "WhenHeld", "Pending", "Suspended")));
+
+        assertThat(events).singleElement().asString().startsWith("c waits for lock books, which is suspended;");
+    }
+
     private boolean tell(DistributedLock of, List<Pod> pods) {
         return waiting.tell(of, LockHolders.of("books", pods));
     }
@@ -100,6 +110,7 @@ class WaitingPodsTest {
                 apiVersion: holdfast.dev/v1alpha1
                 kind: DistributedLock
                 metadata: {name: books, uid: one}
+                spec: {}
                 status: %s
                 """.formatted(status), DistributedLock.class);
     }

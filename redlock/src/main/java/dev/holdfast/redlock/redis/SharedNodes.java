@@ -51,6 +51,19 @@ public final class SharedNodes {
         this.nodes = nodes;
     }
 
+    /** The set with this uid on these nodes, with the operator's credentials. */
+    public NodeSet set(String uid) {
+        return new NodeSet(
+                nodes.name(),
+                uid,
+                nodes.nodes(),
+                nodes.maxLease(),
+                nodes.durable(),
+                false,
+                nodes.security(),
+                nodes.external());
+    }
+
     /** The result of a call on one node. */
     public sealed interface Outcome<T> {
         record Done<T>(T value) implements Outcome<T> {}

@@ -117,7 +117,9 @@ public final class ConfigWatch implements AutoCloseable {
                 mistakes.add("the mode or nodes of lock " + now.lock().name()
                         + " changed; restart the workload's pods to apply the change");
             } else {
-                if (!now.lock().equals(before.lock()) || !now.appHealth().equals(before.appHealth())) {
+                if (!now.lock().equals(before.lock())
+                        || !now.appHealth().equals(before.appHealth())
+                        || now.suspend() != before.suspend()) {
                     onChange.accept(before, now);
                     known.put(now.lock().name(), now);
                 }

@@ -21,8 +21,9 @@ import java.util.Optional;
  * The file of one DistributedLock, in the engine's terms.
  *
  * @param appHealth the health check that must succeed while this pod leads; absent: none
+ * @param suspend whether this pod does not campaign
  */
-public record LockConfig(LockMode mode, Lock lock, NodeSet nodeSet, Optional<AppHealth> appHealth) {
+public record LockConfig(LockMode mode, Lock lock, NodeSet nodeSet, Optional<AppHealth> appHealth, boolean suspend) {
 
     /**
      * Whether both configurations have the same nodes and the same connection settings. Credentials and the CA may
@@ -53,7 +54,7 @@ public record LockConfig(LockMode mode, Lock lock, NodeSet nodeSet, Optional<App
 
     static LockConfig of(Path directory, LockFile file) {
         Lock lock = new Lock(file.lock(), file.leaseDuration(), file.lockDelay(), file.maxHold(), file.holders(), true);
-        return new LockConfig(file.mode(), lock, nodeSet(directory, file.nodeSet()), file.appHealth());
+        return new LockConfig(file.mode(), lock, nodeSet(directory, file.nodeSet()), file.appHealth(), file.suspend());
     }
 
     private static NodeSet nodeSet(Path directory, LockFile.Nodes nodes) {

@@ -29,6 +29,16 @@ record PodCondition(String lock, boolean held, String reason, String message, lo
             // expires.
             case Leadership.Leading _ when !election.mayLead() -> notHeld(lock, "hands over: " + whyNot(election));
             case Leadership.Leading leading -> held(lock, leading.slot(), leading.fencingToken());
+            // Whatever else keeps it from the lock, because the operator must learn when the pause has ended here.
+            case Leadership.Following _, Leadership.NoQuorum _, Leadership.Starting _
+            when election.isSuspended() ->
+                new PodCondition(
+                        lock,
+                        false,
+                        ConditionReasons.SUSPENDED,
+                        "the lock is suspended, so it does not campaign",
+                        0,
+                        0);
             case Leadership.Following following
             when election.mayLead() -> campaigning(lock, following(following.holder()));
             case Leadership.Following following ->

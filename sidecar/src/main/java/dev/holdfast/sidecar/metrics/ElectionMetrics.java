@@ -32,6 +32,12 @@ final class ElectionMetrics {
                 callback -> elections.forEach(election -> callback.call(election.holders(), election.lock())),
                 "lock");
         registry.gauge(
+                "holdfast_lock_suspended",
+                "Whether this pod does not campaign, because the lock is suspended: 1 or 0",
+                callback ->
+                        elections.forEach(election -> callback.call(election.isSuspended() ? 1 : 0, election.lock())),
+                "lock");
+        registry.gauge(
                 "holdfast_lock_valid_seconds",
                 "How long this pod holds the lock if it is not renewed any more",
                 callback ->

@@ -70,6 +70,21 @@ class PodConditionFaultsTest {
                 .untilAsserted(() -> assertThat(pod.condition("payments")).isEqualTo(expected));
     }
 
+    @Test
+    void suspendedSidecarKeepsItsLeaseButThenDoesNotCampaignUntilTheLockResumes() throws Exception {
+        long token = awaitHeld();
+        sidecar.change(settings -> settings.put("suspend", true));
+        await().atMost(PATIENCE)
+                .until(() -> sidecar.metrics().contains("holdfast_lock_suspended{lock=\"payments\"} 1"));
+        awaitCondition(held(token));
+
+        sidecar.annotate("payments", token + " holdfast-suspend");
+        awaitCondition("False/Suspended/the lock is suspended, so it does not campaign");
+
+        sidecar.change(settings -> settings.put("suspend", false));
+        assertThat(awaitHeld()).isGreaterThan(token);
+    }
+
     private static String held(long token) {
         return "True/Held/holds payments with fencing token " + token;
     }

@@ -1,0 +1,64 @@
+package dev.holdfast.operator.lock;
+
+import dev.holdfast.contract.PodContract;
+import dev.holdfast.crds.DistributedLock;
+import io.fabric8.kubernetes.api.model.Pod;
+import java.time.Clock;
+import java.time.Duration;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/**
+ * Makes kubelets bring a change of {@code suspend} to their sidecars now. A kubelet updates the files of a Secret only
+ * about once a minute, but at once when an annotation of the pod changes. It may not know the new Secret by then, so
+ * the operator tries a few times. An older sidecar never says that it has the change.
+ */
+record PodNudges(PodPatches patches, Clock wallClock) {
+
+    /** A sidecar has read its files and reported by then. */
+    private static final Duration AGAIN = Duration.ofSeconds(3);
+
+    private static final int TRIES = 3;
+
+    /** Other pods follow when these have the change, or get it within a minute. */
+    private static final int AT_A_TIME = 20;
+
+    /** The lock's generation, the number of the try, and its time in seconds. */
+    private static final Pattern NUDGE = Pattern.compile("(\\d{1,18}) (\\d) (\\d{1,12})");
+
+    /**
+     * Call it after the Secret is written.
+     *
+     * @return when to call again; empty if nothing is left to try
+     */
+    Optional<Duration> send(DistributedLock lock, LockHolders pods) {
+        List<Pod> behind = pods.living().stream()
+                .filter(pod -> lock.getSpec().suspends() ? pods.isCampaigning(pod) : pods.isSuspended(pod))
+                .sorted(Comparator.comparing(pod -> pod.getMetadata().getName()))
+                .limit(AT_A_TIME)
+                .toList();
+        boolean isAnyLeft = false;
+        for (Pod pod : behind) {
+            isAnyLeft |= send(
+                    pod,
+                    PodContract.nudgeAnnotation(pods.lock()),
+                    lock.getMetadata().getGeneration());
+        }
+        return isAnyLeft ? Optional.of(AGAIN) : Optional.empty();
+    }
+
+    /** Returns whether a try is left. */
+    private boolean send(Pod pod, String annotation, long generation) {
+        Matcher last = NUDGE.matcher(pod.getMetadata().getAnnotations().getOrDefault(annotation, ""));
+        int tries = last.matches() && Long.parseLong(last.group(1)) == generation ? Integer.parseInt(last.group(2)) : 0;
+        long now = wallClock.instant().getEpochSecond();
+        if (tries == 0 || (tries < TRIES && Math.abs(now - Long.parseLong(last.group(3))) >= AGAIN.toSeconds())) {
+            tries++;
+            patches.annotate(pod, annotation, generation + " " + tries + ' ' + now);
+        }
+        return tries < TRIES;
+    }
+}

@@ -1,0 +1,121 @@
+package dev.holdfast.operator.lock;
+
+import dev.holdfast.contract.PodContract;
+import dev.holdfast.contract.Start;
+import dev.holdfast.crds.DistributedLock;
+import dev.holdfast.operator.api.Conditions;
+import dev.holdfast.operator.lock.LockHolders.Hold;
+import dev.holdfast.operator.nodeset.LockNodes;
+import dev.holdfast.operator.nodeset.NodeBars.Finding;
+import dev.holdfast.operator.nodeset.NodeBars.RunningLease;
+import io.fabric8.kubernetes.api.model.Condition;
+import io.fabric8.kubernetes.api.model.Pod;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/**
+ * The condition {@code Suspended} of a lock with {@code spec.suspend}. It is True only if the nodes have shown that no
+ * pod holds the lock or can acquire it.
+ */
+record SuspendedCondition(boolean isProven, String reason, String message) {
+
+    static final String TYPE = "Suspended";
+
+    private static final SuspendedCondition PROVEN = new SuspendedCondition(
+            true, TYPE, "no pod holds the lock or can acquire it; remove spec.suspend to resume");
+
+    private static final int NAMED = 5;
+
+    /** The condition in the lock's status. */
+    static Optional<Condition> shown(DistributedLock lock) {
+        return Optional.ofNullable(lock.getStatus()).flatMap(status -> Conditions.find(status.conditions(), TYPE));
+    }
+
+    static boolean isProven(DistributedLock lock) {
+        return shown(lock)
+                .filter(condition -> condition.getStatus().equals("True"))
+                .isPresent();
+    }
+
+    /**
+     * @param finding empty if the operator has not asked the nodes
+     * @param wasProven whether the status says so. The operator removes the condition before it lifts a bar
+     */
+    static SuspendedCondition of(LockNodes nodes, Optional<Finding> finding, LockHolders pods, boolean wasProven) {
+        List<RunningLease> leases = finding.map(Finding::leases).orElse(List.of());
+        List<String> holders = Stream.concat(
+                        leases.stream().map(RunningLease::pod),
+                        pods.pods().stream().map(pod -> pod.getMetadata().getName()))
+                .distinct()
+                .sorted()
+                .toList();
+        String held = holders.isEmpty() ? "" : "; still held by " + names(holders);
+        if (nodes instanceof LockNodes.Waiting(var reason, var message)) {
+            return unproven(reason, "the operator cannot pause the lock on its nodes: " + message + held);
+        }
+        if (finding.isEmpty()) {
+            return unproven("Suspending", "the operator begins to pause the lock" + held);
+        }
+        Finding found = finding.get();
+        // Nodes that do not answer, or that are in quarantine, grant nothing. So only a holder disproves the pause.
+        boolean isUndisputed = leases.isEmpty() && pods.holds().stream().allMatch(hold -> isOver(hold, found));
+        if (wasProven ? isUndisputed : found.isBarred() && holders.isEmpty()) {
+            return PROVEN;
+        }
+        if (!found.hasQuorum()) {
+            return unproven(
+                    "NoQuorum",
+                    "too few nodes refuse the lock (" + String.join("; ", found.faults()) + ')' + held
+                            + "; repair the nodes and let the operator reach them, or scale the lock's pods to zero");
+        }
+        return whileHeld(holders, leases, pods);
+    }
+
+    private static SuspendedCondition whileHeld(List<String> holders, List<RunningLease> leases, LockHolders pods) {
+        if (holders.isEmpty()) {
+            return unproven("Suspending", "the operator waits until the nodes refuse all slots");
+        }
+        if (!leases.isEmpty() && leases.stream().allMatch(RunningLease::isDisplaced)) {
+            return unproven(
+                    "LeaseExpiring",
+                    "still held by " + names(holders) + ", without a hand-over; the nodes no longer renew the lease,"
+                            + " and the operator waits for leaseDuration until it has expired");
+        }
+        List<String> keeping = holders.stream()
+                .filter(name ->
+                        pods.pod(name).filter(SuspendedCondition::keepsItsLocks).isPresent())
+                .toList();
+        if (!keeping.isEmpty()) {
+            return unproven(
+                    "PodKeepsLock",
+                    "still held by " + names(keeping) + "; with holdfast.dev/start: WhenHeld, containers would run on"
+                            + " without the lock; wait until the pod ends, or delete it");
+        }
+        return unproven("HandingOver", "still held by " + names(holders) + "; the operator has requested a hand-over");
+    }
+
+    /** Whether the nodes show that a pod's report is outdated, as that of a frozen pod is. */
+    static boolean isOver(Hold hold, Finding finding) {
+        return finding.isBarred() && hold.token() <= finding.greatestToken();
+    }
+
+    /** Whether the pod's containers rely on the lock for as long as they run. Nothing would stop them after a loss. */
+    static boolean keepsItsLocks(Pod pod) {
+        Map<String, String> annotations = pod.getMetadata().getAnnotations();
+        return !LockHolders.isOver(pod)
+                && Start.WhenHeld.name().equals(annotations.get(PodContract.START_ANNOTATION))
+                && !PodContract.STOP_ON_LOSS.equals(annotations.get(PodContract.ON_LOST_ANNOTATION));
+    }
+
+    private static String names(List<String> pods) {
+        return (pods.size() == 1 ? "pod " : "pods ")
+                + String.join(", ", pods.subList(0, Math.min(pods.size(), NAMED)))
+                + (pods.size() > NAMED ? " and " + (pods.size() - NAMED) + " more" : "");
+    }
+
+    private static SuspendedCondition unproven(String reason, String message) {
+        return new SuspendedCondition(false, reason, message);
+    }
+}

@@ -1,0 +1,265 @@
+package dev.holdfast.operator;
+
+import static dev.holdfast.operator.SharedInstallation.NODES;
+import static dev.holdfast.operator.TestNamespace.SOON;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import dev.holdfast.crds.DistributedLock;
+import dev.holdfast.crds.DistributedLockStatus.Turn;
+import dev.holdfast.redlock.Acquisition;
+import dev.holdfast.redlock.Acquisition.Acquired;
+import dev.holdfast.redlock.Lease;
+import dev.holdfast.redlock.Lease.Departure;
+import dev.holdfast.redlock.Lock;
+import dev.holdfast.redlock.NodeStatus.State;
+import dev.holdfast.redlock.Redlock;
+import io.fabric8.kubernetes.api.model.Condition;
+import io.fabric8.kubernetes.api.model.Event;
+import io.fabric8.kubernetes.api.model.Secret;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.ExtendWith;
+
+/**
+ * Pauses locks on real nodes, with the operator's own rights. The clients of the engine know nothing of {@code suspend},
+ * like released sidecars.
+ */
+@Tag("thorough")
+@Timeout(120)
+@ExtendWith(RealApiServer.class)
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+class SuspensionTest {
+
+    /** Also the length of a quarantine. */
+    private static final Duration LEASE = Duration.ofSeconds(3);
+
+    private static final String SPEC = "{leaseDuration: 3s}";
+    private static final String SUSPENDED = "{leaseDuration: 3s, suspend: true}";
+
+    private SharedInstallation cluster;
+    private Tenant team;
+    private TestPods pods;
+
+    @BeforeAll
+    void install(ApiServer server) throws Exception {
+        cluster = new SharedInstallation(server, "{\"maxLeaseDuration\":\"3s\"}");
+        cluster.install();
+        team = cluster.a;
+        pods = team.administered.pods();
+        team.own.apply("apiVersion: v1\nkind: ServiceAccount\nmetadata: {name: default}");
+    }
+
+    @AfterAll
+    void uninstall() {
+        if (cluster != null) {
+            cluster.close();
+        }
+    }
+
+    @Test
+    void theHolderHandsOverAndNoPodAcquiresAnySlotUntilTheLockResumes() throws Exception {
+        team.createReadyLock("web", SPEC);
+        cluster.b.createReadyLock("web", SPEC);
+        try (Redlock holder = start("web-1", "web");
+                Redlock waiter = start("web-2", "web");
+                Redlock neighbour = cluster.b.nodes("web").open("web-1")) {
+            Lease first = hold(holder, "web");
+            pods.report("web-2", "web", "Campaigning", "follows pod web-1");
+            CompletableFuture<Lease> next = acquireLater(waiter, "web");
+
+            suspend("web", true);
+
+            await().atMost(SOON)
+                    .until(() -> pods.handover("web-1", "web").equals(first.fencingToken() + " holdfast-suspend"));
+            team.own.awaitLock("web", "Suspended", "HandingOver");
+            assertThat(suspended("web").getMessage()).contains("pod web-1");
+            assertThat(team.own.configuration("web")).containsIgnoringWhitespaces("\"suspend\": true");
+            assertThat(pods.annotation("web-2", "nudge.holdfast.dev/web")).startsWith("2 ");
+
+            pods.report("web-1", "web", "Suspended", "the lock is suspended");
+            assertThat(first.release("holdfast-suspend", Departure.IN_ORDER).get())
+                    .isTrue();
+
+            team.own.awaitLock("web", "Suspended", "Suspended");
+            assertThat(suspended("web").getObservedGeneration()).isEqualTo(2);
+            assertThat(holder.acquire(Lock.named("web", LEASE).withHolders(50), Duration.ZERO))
+                    .isNotInstanceOf(Acquired.class);
+            assertThat(next).isNotDone();
+            assertThat(team.own.status("web").orElseThrow().history())
+                    .extracting(Turn::ended)
+                    .containsExactly("Suspended");
+            acquire(neighbour, "web").close();
+
+            suspend("web", false);
+
+            assertThat(next.get().fencingToken()).isGreaterThan(first.fencingToken());
+            assertThat(suspended("web").getStatus()).isEmpty();
+            assertThat(pods.annotation("web-1", "nudge.holdfast.dev/web")).startsWith("3 ");
+            await().atMost(SOON)
+                    .until(() -> team.own.status("web").orElseThrow().barred() == null);
+            assertThat(events("web")).contains("Suspended", "Resumed").doesNotContain("SuspensionBroken");
+        }
+    }
+
+    @Test
+    void aPodThatStartedWhenHeldKeepsTheLockUntilItEnds() throws Exception {
+        team.createReadyLock("job", SPEC);
+        try (Redlock holder = start("job-1", "job")) {
+            pods.annotate("job-1", "holdfast.dev/start", "WhenHeld");
+            Lease lease = hold(holder, "job");
+
+            suspend("job", true);
+
+            team.own.awaitLock("job", "Suspended", "PodKeepsLock");
+            assertThat(suspended("job").getMessage()).contains("pod job-1", "delete it");
+            assertThat(pods.handover("job-1", "job")).isEmpty();
+            assertThat(lease.release().get()).isTrue();
+            // The pod's condition stays, as if its machine had failed.
+            team.own.awaitLock("job", "Suspended", "Suspended");
+            assertThat(pods.condition("job-1", "job").getReason()).isEqualTo("Superseded");
+        }
+    }
+
+    @Test
+    void thePauseOutlastsTheLossOfAMajorityButDoesNotReachALaterLockOfTheSameName() throws Exception {
+        team.createReadyLock("books", SUSPENDED);
+        team.own.awaitLock("books", "Suspended", "Suspended");
+        try (Redlock sidecar = start("books-1", "books")) {
+            CompletableFuture<Lease> next = acquireLater(sidecar, "books");
+
+            loseAMajority(sidecar);
+
+            await().atMost(SOON).until(() -> tryToAcquire(sidecar, "books") instanceof Acquisition.Kept);
+            assertThat(next).isNotDone();
+            assertThat(events("books")).containsExactly("Suspended");
+
+            team.delete(DistributedLock.class, "books");
+            team.administered
+                    .client()
+                    .secrets()
+                    .inNamespace(team.name())
+                    .withName("holdfast-books-lock")
+                    .delete();
+            team.createReadyLock("books", SPEC);
+            pods.report("books-1", "books", "Campaigning", "no pod holds it");
+
+            assertThat(next.get().isHeld()).isTrue();
+        }
+    }
+
+    @Tag("nightly")
+    @Test
+    void withoutTheOperatorOnlyTheLossOfAMajorityEndsThePauseAndTheNextOperatorRestoresIt() throws Exception {
+        team.createReadyLock("mail", SUSPENDED);
+        team.own.awaitLock("mail", "Suspended", "Suspended");
+        try (Redlock sidecar = start("mail-1", "mail")) {
+            cluster.stopOperator();
+            Lease lease;
+            try {
+                cluster.redis.replace(NODES.getFirst());
+                awaitQuarantine(sidecar);
+                assertThat(sidecar.acquire(Lock.named("mail", LEASE), LEASE.multipliedBy(2)))
+                        .isNotInstanceOf(Acquired.class);
+                loseAMajority(sidecar);
+                lease = acquire(sidecar, "mail");
+            } finally {
+                cluster.startOperator();
+            }
+
+            // This holder reports nothing, and ignores the request to hand over.
+            team.own.awaitLock("mail", "Suspended", "HandingOver");
+            assertThat(suspended("mail").getMessage()).contains("pod mail-1");
+            await().atMost(SOON).until(() -> events("mail").contains("SuspensionBroken"));
+            team.own.awaitLock("mail", "Suspended", "LeaseExpiring");
+            team.own.awaitLock("mail", "Suspended", "Suspended");
+            assertThat(lease.isHeld()).isFalse();
+        }
+    }
+
+    @Test
+    void aLockOnOwnNodesIsPausedOnlyWhileTheyAnswer() throws Exception {
+        team.administered.createNodeSet("own", "{nodes: 1, maxLeaseDuration: 3s}");
+        await().atMost(SOON).until(() -> team.own.exists(Secret.class, "holdfast-own-nodes"));
+        cluster.redis.start(team.name(), "holdfast-own-0");
+        team.administered.bringUpNodes("own", 1);
+        team.createReadyLock("apart", "{nodeSet: own, leaseDuration: 3s, suspend: true}");
+        team.own.awaitLock("apart", "Suspended", "Suspended");
+        try (Redlock sidecar = team.nodes("apart").open("app")) {
+            await().atMost(SOON).until(() -> tryToAcquire(sidecar, "apart") instanceof Acquisition.Kept);
+        }
+
+        cluster.redis.kill("holdfast-own-0");
+        team.own.createLockOnCluster("late", "{nodeSet: own, leaseDuration: 3s, suspend: true}");
+
+        team.own.awaitLock("late", "Suspended", "NoQuorum");
+        assertThat(suspended("late").getMessage()).contains("repair the nodes");
+    }
+
+    private void loseAMajority(Redlock sidecar) throws Exception {
+        cluster.redis.replace(NODES.getFirst());
+        cluster.redis.replace(NODES.getLast());
+        awaitQuarantine(sidecar);
+    }
+
+    private static void awaitQuarantine(Redlock sidecar) {
+        await().atMost(SOON)
+                .until(() -> sidecar.nodeStatus().stream().anyMatch(node -> node.state() == State.QUARANTINED));
+        await().atMost(SOON).until(() -> sidecar.nodeStatus().stream().allMatch(node -> node.state() == State.VOTING));
+    }
+
+    private Redlock start(String pod, String lock) {
+        team.run(pod, lock, "10.1.1.1");
+        pods.runSidecar(pod);
+        return team.nodes(lock).open(pod);
+    }
+
+    private Lease hold(Redlock sidecar, String lock) throws InterruptedException {
+        Lease lease = acquire(sidecar, lock);
+        pods.acquire(sidecar.holder(), lock, lease.fencingToken());
+        team.own.awaitHolder(lock, sidecar.holder() + ':' + lease.fencingToken());
+        return lease;
+    }
+
+    private static Lease acquire(Redlock sidecar, String lock) throws InterruptedException {
+        return ((Acquired) sidecar.acquire(Lock.named(lock, LEASE), SOON.multipliedBy(2))).lease();
+    }
+
+    private static Acquisition tryToAcquire(Redlock sidecar, String lock) throws InterruptedException {
+        return sidecar.acquire(Lock.named(lock, LEASE), Duration.ZERO);
+    }
+
+    private static CompletableFuture<Lease> acquireLater(Redlock sidecar, String lock) {
+        return CompletableFuture.supplyAsync(
+                () -> {
+                    try {
+                        return acquire(sidecar, lock);
+                    } catch (InterruptedException e) {
+                        throw new IllegalStateException(e);
+                    }
+                },
+                Thread::startVirtualThread);
+    }
+
+    private void suspend(String lock, boolean suspend) {
+        team.change(DistributedLock.class, lock, "{\"spec\":{\"suspend\":" + (suspend ? "true" : "null") + "}}");
+    }
+
+    private Condition suspended(String lock) {
+        return team.own.lockCondition(lock, "Suspended");
+    }
+
+    private List<String> events(String lock) {
+        return team.administered.list(Event.class).stream()
+                .filter(event -> event.getInvolvedObject().getName().equals(lock))
+                .map(Event::getReason)
+                .toList();
+    }
+}
