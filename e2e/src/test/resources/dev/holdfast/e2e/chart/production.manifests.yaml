@@ -3372,6 +3372,8 @@ spec:
             max by (namespace, lock) (max_over_time(holdfast_lock_valid_seconds[15m])) > 60
             unless on (namespace, lock)
             min by (namespace, lock) (holdfast_lock_state{state="NoQuorum"}) == 1
+            unless on (namespace, lock)
+            max by (namespace, lock) (holdfast_lock_suspended) == 1
           for: 2m
           labels:
             severity: critical
