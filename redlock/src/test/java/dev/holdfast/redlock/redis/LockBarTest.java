@@ -16,6 +16,7 @@ import dev.holdfast.redlock.redis.LockBar.Survey;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.function.Predicate;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -94,6 +95,7 @@ class LockBarTest {
         }
     }
 
+    @Tag("nightly")
     @Test
     void crashedHolderIsDisplacedWithoutPermissionAlsoOnExternalNodes() throws Exception {
         try (ExternalServers servers = new ExternalServers(3, LEASE);
