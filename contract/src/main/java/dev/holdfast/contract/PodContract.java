@@ -18,6 +18,9 @@ public final class PodContract {
     /** {@code Stop} if the pod's containers end when it loses a lock, or {@code Continue}. */
     public static final String ON_LOST_ANNOTATION = "holdfast.dev/on-lost";
 
+    /** The value of {@link #ON_LOST_ANNOTATION} that ends the containers. */
+    public static final String STOP_ON_LOSS = "Stop";
+
     /** The port of the sidecar's API on 127.0.0.1, from 1024 to 65535. */
     public static final String PORT_ANNOTATION = "holdfast.dev/sidecar-port";
 
@@ -63,6 +66,9 @@ public final class PodContract {
     /** The prefix of {@link #resignAnnotation}. The lock's name follows. */
     public static final String RESIGN_ANNOTATION_PREFIX = "resign.holdfast.dev/";
 
+    /** The successor in the {@link ResignRequest} to the holder of a suspended lock. It stands for no pod. */
+    public static final String SUSPENDING_SUCCESSOR = "holdfast-suspend";
+
     private PodContract() {}
 
     /** The type of the pod condition that shows whether the pod holds a lock, and of the readiness gate. */
@@ -83,6 +89,16 @@ public final class PodContract {
     /** The annotation with a {@link ResignRequest}. */
     public static String resignAnnotation(String lock) {
         return RESIGN_ANNOTATION_PREFIX + lock;
+    }
+
+    /** The annotation with the fencing token for which the operator has requested a hand-over in a rollout. */
+    public static String rolloutAnnotation(String lock) {
+        return "rollout.holdfast.dev/" + lock;
+    }
+
+    /** An annotation that the operator changes, so that the kubelet brings the lock's Secret at once. */
+    public static String nudgeAnnotation(String lock) {
+        return "nudge.holdfast.dev/" + lock;
     }
 
     /**

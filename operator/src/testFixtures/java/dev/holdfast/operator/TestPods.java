@@ -11,6 +11,8 @@ import io.fabric8.kubernetes.api.model.PodStatusBuilder;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import io.fabric8.kubernetes.client.dsl.base.PatchContext;
 import io.fabric8.kubernetes.client.dsl.base.PatchType;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Map;
 
@@ -144,7 +146,7 @@ record TestPods(KubernetesClient client, String namespace) {
         annotate(pod, DELETION_COST, cost);
     }
 
-    private void annotate(String pod, String name, String value) {
+    void annotate(String pod, String name, String value) {
         client.pods()
                 .inNamespace(namespace)
                 .withName(pod)
@@ -155,7 +157,7 @@ record TestPods(KubernetesClient client, String namespace) {
                         .build());
     }
 
-    private String annotation(String pod, String name) {
+    String annotation(String pod, String name) {
         return client.pods()
                 .inNamespace(namespace)
                 .withName(pod)
@@ -182,6 +184,23 @@ record TestPods(KubernetesClient client, String namespace) {
                   "lastTransitionTime":"2026-01-01T00:00:00Z"}]}}""".formatted(lock, token));
     }
 
+    /** Its sidecar reports this now. It holds if the reason is {@code Held}. */
+    void report(String pod, String lock, String reason, String message) {
+        patchStatus(pod, PatchType.STRATEGIC_MERGE, """
+                {"status":{"conditions":[{"type":"holdfast.dev/%s","status":"%s","reason":"%s","message":"%s",
+                  "lastTransitionTime":"%s"}]}}""".formatted(
+                        lock,
+                        reason.equals("Held") ? "True" : "False",
+                        reason,
+                        message,
+                        Instant.now().truncatedTo(ChronoUnit.SECONDS)));
+    }
+
+    /** Its sidecar reports now that it holds. */
+    void acquire(String pod, String lock, long token) {
+        report(pod, lock, "Held", "holds with fencing token " + token);
+    }
+
     /** Its sidecar has reported this for a long time. */
     void loseQuorum(String pod, String lock) {
         patchStatus(pod, PatchType.STRATEGIC_MERGE, """
@@ -194,6 +213,13 @@ record TestPods(KubernetesClient client, String namespace) {
         patchStatus(pod, PatchType.JSON_MERGE, """
                 {"status":{"initContainerStatuses":[{"name":"%s","image":"sidecar","imageID":"","ready":false,"restartCount":0,\
                 "state":{"terminated":{"exitCode":137,"finishedAt":"2026-01-01T00:00:05Z"}}}]}}""".formatted(PodContract.SIDECAR));
+    }
+
+    /** The kubelet reports that the sidecar runs. */
+    void runSidecar(String pod) {
+        patchStatus(pod, PatchType.JSON_MERGE, """
+                {"status":{"initContainerStatuses":[{"name":"%s","image":"sidecar","imageID":"","ready":true,"restartCount":0,\
+                "state":{"running":{}}}]}}""".formatted(PodContract.SIDECAR));
     }
 
     /** The kubelet has not reported the sidecar yet. */

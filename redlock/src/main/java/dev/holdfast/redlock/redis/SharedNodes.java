@@ -51,6 +51,19 @@ public final class SharedNodes {
         this.nodes = nodes;
     }
 
+    /** The set with this uid on these nodes, with the operator's credentials. */
+    public NodeSet set(String uid) {
+        return new NodeSet(
+                nodes.name(),
+                uid,
+                nodes.nodes(),
+                nodes.maxLease(),
+                nodes.durable(),
+                false,
+                nodes.security(),
+                nodes.external());
+    }
+
     /** The result of a call on one node. */
     public sealed interface Outcome<T> {
         record Done<T>(T value) implements Outcome<T> {}
@@ -230,11 +243,11 @@ public final class SharedNodes {
 
     /** Work on one node. Any exception means that the node cannot be used now. */
     @FunctionalInterface
-    private interface OnNode<T> {
+    interface OnNode<T> {
         T on(int node, NodeConnection connection);
     }
 
-    private <T> List<Outcome<T>> onEach(OnNode<T> work) {
+    <T> List<Outcome<T>> onEach(OnNode<T> work) {
         List<Callable<Outcome<T>>> calls = IntStream.range(0, nodes.nodes().size())
                 .<Callable<Outcome<T>>>mapToObj(node -> () -> on(node, work))
                 .toList();
