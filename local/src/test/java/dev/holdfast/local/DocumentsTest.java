@@ -92,6 +92,7 @@ class DocumentsTest {
             return files.filter(file -> file.toString().endsWith(".md"))
                     .filter(file -> !file.toString().contains("/target/"))
                     .filter(file -> !file.toString().contains("/.git/"))
+                    .filter(file -> !file.toString().contains("/node_modules/"))
                     .sorted()
                     .toList();
         }

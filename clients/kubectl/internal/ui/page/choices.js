@@ -1,0 +1,49 @@
+// What the person has chosen. It is in the address after the #, so a reload keeps it, and no server sees it.
+
+/** @import { Group } from "./lock-rules.js" */
+import { GROUPS } from "./entries.js";
+
+/**
+ * @typedef {object} Choices
+ * @property {string} namespace empty for all
+ * @property {string} filter
+ * @property {Group | undefined} only
+ * @property {Scale | undefined} scale absent until the person chooses one
+ * @property {Set<string> | undefined} open the keys of the open locks; absent until the person opens or closes one
+ */
+
+/** @typedef {{name: string, millis: number}} Scale */
+
+/** @type {Scale[]} */
+export const SCALES = [
+  { name: "15 min", millis: 900_000 },
+  { name: "hour", millis: 3_600_000 },
+  { name: "day", millis: 86_400_000 },
+];
+
+/** @param {string} name */
+export const isNamespace = (name) => /^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$/.test(name);
+
+/** @param {string} fragment @returns {Choices} */
+export function readChoices(fragment) {
+  const given = new URLSearchParams(fragment.replace(/^#/, ""));
+  const open = given.get("open");
+  return {
+    namespace: given.get("ns") ?? "",
+    filter: given.get("q") ?? "",
+    only: GROUPS.find((group) => group === given.get("only")),
+    scale: SCALES.find(({ name }) => name === given.get("last")),
+    open: open === null ? undefined : new Set(open.split(",").filter(Boolean)),
+  };
+}
+
+/** @param {Choices} choices */
+export function writeChoices({ namespace, filter, only, scale, open }) {
+  const kept = new URLSearchParams();
+  if (namespace) kept.set("ns", namespace);
+  if (filter) kept.set("q", filter);
+  if (only) kept.set("only", only);
+  if (scale) kept.set("last", scale.name);
+  if (open) kept.set("open", [...open].join());
+  return `#${kept.toString().replaceAll("%2F", "/").replaceAll("%2C", ",")}`;
+}

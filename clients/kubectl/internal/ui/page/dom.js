@@ -1,0 +1,88 @@
+// The only module that writes into the document. A string always becomes a text node, so no text is ever read as HTML.
+// It changes only what differs from the last drawing, so the focus and selected text stay.
+
+/**
+ * @typedef {object} Properties
+ * @property {string} [key] identifies an element among its siblings, if their order can change
+ * @property {Record<string, string>} [style]
+ * @property {(event: MouseEvent) => void} [onclick]
+ */
+
+/**
+ * @typedef {{tag: string, properties: Properties & Record<string, unknown>, children: Drawn[]}} Tag
+ * @typedef {Tag | string} Drawn
+ * @typedef {Drawn | false | undefined} Child
+ */
+
+/** @type {WeakMap<Node, Drawn>} */
+const drawn = new WeakMap();
+
+/**
+ * Describes an element. An attribute that is undefined is left out.
+ * @param {string} tag @param {Tag["properties"]} properties @param {...(Child | Child[])} children @returns {Tag}
+ */
+export const h = (tag, properties, ...children) => ({ tag, properties, children: present(children.flat()) });
+
+/** @param {Child[]} children @returns {Drawn[]} */
+const present = (children) => children.filter((child) => child !== undefined && child !== false).filter((child) => child !== "");
+
+/** Makes these the children of the element with this id. @param {string} id @param {Child[]} children */
+export function draw(id, children) {
+  const focused = document.activeElement;
+  drawChildren(element(id), present(children));
+  // An element that has moved has lost the focus.
+  if (focused instanceof HTMLElement && focused !== document.activeElement) focused.focus({ preventScroll: true });
+}
+
+/** @param {string} id */
+export const element = (id) => /** @type {HTMLElement} */ (document.getElementById(id));
+
+/** @param {Drawn | undefined} child @param {number} position */
+const identity = (child, position) =>
+  typeof child === "object" ? `${child.tag} ${child.properties.key ?? position}` : `${position}`;
+
+/** @param {Element} parent @param {Drawn[]} children */
+function drawChildren(parent, children) {
+  const known = new Map([...parent.childNodes].map((node, position) => [identity(drawn.get(node), position), node]));
+  const nodes = children.map((child, position) => {
+    const id = identity(child, position);
+    const node = known.get(id) ?? (typeof child === "string" ? document.createTextNode("") : document.createElement(child.tag));
+    known.delete(id);
+    update(node, child);
+    return node;
+  });
+  for (const unused of known.values()) unused.remove();
+  let next = parent.firstChild;
+  for (const node of nodes) {
+    if (node === next) next = node.nextSibling;
+    else parent.insertBefore(node, next);
+  }
+}
+
+/** @param {Node} node @param {Drawn} wanted */
+function update(node, wanted) {
+  const before = drawn.get(node);
+  drawn.set(node, wanted);
+  if (typeof wanted === "string") {
+    if (wanted !== before) node.nodeValue = wanted;
+  } else if (node instanceof HTMLElement) {
+    const old = typeof before === "object" ? before.properties : {};
+    const { properties } = wanted;
+    for (const name in { ...old, ...properties }) {
+      const value = properties[name];
+      if (name === "key" || value === old[name]) continue;
+      if (name === "onclick") node.onclick = properties.onclick ?? null;
+      else if (name === "style") setStyle(node, old.style ?? {}, properties.style ?? {});
+      else if (value === undefined) node.removeAttribute(name);
+      else node.setAttribute(name, String(value));
+    }
+    drawChildren(node, wanted.children);
+  }
+}
+
+/** The policy forbids the attribute style. @param {HTMLElement} node @param {Record<string, string>} old @param {Record<string, string>} style */
+function setStyle(node, old, style) {
+  for (const name in { ...old, ...style }) {
+    if (style[name] !== old[name]) node.style.setProperty(name, style[name] ?? "");
+  }
+}

@@ -1,0 +1,41 @@
+// The page's shortcuts. Enter and Space on a lock are the browser's own.
+
+/** @param {HTMLInputElement} filter @param {() => void} nextScale */
+export function listenToKeys(filter, nextScale) {
+  addEventListener("keydown", (event) => {
+    if (event.ctrlKey || event.metaKey || event.altKey) return;
+    const action =
+      event.target instanceof HTMLInputElement ? inField(event, filter) : outsideFields(event.key, filter, nextScale);
+    if (action) {
+      event.preventDefault();
+      action();
+    }
+  });
+}
+
+/** @param {KeyboardEvent} event @param {HTMLInputElement} filter */
+function inField({ target, key }, filter) {
+  if (target !== filter) return undefined;
+  if (key === "Enter") return () => move(1);
+  if (key !== "Escape") return undefined;
+  return () => {
+    filter.value = "";
+    filter.dispatchEvent(new Event("input"));
+    filter.blur();
+  };
+}
+
+/** @param {string} key @param {HTMLInputElement} filter @param {() => void} nextScale */
+function outsideFields(key, filter, nextScale) {
+  if (key === "/") return () => filter.focus();
+  if (key === "j") return () => move(1);
+  if (key === "k") return () => move(-1);
+  return key === "t" ? nextScale : undefined;
+}
+
+/** @param {number} step */
+function move(step) {
+  const all = [...document.querySelectorAll("summary")];
+  const present = all.findIndex((summary) => summary.parentElement?.contains(document.activeElement));
+  all[Math.min(all.length - 1, Math.max(0, present + step))]?.focus();
+}

@@ -1,0 +1,158 @@
+// Whether a lock needs a person. This is rules/lock.go of the plugin; testdata/examples.json tests both.
+
+/** @import { Lock, NodeSet, Pod } from "./objects.js" */
+/** @import { Reason, State, Verdict } from "./pod-rules.js" */
+import { condition, holders, isMutex, isPaused, report, SIDECAR, time } from "./objects.js";
+import { judge, TIME_TO_SHOW, TIME_TO_START } from "./pod-rules.js";
+import { ago, compare, count, millisOf, withDetail } from "./words.js";
+
+/**
+ * @typedef {object} Situation What is known about a lock.
+ * @property {Lock} lock
+ * @property {Pod[]} [pods] those of its namespace that name the lock
+ * @property {boolean} [podsUnknown] whether the pods could not be read
+ * @property {NodeSet} [nodeSet] absent if it is missing, or could not be read
+ */
+
+/**
+ * @typedef {"needs-you" | "fine" | "idle"} Group
+ * @typedef {{group: Group, why?: string, next?: string}} Outcome
+ * @typedef {Outcome & {standby: number, pods: Verdict[]}} Assessment
+ * @typedef {Situation & {pods: Pod[], living: Verdict[], now: number}} Assessed
+ */
+
+/** @type {State[]} */
+const ORDER = ["holds", "ready", "waits", "paused", "starts", "cannot", "off", "ended"];
+
+/** @param {Verdict} verdict */
+export const isLiving = ({ state }) => state !== "off" && state !== "ended";
+
+/** @param {Situation} situation @param {number} now @returns {Assessment} */
+export function assess(situation, now) {
+  const pods = situation.pods ?? [];
+  const verdicts = pods
+    .map((pod) => judge(situation.lock, pod, now))
+    .sort((one, other) => ORDER.indexOf(one.state) - ORDER.indexOf(other.state) || compare(one.pod, other.pod));
+  const assessed = { ...situation, pods, living: verdicts.filter(isLiving), now };
+  return {
+    ...(pause(assessed) ?? notReady(assessed) ?? ready(assessed)),
+    standby: verdicts.filter(isStandby).length,
+    pods: verdicts,
+  };
+}
+
+/** @param {Assessed} assessed @returns {Outcome | undefined} */
+function pause({ lock, now }) {
+  const { status, message, lastTransitionTime } = condition(lock, "Suspended");
+  if (!lock.spec.suspend) return undefined;
+  if (isPaused(lock))
+    return {
+      group: "idle",
+      why: `paused for ${ago(lastTransitionTime, now)}`,
+      next: plugin(lock, `resume ${lock.metadata.name}`),
+    };
+  if (status === "False") return { group: "needs-you", why: withDetail("not paused yet", message), next: describe(lock) };
+  return { group: "needs-you", why: "not paused yet: the operator has not confirmed it", next: plugin(lock, "check") };
+}
+
+/** @param {Assessed} assessed @returns {Outcome | undefined} */
+function notReady({ lock, nodeSet, now }) {
+  const { type, status, reason, message: why } = condition(lock, "Ready");
+  const isNew = now - time(lock.metadata.creationTimestamp) < TIME_TO_START;
+  if (!type && isNew) return { group: "idle", why: "the operator has not seen it yet" };
+  if (!type) return { group: "needs-you", why: "the operator has not seen it", next: plugin(lock, "check") };
+  if (reason === "NodeSetStarting" && isNew) return { group: "idle", why };
+  if (status === "True") return undefined;
+  const isAboutNodes = reason === "NoQuorum" || reason === "NodeSetStarting";
+  return { group: "needs-you", why, next: nodeSet && isAboutNodes ? describeNodeSet(nodeSet) : describe(lock) };
+}
+
+/** @param {Assessed} assessed @returns {Outcome} */
+function ready(assessed) {
+  const { lock } = assessed;
+  if (assessed.podsUnknown) return { group: holders(lock).length > 0 ? "fine" : "idle", why: "its pods are unknown" };
+  if (isMutex(lock)) return inState(assessed, "ready").length > 0 ? fine(assessed) : withoutCandidate(assessed);
+  return holders(lock).length > 0 || inState(assessed, "holds").length > 0 ? held(assessed) : free(assessed);
+}
+
+/** @param {Assessed} assessed @returns {Outcome} */
+function held(assessed) {
+  const { lock, pods, living } = assessed;
+  const sick = inState(assessed, "holds").find((holder) => holder.needsPerson);
+  if (sick) return { group: "needs-you", why: `${sick.pod} holds it ${sick.why}`, next: sick.next };
+  const gone = holders(lock).find((turn) => !pods.some((pod) => pod.metadata.name === turn.pod));
+  if (gone) return { group: "needs-you", why: `its status names ${gone.pod}, but that pod is gone`, next: plugin(lock, "check") };
+  const broken = inState(assessed, "cannot");
+  if (broken.length === 0 || living.some(isStandby)) return fine(assessed);
+  const slots = lock.spec.holders ?? 1;
+  const empty = slots - inState(assessed, "holds").length;
+  if (slots > 1 && empty > 0) {
+    const { why, next } = commonest(assessed, broken);
+    return { group: "needs-you", why: `${count(empty, "slot")} without a holder; ${why}`, next };
+  }
+  return { group: "fine", why: `no other pod can take over: ${broken[0].why}`, next: broken[0].next };
+}
+
+/** Mentions a node that does not vote, because the next failure may stop the lock. @param {Assessed} assessed @returns {Outcome} */
+function fine({ nodeSet }) {
+  const all = nodeSet && condition(nodeSet, "AllNodesVoting");
+  return nodeSet && all?.status === "False"
+    ? { group: "fine", why: all.message, next: describeNodeSet(nodeSet) }
+    : { group: "fine" };
+}
+
+/** @param {Assessed} assessed @returns {Outcome} */
+function free(assessed) {
+  const { lock, pods, living, now } = assessed;
+  const first = living.find(isStandby);
+  if (!first) return withoutCandidate(assessed);
+  // The lease of a holder that has vanished must expire first.
+  const patience = millisOf(lock.spec.leaseDuration) + millisOf(lock.spec.lockDelay) + TIME_TO_SHOW;
+  const isOverdue = pods.some(
+    (pod) => judge(lock, pod, now).canTakeOver && now - time(report(pod, lock).lastTransitionTime) >= patience,
+  );
+  if (now - time(condition(lock, "Held").lastTransitionTime) < patience || !isOverdue)
+    return { group: "idle", why: "a pod is about to acquire it" };
+  return {
+    group: "needs-you",
+    why: "pods campaign, but none acquires it",
+    next: `kubectl -n ${lock.metadata.namespace} logs ${first.pod} -c ${SIDECAR}`,
+  };
+}
+
+/** The lock of a Job has no pods for most of the day. @param {Assessed} assessed @returns {Outcome} */
+function withoutCandidate(assessed) {
+  if (assessed.living.length === 0) return { group: "idle", why: "no pod uses it now" };
+  const faulty = [...inState(assessed, "cannot"), ...inState(assessed, "paused")];
+  if (faulty.length > 0) return { group: "needs-you", ...commonest(assessed, faulty) };
+  return { group: "idle", why: commonest(assessed, assessed.living).why };
+}
+
+/**
+ * The reason that most of these pods have. Among equals, the first one wins.
+ * @param {Assessed} assessed @param {Verdict[]} verdicts @returns {Reason}
+ */
+function commonest({ living }, verdicts) {
+  /** @type {Map<string, number>} */
+  const counts = new Map();
+  for (const { why } of verdicts) counts.set(why, (counts.get(why) ?? 0) + 1);
+  const { why, next } = verdicts.reduce((most, each) =>
+    (counts.get(each.why) ?? 0) > (counts.get(most.why) ?? 0) ? each : most,
+  );
+  return { why: living.length === 1 ? why : `${counts.get(why)} of ${living.length} pods: ${why}`, next };
+}
+
+/** @param {Assessed} assessed @param {State} state */
+const inState = ({ living }, state) => living.filter((verdict) => verdict.state === state);
+
+/** @param {Verdict} verdict */
+const isStandby = (verdict) => verdict.canTakeOver || verdict.state === "ready";
+
+/** @param {Lock} lock */
+const describe = ({ metadata }) => `kubectl -n ${metadata.namespace} describe dlock ${metadata.name}`;
+
+/** @param {NodeSet} set */
+const describeNodeSet = ({ metadata }) => `kubectl -n ${metadata.namespace} describe rns ${metadata.name}`;
+
+/** @param {Lock} lock @param {string} words */
+const plugin = (lock, words) => `kubectl holdfast ${words} -n ${lock.metadata.namespace}`;

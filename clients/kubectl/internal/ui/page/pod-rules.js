@@ -1,0 +1,210 @@
+// Why a pod does or does not hold a lock. This is rules/pod.go of the plugin; testdata/examples.json tests both.
+
+/** @import { ContainerStatus, Lock, Pod } from "./objects.js" */
+import {
+  applicationStatuses,
+  condition,
+  holders,
+  INJECT_LABEL,
+  isMutex,
+  report,
+  SIDECAR,
+  sidecar,
+  sidecarStatus,
+  time,
+} from "./objects.js";
+import { ago, withDetail } from "./words.js";
+
+/**
+ * @typedef {"holds" | "ready" | "waits" | "paused" | "starts" | "cannot" | "off" | "ended"} State
+ * @typedef {{why: string, next?: string}} Reason `next` is the command that helps, if there is one.
+ * @typedef {Reason & {state: State, needsPerson?: boolean, canTakeOver?: boolean}} Finding
+ * @typedef {Finding & {pod: string}} Verdict
+ * @typedef {{lock: Lock, pod: Pod, now: number}} Judged
+ */
+
+/** How long a new pod, sidecar or lock may need without a fault. */
+export const TIME_TO_START = 60_000;
+/** How long the operator may need to show a new holder. */
+export const TIME_TO_SHOW = 10_000;
+
+/** @param {Lock} lock @param {Pod} pod @param {number} now @returns {Verdict} */
+export const judge = (lock, pod, now) => ({ pod: pod.metadata.name, ...find({ lock, pod, now }) });
+
+/** @param {Judged} judged @returns {Finding} */
+function find(judged) {
+  const { lock, pod } = judged;
+  if (pod.status?.phase === "Succeeded" || pod.status?.phase === "Failed") return { state: "ended", why: "the pod has ended" };
+  // A sidecar may acquire a lock before the kubelet shows that it runs.
+  const turn = holders(lock).find((each) => each.pod === pod.metadata.name);
+  if (turn && condition(pod, `holdfast.dev/${lock.metadata.name}`).status === "True") return holds(judged, turn.since);
+  if (pod.metadata.deletionTimestamp) return { state: "ended", why: "the pod is being deleted" };
+  return (
+    leftOut(judged) ??
+    withoutSidecar(judged) ??
+    (isMutex(lock) ? unlessStuck(pod, { state: "ready", why: "acquires keys on demand" }) : reported(judged))
+  );
+}
+
+/** Is about pods that lack the label or the sidecar. @param {Judged} judged @returns {Finding | undefined} */
+function leftOut({ lock, pod }) {
+  const { name, labels } = pod.metadata;
+  const label = labels?.[INJECT_LABEL];
+  if (label === "true" && sidecar(pod)) return undefined;
+  if (label === "true")
+    return cannot({
+      why: "the pod has no sidecar, because the webhook did not add one",
+      next: kubectl(pod, `delete pod ${name}`),
+    });
+  if (sidecar(pod) && report(pod, lock).type) {
+    // A sidecar reads the label only at its start.
+    return cannot({
+      why: "the pod has lost its label, so the operator does not see whether it holds the lock",
+      next: kubectl(pod, `label --overwrite pod ${name} ${INJECT_LABEL}=true`),
+    });
+  }
+  if (sidecar(pod)) return { state: "off", why: "it takes no lock, because it is a copy without the label holdfast.dev/inject" };
+  if (label === "false") return { state: "off", why: "it takes no lock, because its label holdfast.dev/inject is false" };
+  return cannot({ why: 'the pod has no sidecar, because its template lacks the label holdfast.dev/inject: "true"' });
+}
+
+/** Is about pods whose sidecar does not run. @param {Judged} judged @returns {Finding | undefined} */
+function withoutSidecar(judged) {
+  const { pod } = judged;
+  const status = sidecarStatus(pod);
+  if (!pod.spec.nodeName)
+    return notYet(judged, withDetail("the pod has no machine", condition(pod, "PodScheduled").message), describe(pod));
+  const fault = lostMachine(pod) ?? failure(pod, status, "its sidecar");
+  if (fault) return cannot(fault);
+  const ended = status.state?.terminated;
+  if (ended) return cannot({ why: `its sidecar has ended with code ${ended.exitCode ?? 0}`, next: logs(pod, SIDECAR) });
+  return status.state?.running ? undefined : notYet(judged, "its sidecar has not started", describe(pod));
+}
+
+/** Reads the condition that a running sidecar has written. @param {Judged} judged @returns {Finding} */
+function reported(judged) {
+  const { lock, pod, now } = judged;
+  const { type, status, reason, message = "", lastTransitionTime } = report(pod, lock);
+  const next = logs(pod, SIDECAR);
+  if (!type) {
+    return now - time(sidecarStatus(pod).state?.running?.startedAt) < TIME_TO_START
+      ? { state: "starts", why: "its sidecar has not reported yet" }
+      : cannot({ why: "its sidecar does not report, and may not reach the API server", next });
+  }
+  if (status === "True") {
+    if (now - time(lastTransitionTime) < TIME_TO_SHOW) return holds(judged, lastTransitionTime);
+    const why = withDetail("by its own report, which the lock's status does not show", message);
+    return { state: "holds", why, next: `kubectl holdfast check -n ${pod.metadata.namespace}`, needsPerson: true };
+  }
+  // An older sidecar campaigns during a pause, and the nodes refuse it.
+  if (lock.spec.suspend && (reason === "Suspended" || reason === "Campaigning"))
+    return unlessStuck(pod, { state: "paused", why: "the lock is paused" });
+  if (reason === "Suspended") return { state: "paused", why: "its sidecar has not seen the end of the pause yet", next };
+  if (reason === "Campaigning") return unlessStuck(pod, campaigns(pod));
+  if (reason === "NoQuorum") return notYet(judged, message, next);
+  if (reason === "Superseded")
+    return cannot({ why: "another pod has taken the lock, and its sidecar has not reported since", next });
+  if (reason === "NotHeld" && message === "stopping") return { state: "ended", why: "its sidecar stops" };
+  if (reason === "NotHeld" && message.includes("an earlier lock"))
+    return { state: "waits", why: "it waits for an earlier lock of its list" };
+  if (reason === "NotHeld" && message.includes("not healthy")) return unhealthy(judged);
+  return notYet(judged, withDetail(reason, message), next);
+}
+
+/** @param {Pod} pod @returns {Finding} */
+function campaigns(pod) {
+  const startsWhenHeld = sidecar(pod)?.env?.find(({ name }) => name === "HOLDFAST_START")?.value === "WhenHeld";
+  return startsWhenHeld && !applicationStatuses(pod).some((container) => container.containerID)
+    ? { state: "waits", why: "its containers start when it holds the lock", canTakeOver: true }
+    : { state: "ready", why: "can take over", canTakeOver: true };
+}
+
+/** @param {Judged} judged @param {string | undefined} since @returns {Finding} */
+function holds({ pod, now }, since) {
+  const held = `for ${ago(since, now)}`;
+  // The time of a deletion is the end of the grace period.
+  const end = pod.metadata.deletionTimestamp;
+  let fault = lostMachine(pod);
+  if (!fault && end) {
+    if (now - time(end) < TIME_TO_START) return { state: "holds", why: `${held}, until the deleted pod has ended` };
+    fault = { why: `the pod should have ended ${ago(end, now)} ago`, next: describe(pod) };
+  }
+  fault ??= stuck(pod);
+  return fault
+    ? { state: "holds", why: `${held}, but ${fault.why}`, next: fault.next, needsPerson: true }
+    : { state: "holds", why: held };
+}
+
+/** @param {Judged} judged */
+function unhealthy(judged) {
+  const { lock, pod } = judged;
+  const check = lock.spec.appHealth?.httpGet;
+  return unlessStuck(
+    pod,
+    check
+      ? notYet(
+          judged,
+          `its application does not answer GET :${check.port}${check.path}`,
+          kubectl(pod, `logs ${pod.metadata.name}`),
+        )
+      : notYet(judged, "its application does not run", describe(pod)),
+  );
+}
+
+/** A failing pod still campaigns. It would do no work with the lock. @param {Pod} pod @param {Finding} finding */
+function unlessStuck(pod, finding) {
+  const fault = stuck(pod);
+  return fault ? cannot(fault) : finding;
+}
+
+/** Describes the first container of the application that fails. @param {Pod} pod @returns {Reason | undefined} */
+function stuck(pod) {
+  for (const container of applicationStatuses(pod)) {
+    const subject = `its container ${container.name}`;
+    const fault = failure(pod, container, subject);
+    const code = container.state?.terminated?.exitCode;
+    if (fault) return fault;
+    if (code) return { why: `${subject} has ended with code ${code}`, next: logs(pod, container.name) };
+  }
+  return undefined;
+}
+
+/**
+ * Describes a container that the kubelet has tried to start in vain.
+ * @param {Pod} pod @param {ContainerStatus} container @param {string} subject @returns {Reason | undefined}
+ */
+function failure(pod, container, subject) {
+  const { reason = "", message } = container.state?.waiting ?? {};
+  if (["", "ContainerCreating", "PodInitializing"].includes(reason)) return undefined;
+  if (["ErrImagePull", "ImagePullBackOff", "ErrImageNeverPull", "InvalidImageName"].includes(reason)) {
+    return { why: `the image ${container.image} cannot be pulled`, next: describe(pod) };
+  }
+  if (reason === "CrashLoopBackOff") return { why: `${subject} keeps ending`, next: `${logs(pod, container.name)} --previous` };
+  return { why: `${subject} cannot start: ${withDetail(reason, message)}`, next: describe(pod) };
+}
+
+/** Recognizes the node controller's mark. A kubelet always gives a reason. @param {Pod} pod @returns {Reason | undefined} */
+function lostMachine(pod) {
+  const ready = condition(pod, "Ready");
+  if (ready.status !== "False" || ready.reason || condition(pod, "ContainersReady").status !== "True") return undefined;
+  return { why: `its machine ${pod.spec.nodeName} does not answer`, next: `kubectl describe node ${pod.spec.nodeName}` };
+}
+
+/**
+ * Is a fault only in a pod that has had the time to start.
+ * @param {Judged} judged @param {string} why @param {string} next @returns {Finding}
+ */
+const notYet = ({ pod, now }, why, next) =>
+  now - time(pod.metadata.creationTimestamp) < TIME_TO_START ? { state: "starts", why } : cannot({ why, next });
+
+/** @param {Reason} reason @returns {Finding} */
+const cannot = (reason) => ({ state: "cannot", ...reason, needsPerson: true });
+
+/** @param {Pod} pod */
+const describe = (pod) => kubectl(pod, `describe pod ${pod.metadata.name}`);
+
+/** @param {Pod} pod @param {string} container */
+const logs = (pod, container) => kubectl(pod, `logs ${pod.metadata.name} -c ${container}`);
+
+/** @param {Pod} pod @param {string} words */
+const kubectl = (pod, words) => `kubectl -n ${pod.metadata.namespace} ${words}`;

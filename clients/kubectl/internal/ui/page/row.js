@@ -1,0 +1,88 @@
+// The line of a lock, which opens to show its details.
+
+/** @import { Scale } from "./choices.js" */
+/** @import { Entry } from "./entries.js" */
+import { details, SIGNS } from "./details.js";
+import { h } from "./dom.js";
+import { isLiving } from "./lock-rules.js";
+import { condition, holders, isMutex, isPaused, time } from "./objects.js";
+import { timeline } from "./timeline.js";
+import { span } from "./words.js";
+
+/**
+ * @typedef {object} View How the page shows all locks at this instant.
+ * @property {number} now
+ * @property {Scale} scale
+ * @property {boolean} withNamespace
+ * @property {Set<string>} open
+ * @property {(key: string) => void} toggle
+ * @property {{command: string, result: string} | undefined} copied
+ * @property {(command: string) => void} copy
+ */
+
+const MARKS = { "needs-you": ["!", "needs you"], fine: ["✓", "fine"], idle: ["–", "idle"] };
+const MOST_SIGNS = 5;
+
+/** @param {Entry} entry @param {View} view */
+export function row(entry, view) {
+  const { key, lock, assessment } = entry;
+  const isOpen = view.open.has(key);
+  const [mark, spoken] = MARKS[assessment.group];
+  const tone = assessment.group === "needs-you" ? "bad" : "soft";
+  const by = heldBy(entry);
+  /** @param {MouseEvent} event */
+  const onclick = (event) => {
+    event.preventDefault();
+    view.toggle(key);
+  };
+  return h(
+    "details",
+    { key, class: assessment.group, open: isOpen ? "" : undefined, "data-lock": key },
+    h(
+      "summary",
+      { onclick },
+      h("span", { class: "mark", role: "img", "aria-label": spoken }, mark),
+      h(
+        "span",
+        { class: "name", title: key },
+        view.withNamespace && h("span", { class: "soft" }, `${lock.metadata.namespace}/`),
+        h("b", {}, lock.metadata.name),
+      ),
+      h("span", { class: holders(lock).length > 0 ? "by" : `by ${tone}`, title: by }, by),
+      signs(entry),
+      h("span", { class: "for soft" }, sinceChange(entry, view.now)),
+      isMutex(lock) ? h("span", { class: "keyed soft" }, "each key has its own holder") : timeline(entry, view.scale, view.now),
+      assessment.why && h("span", { class: `why ${tone}` }, assessment.why),
+    ),
+    isOpen && details(entry, view),
+  );
+}
+
+/** @param {Entry} entry */
+function heldBy({ lock }) {
+  const slots = lock.spec.holders ?? 1;
+  if (isMutex(lock)) return "(keys)";
+  if (holders(lock).length === 0) return isPaused(lock) ? "paused" : "nobody";
+  return slots > 1 ? `${holders(lock).length} of ${slots} slots` : holders(lock)[0].pod;
+}
+
+/** @param {Entry} entry @param {number} now */
+function sinceChange({ lock }, now) {
+  const starts = holders(lock).map((turn) => time(turn.since));
+  const since =
+    starts.length > 0 ? Math.max(...starts) : time(condition(lock, isPaused(lock) ? "Suspended" : "Held").lastTransitionTime);
+  return isMutex(lock) || !Number.isFinite(since) ? "" : span(now - since);
+}
+
+/** @param {Entry} entry */
+function signs({ assessment }) {
+  const living = assessment.pods.filter(isLiving);
+  const states = [...new Set(living.map(({ state }) => state))];
+  const spoken = states.map((state) => `${living.filter((pod) => pod.state === state).length} ${state}`).join(", ") || "no pods";
+  return h(
+    "span",
+    { class: "pods soft", role: "img", "aria-label": spoken, title: spoken },
+    living.slice(0, MOST_SIGNS).map((pod) => h("span", { class: pod.needsPerson ? "bad" : undefined }, SIGNS[pod.state])),
+    living.length > MOST_SIGNS && "+",
+  );
+}

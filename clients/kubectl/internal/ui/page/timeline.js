@@ -1,0 +1,47 @@
+// The bar that shows who held a lock.
+
+/** @import { Scale } from "./choices.js" */
+/** @import { Past, Stretch } from "./lanes.js" */
+import { h } from "./dom.js";
+import { lanes } from "./lanes.js";
+import { count, moment, span } from "./words.js";
+
+const TONES = 4;
+
+/** @param {Past} past @param {Scale} scale @param {number} now */
+export function timeline(past, scale, now) {
+  /** From the right edge, in steps that are smaller than a pixel. @param {number} at */
+  const percent = (at) => Math.round(1000 * Math.min(1, Math.max(0, (now - at) / scale.millis))) / 10;
+  const shown = lanes(past, now).map((lane) => lane.filter(({ kind, until }) => kind !== "unused" && now - until < scale.millis));
+  const pods = [...new Set(past.turns.map((turn) => turn.pod))];
+
+  /** @param {Stretch} stretch */
+  const piece = (stretch) => {
+    const { kind, from, until, turn } = stretch;
+    const style = {
+      right: `${percent(until)}%`,
+      width: `${Math.max(0, percent(from) - percent(until)).toFixed(1)}%`,
+      "--tone": turn ? `var(--tone-${pods.indexOf(turn.pod) % TONES})` : "",
+    };
+    const label = turn ? shortName(turn.pod) : kind === "paused" && "paused";
+    return h("i", { class: kind, style, title: title(stretch) }, label && h("span", {}, label));
+  };
+
+  /** @param {Stretch["kind"]} kind */
+  const number = (kind) => shown.flat().filter((stretch) => stretch.kind === kind).length;
+  const spoken = `last ${scale.name}: ${count(number("held"), "turn")}, ${count(number("gap"), "gap")}`;
+  return h(
+    "span",
+    { class: "lanes", role: "img", "aria-label": spoken },
+    shown.map((lane) => h("span", { class: "lane" }, lane.map(piece))),
+  );
+}
+
+/** The part that differs among the pods of a workload. The number of a StatefulSet's pod says little alone. @param {string} pod */
+const shortName = (pod) => /[^-]+(-\d{1,3})?$/.exec(pod)?.[0] ?? pod;
+
+/** @param {Stretch} stretch */
+function title({ kind, from, until, turn }) {
+  if (turn && !turn.until) return `${turn.pod} since ${moment(from)}`;
+  return `${turn?.pod ?? (kind === "paused" ? "paused" : "nobody")} for ${span(until - from)}, from ${moment(from)}`;
+}

@@ -1,0 +1,43 @@
+// Durations, times and counts as text.
+
+import { time } from "./objects.js";
+
+/** @type {Record<string, number>} */
+const UNITS = { ns: 1e-6, us: 1e-3, µs: 1e-3, μs: 1e-3, ms: 1, s: 1000, m: 60_000, h: 3_600_000 };
+const MOMENT = new Intl.DateTimeFormat([], {
+  month: "short",
+  day: "numeric",
+  hour: "2-digit",
+  minute: "2-digit",
+  second: "2-digit",
+  hourCycle: "h23",
+});
+
+/** Writes a duration with one unit, rounded down. @param {number} millis */
+export function span(millis) {
+  const seconds = Math.max(0, Math.floor(millis / 1000));
+  if (!Number.isFinite(seconds)) return "an unknown time";
+  if (seconds < 100) return `${seconds} s`;
+  if (seconds < 100 * 60) return `${Math.floor(seconds / 60)} min`;
+  if (seconds < 48 * 3600) return `${Math.floor(seconds / 3600)} h`;
+  return `${Math.floor(seconds / 86_400)} days`;
+}
+
+/** @param {string | undefined} then @param {number} now */
+export const ago = (then, now) => span(now - time(then));
+
+/** Reads a duration such as 1m30s. @param {string} [text] */
+export const millisOf = (text = "") =>
+  [...text.matchAll(/([\d.]+)([nuµμm]?s|m|h)/g)].reduce((sum, [, number, unit]) => sum + Number(number) * UNITS[unit], 0);
+
+/** @param {number} millis */
+export const moment = (millis) => (Number.isFinite(millis) ? MOMENT.format(millis) : "an unknown time");
+
+/** @param {number} number @param {string} noun whose plural ends in s */
+export const count = (number, noun) => `${number} ${noun}${number === 1 ? "" : "s"}`;
+
+/** Appends a detail that may be empty. @param {string | undefined} sentence @param {string | undefined} detail */
+export const withDetail = (sentence = "", detail = "") => (detail ? `${sentence}: ${detail}` : sentence);
+
+/** Sorts as Go does, whatever the browser's language. @param {string} one @param {string} other */
+export const compare = (one, other) => Number(one > other) - Number(one < other);

@@ -1,0 +1,179 @@
+// Made-up objects, for the tests and the pictures.
+
+/** @import { Condition, LockSpec, Turn } from "../page/objects.js" */
+/** @import { Json } from "./browser.js" */
+
+/**
+ * @typedef {[pod: string, from: number, until?: number, ended?: string, more?: Partial<Turn>]} ShortTurn Times are minutes ago.
+ * @typedef {object} Story
+ * @property {ShortTurn[]} [turns]
+ * @property {string[]} [pods] by default, those of the turns
+ * @property {LockSpec} [spec]
+ * @property {Condition[]} [conditions] replace the usual ones of their types
+ * @property {Condition} [report] what the pods say that do not hold the lock
+ */
+
+const START = Math.floor(Date.now() / 1000) * 1000;
+export const FIRST_TOKEN = 1798017938355347;
+
+/** @param {number} minutes */
+export const minutesAgo = (minutes) => new Date(START - Math.round(minutes * 60) * 1000).toISOString().replace(".000", "");
+
+/** @param {string} kind @param {string} key @param {object} [more] */
+function object(kind, key, more) {
+  const [namespace, name] = key.split(/\/(.*)/);
+  return {
+    kind,
+    metadata: { namespace, name, uid: `${kind} ${key}`, generation: 1, creationTimestamp: minutesAgo(3000), ...more },
+  };
+}
+
+/** Returns a lock, and then its pods. @param {string} key @param {Story} story @returns {Json[]} */
+export function lockWithPods(key, { turns = [], pods = turns.map(([pod]) => pod), spec, conditions = [], report } = {}) {
+  const history = turns.map(([pod, from, until, ended, more], i) => ({
+    pod,
+    fencingToken: FIRST_TOKEN + i * 731_904_113,
+    since: minutesAgo(from),
+    until: until === undefined ? undefined : minutesAgo(until),
+    ended,
+    ...more,
+  }));
+  const holders = history.filter((turn) => !turn.until);
+  const lock = {
+    ...object("DistributedLock", key),
+    spec: { mode: "Leader", holders: 1, leaseDuration: "10s", ...spec },
+    status: {
+      history,
+      holders,
+      transitions: history.length,
+      conditions: [
+        ...conditions,
+        { type: "Ready", status: "True", reason: "Ready", message: "3 of 3 nodes vote" },
+        { type: "NodeSetReady", status: "True", message: "3 of 3 nodes vote" },
+        {
+          type: "Held",
+          status: holders.length > 0 ? "True" : "False",
+          lastTransitionTime: history.at(-1)?.until ?? minutesAgo(30),
+        },
+      ],
+    },
+  };
+  const { namespace, name } = lock.metadata;
+  const running = { running: { startedAt: minutesAgo(3000) } };
+  return [
+    lock,
+    ...[...new Set(pods)].map((pod, i) => {
+      const said = holders.some((turn) => turn.pod === pod)
+        ? { status: "True", reason: "Held" }
+        : { status: "False", reason: "Campaigning", ...report };
+      return {
+        ...object("Pod", `${namespace}/${pod}`, {
+          labels: { "holdfast.dev/inject": "true" },
+          annotations: { "holdfast.dev/locks": name },
+        }),
+        spec: { nodeName: `node-${(i % 3) + 1}`, initContainers: [{ name: "holdfast" }] },
+        status: {
+          phase: "Running",
+          conditions: [{ type: `holdfast.dev/${name}`, lastTransitionTime: minutesAgo(60), ...said }],
+          initContainerStatuses: [{ name: "holdfast", state: running }],
+        },
+      };
+    }),
+  ];
+}
+
+/** @param {string} key @param {string} reason @param {string} message @param {number} minutes */
+export const event = (key, reason, message, minutes) => ({
+  ...object("Event", `${key}.${reason}.${minutes}`),
+  involvedObject: object("DistributedLock", key).metadata,
+  reason,
+  message,
+  lastTimestamp: minutesAgo(minutes),
+});
+
+/** @param {string} key @param {string} [fault] why the last node does not vote */
+export const nodeSet = (key, fault) => ({
+  ...object("RedisNodeSet", key),
+  status: {
+    quorum: 2,
+    nodes: [0, 1, 2].map((i) => ({
+      name: `redis-${i}`,
+      ...(fault && i === 2 ? { state: "Unreachable", reason: fault } : { state: "Voting" }),
+    })),
+  },
+});
+
+/** @param {number} minutes since its renewal */
+export const operatorLease = (minutes) => ({
+  ...object("Lease", "holdfast-system/holdfast-operator"),
+  spec: { renewTime: minutesAgo(minutes) },
+});
+
+/** @param {number} minutes @returns {Story} */
+export const pausedFor = (minutes) => ({
+  spec: { suspend: true },
+  conditions: [{ type: "Suspended", status: "True", observedGeneration: 1, lastTransitionTime: minutesAgo(minutes) }],
+  report: { reason: "Suspended" },
+});
+
+/** @type {Story} */
+const UNHEALTHY = {
+  spec: { appHealth: { httpGet: { path: "/healthz", port: 8080 } } },
+  report: { reason: "NotHeld", message: "its application is not healthy or does not run, so it does not campaign" },
+};
+
+export const threeLocks = () => [
+  ...lockWithPods("billing/payments", {
+    turns: [
+      ["payments-b9985b96c-sw2jv", 95, 44, "HandedOver"],
+      ["payments-b9985b96c-k4x7d", 44, 27, "Vanished"],
+      ["payments-b9985b96c-dgrdp", 26.8, 12, "Released"],
+      ["payments-b9985b96c-p9nwp", 12],
+    ],
+    pods: ["payments-b9985b96c-sw2jv", "payments-b9985b96c-dgrdp", "payments-b9985b96c-p9nwp"],
+  }),
+  ...lockWithPods("shop/mailer", {
+    ...UNHEALTHY,
+    turns: [
+      ["mailer-595c5465b9-drljf", 200, 31, "Released"],
+      ["mailer-595c5465b9-x2m8q", 31, 9, "Released"],
+    ],
+  }),
+  ...lockWithPods("shop/ledger", {
+    ...pausedFor(17),
+    turns: [["ledger-0", 300, 17, "Suspended"]],
+    pods: ["ledger-0", "ledger-1"],
+  }),
+  nodeSet("holdfast-system/cluster"),
+];
+
+/** 300 locks with 900 pods, and turns over a day. Three of them need a person. */
+export function manyLocks() {
+  const teams = ["ads", "billing", "crm", "data", "identity", "maps", "media", "search", "shop", "travel"];
+  const jobs = ["archiver", "cleaner", "compactor", "exporter", "importer", "indexer", "mailer", "poller", "relay", "scheduler"];
+  let seed = 35;
+  /** @param {number} bound */
+  const random = (bound) => {
+    seed = (seed * 48_271) % 2_147_483_647;
+    return seed % bound;
+  };
+  return Array.from({ length: 300 }, (_, i) => {
+    const name = `${jobs[i % 10]}-${["eu", "us", "asia"][Math.floor(i / 100)]}`;
+    const pods = [0, 1, 2].map(() => `${name}-7c9d6f-${(36 ** 4 + random(35 * 36 ** 4)).toString(36)}`);
+    const isSick = i % 101 === 17;
+    /** @type {ShortTurn[]} */
+    const turns = [];
+    for (let from = 1500; ; ) {
+      const until = from - 120 - random(700);
+      const pod = pods[turns.length % 3];
+      if (until < 120) {
+        turns.push(isSick ? [pod, from, 20 + random(60), "Released"] : [pod, from]);
+        break;
+      }
+      const vanishes = random(9) === 0;
+      turns.push([pod, from, until, vanishes ? "Vanished" : "HandedOver"]);
+      from = until - (vanishes ? 0.2 + random(20) : 0);
+    }
+    return lockWithPods(`${teams[Math.floor(i / 10) % 10]}/${name}`, { ...(isSick ? UNHEALTHY : {}), turns, pods });
+  }).flat();
+}

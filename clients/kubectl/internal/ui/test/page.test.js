@@ -1,0 +1,281 @@
+// The page in Chromium, against a fake API.
+
+/** @import { Json, Screen, Tab } from "./browser.js" */
+import assert from "node:assert/strict";
+import { after, afterEach, before, beforeEach, test } from "node:test";
+import { Browser, eventually } from "./browser.js";
+import { FakeApi } from "./fake-api.js";
+import { event, FIRST_TOKEN, lockWithPods, manyLocks, nodeSet, operatorLease, pausedFor, threeLocks } from "./made-up.js";
+
+/** @type {Browser} */
+let browser;
+/** @type {Tab} */
+let tab;
+/** @type {FakeApi} */
+let api;
+
+before(async () => {
+  browser = await Browser.start();
+  tab = await browser.newTab();
+});
+after(() => browser.close());
+beforeEach(async () => {
+  api = await new FakeApi().start();
+});
+afterEach(() => {
+  api.stop();
+  assert.deepEqual(browser.errors.splice(0), []);
+});
+
+/** @param {Json[]} objects @param {string} choices @param {Screen} [screen] */
+async function open(objects, choices = "", screen = undefined) {
+  api.put(objects);
+  await tab.open(api.url + choices, screen);
+  await tab.shows("#live, #notes", /\w/);
+}
+
+/** @param {string} pod */
+const heldBy = (pod) => lockWithPods("shop/pay", { turns: [[pod, 10]], pods: ["a", "b"] });
+const stretches = () => tab.each(".lane i", "it.className");
+
+test("locks that need a person come first, and each pod says why", async () => {
+  await open(threeLocks());
+
+  await tab.shows(".name", ["shop/mailer", "billing/payments", "shop/ledger"]);
+  await tab.shows(".by", ["nobody", "payments-b9985b96c-p9nwp", "paused"]);
+  await tab.shows("#groups button", ["1 needs you", "1 fine", "1 idle"]);
+  await tab.shows("title", /^\(1\) Locks/);
+  await tab.shows(".needs-you .pods-of-lock td:nth-child(3)", Array(2).fill("its application does not answer GET :8080/healthz"));
+  await tab.shows(".fine .turns td:nth-child(4)", ["still holds", "released", "vanished", "handed over"]);
+  assert.deepEqual(await tab.each(".mark", "it.ariaLabel"), ["needs you", "fine", "idle"]);
+  assert.ok(!api.requests.includes("list events"), "locks with a history need no Events");
+});
+
+test("a new holder shows without a reload, after a red gap of the right size", async () => {
+  await open(heldBy("a"));
+  await tab.shows(".by", ["a"]);
+
+  api.put(
+    lockWithPods("shop/pay", {
+      turns: [
+        ["a", 45, 30, "Vanished"],
+        ["b", 15],
+      ],
+    }),
+  );
+
+  await tab.shows(".by", ["b"]);
+  assert.deepEqual(await stretches(), ["held", "gap", "held"]);
+  const [[share, background]] = await tab.each(
+    ".lane .gap",
+    "[it.offsetWidth / it.parentNode.offsetWidth, getComputedStyle(it).backgroundImage]",
+  );
+  assert.ok(Math.abs(share - 0.25) < 0.01, `a quarter of the hour, not ${share}`);
+  assert.match(background, /rgb\(217, 45, 32\)/);
+  await tab.shows(".turns .bad", ["nobody for 15 min", "vanished"]);
+
+  api.delete(heldBy("a")[0]);
+  await tab.shows("#locks", ["There are no locks."]);
+});
+
+test("a pause is not red, now or later", async () => {
+  await open(lockWithPods("shop/pay", { ...pausedFor(20), turns: [["a", 45, 20, "Suspended"]] }));
+  await tab.shows(".why", /^paused for 2\d min$/);
+  assert.deepEqual(await stretches(), ["held", "paused"]);
+
+  api.put(
+    lockWithPods("shop/pay", {
+      turns: [
+        ["a", 45, 20, "Suspended"],
+        ["a", 5],
+      ],
+    }),
+  );
+
+  await eventually(stretches, ["held", "paused", "held"]);
+  assert.deepEqual(await tab.each("main .bad"), []);
+});
+
+test("each slot has a lane, and a Mutex lock has none", async () => {
+  await open([
+    ...lockWithPods("shop/orders", { spec: { mode: "Mutex" }, pods: ["c"] }),
+    ...lockWithPods("shop/workers", {
+      spec: { holders: 3 },
+      turns: [
+        ["a", 9, undefined, undefined, { slot: 0 }],
+        ["b", 8, undefined, undefined, { slot: 2 }],
+      ],
+    }),
+  ]);
+
+  await tab.shows(".by", ["(keys)", "2 of 3 slots"]);
+  await tab.shows(".lane", ["a", "b"]);
+  await tab.shows("code", ["kubectl holdfast keys orders -n shop"]);
+});
+
+test("with an older operator, Events give the past", async () => {
+  const objects = heldBy("b");
+  objects[0].status.history = undefined;
+  await open([
+    ...objects,
+    event("shop/pay", "Acquired", "a holds with fencing token 7", 40),
+    event("shop/pay", "Released", "a no longer holds the lock", 20),
+  ]);
+
+  await eventually(stretches, ["held", "gap", "held"]);
+});
+
+test("hostile texts stay text, and the policy refuses HTML", async () => {
+  const hostile = `<img src=x onerror="document.title='owned'">"'$(id)&amp;`;
+  const objects = lockWithPods(`shop/${hostile.replaceAll(" ", "")}`, {
+    turns: [
+      ["a", 50, 40, hostile, { message: hostile }],
+      [hostile, 30],
+    ],
+    conditions: [{ type: "Ready", status: "False", message: hostile }],
+    pods: ["a", hostile],
+  });
+  objects[1].spec.nodeName = hostile;
+  await open([...objects, nodeSet("holdfast-system/cluster", hostile)], `#q=${encodeURIComponent("<img")}`);
+
+  await tab.shows(".why, .by", [hostile, hostile]);
+  await tab.shows(".turns td:nth-child(4)", ["still holds", `${hostile}: ${hostile}`]);
+  await tab.shows("section p.bad", [`redis-2 is Unreachable: ${hostile}`]);
+  assert.deepEqual(await tab.each("main img, [onerror], td button"), []);
+  await assert.rejects(tab.evaluate("document.body.innerHTML = '<b>'"), /TrustedHTML/);
+  browser.errors.length = 0;
+});
+
+test("300 locks show, follow a change, and can be narrowed down", async () => {
+  const objects = manyLocks();
+  await open(objects, "#last=day");
+  await tab.shows("#groups button", ["3 need you", "297 fine", "0 idle"]);
+  assert.equal((await tab.each("summary", "1")).length, 300);
+  assert.equal(api.watches.size, 2);
+
+  api.put(
+    lockWithPods("travel/scheduler-us", { conditions: [{ type: "Ready", status: "False", message: "1 of 3 nodes vote" }] }),
+  );
+  await tab.shows("#groups .bad", ["4 need you"]);
+  await tab.click("#groups .bad");
+  await tab.shows(".name", ["billing/poller-eu", "billing/relay-us", "billing/scheduler-asia", "travel/scheduler-us"]);
+});
+
+test("a person who may read one namespace sees all of it, and no complaint", async () => {
+  api.allows = (_, namespace) => namespace === "shop";
+  await open(threeLocks());
+  await tab.shows("#notes", ["You may not list the locks of all namespaces. Enter one namespace above."]);
+
+  await tab.click("#namespace");
+  await tab.press(..."shop", "Enter");
+
+  await tab.shows(".name", ["mailer", "ledger"]);
+  await eventually(() => api.requests.filter((request) => request === "list redisnodesets").length, 2);
+  await tab.shows("#notes, #live", ["live", ""]);
+  assert.equal(await tab.evaluate("location.hash"), "#ns=shop");
+
+  await tab.evaluate("location.hash = 'ns=../x'");
+  await tab.shows("#notes", /"..\/x" is no name of a namespace/);
+});
+
+test("without the right to list pods, holders still show", async () => {
+  api.allows = (kind) => kind !== "pods";
+  await open(heldBy("a"));
+
+  await tab.shows("#notes", /You may not list pods here/);
+  await tab.shows(".fine .by", ["a"]);
+});
+
+test("a watch that ends is resumed, and after 410 the page lists again", async () => {
+  const lists = () => api.requests.filter((request) => request === "list distributedlocks").length;
+  await open(heldBy("a"));
+  await eventually(() => api.watches.size, 2);
+  api.put(heldBy("b"));
+  await tab.shows(".by", ["b"]);
+
+  api.endWatches();
+  api.put(heldBy("a"));
+  await tab.shows(".by", ["a"]);
+  assert.ok(api.requests.includes("watch distributedlocks 4"), `${api.requests}`);
+  assert.equal(lists(), 1);
+
+  api.endWatches({ type: "ERROR", object: { kind: "Status", code: 410, message: "too old resource version" } });
+  api.put(heldBy("b"));
+  await tab.shows(".by", ["b"]);
+  assert.equal(lists(), 2);
+  await tab.shows("#notes", [""]);
+});
+
+test("the page says when its picture is old, and uses the server's clock", async () => {
+  api.skew = 3 * 3_600_000;
+  await open([...heldBy("a"), operatorLease(0)]);
+  await tab.shows(".for", ["3 h"]);
+  await tab.shows("#notes", /The operator has been away since/);
+
+  api.stop();
+
+  await tab.shows(".old #live", ["not live"]);
+  await tab.shows("#notes", /does not answer. If it has ended, start it again/);
+});
+
+test("a hidden tab has no watches, and catches up when it shows again", async () => {
+  await open(heldBy("a"));
+  await eventually(() => api.watches.size, 2);
+
+  const other = await browser.newTab();
+  try {
+    await eventually(() => api.watches.size, 0);
+    api.put(heldBy("b"));
+  } finally {
+    await other.call("Page.close");
+    await tab.call("Page.bringToFront");
+  }
+
+  await tab.shows(".by", ["b"]);
+  await eventually(() => api.watches.size, 2);
+});
+
+test("the keyboard reaches everything, and the focus survives a change", async () => {
+  await browser.call("Browser.grantPermissions", { permissions: ["clipboardReadWrite", "clipboardSanitizedWrite"] });
+  await open([...threeLocks(), ...heldBy("a")]);
+  await tab.shows(".name", ["shop/mailer", "billing/payments", "shop/pay", "shop/ledger"]);
+
+  await tab.press("j", "j", "j", "j", "k", "Enter", "t", "Tab");
+  await tab.shows("[open] .name, .scale [aria-pressed=true]", ["day", "shop/pay"]);
+  api.put(lockWithPods("shop/pay", { turns: [["a", 10]], conditions: [{ type: "Ready", status: "False" }] }));
+  await tab.shows(".name", ["shop/mailer", "shop/pay", "billing/payments", "shop/ledger"]);
+  await tab.press("Enter");
+  await tab.shows("button:focus", ["Copied"]);
+  assert.equal(
+    await tab.evaluate("navigator.clipboard.readText()"),
+    `kubectl -n shop annotate --overwrite pod a resign.holdfast.dev/pay="${FIRST_TOKEN} b"`,
+  );
+
+  await tab.press("/", ..."ledger-1");
+  await tab.shows(".name", ["shop/ledger"]);
+  assert.equal(await tab.evaluate("location.hash"), "#q=ledger-1&last=day&open=shop/pay");
+  await tab.press("Escape");
+  await eventually(async () => (await tab.each(".name")).length, 4);
+});
+
+test("nothing is wider than a phone, in the dark theme too", async () => {
+  const long = "x".repeat(63);
+  const objects = lockWithPods(`${long}/${long}`, {
+    turns: [[long, 5]],
+    conditions: [{ type: "Ready", status: "False", message: long + long }],
+  });
+  await open([...threeLocks(), ...objects], `#open=billing/payments,shop/mailer,${long}/${long}`, {
+    width: 390,
+    height: 3000,
+    dark: true,
+  });
+  await tab.shows(".votes", ["■■■", "■■■", "■■■"]);
+
+  const beyond = await tab.each(
+    "header *, summary > *, td, section p, footer *",
+    "it.getBoundingClientRect().right > 380 && it.outerHTML",
+  );
+  assert.deepEqual(beyond.filter(Boolean), []);
+  assert.deepEqual(await tab.each("html", "it.scrollWidth"), [390]);
+  assert.deepEqual(await tab.each("body", "getComputedStyle(it).backgroundColor"), ["rgb(15, 18, 23)"]);
+});

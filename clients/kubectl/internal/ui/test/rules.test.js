@@ -1,0 +1,127 @@
+// The plugin's rules pass the same examples.
+
+/** @import { Json } from "./browser.js" */
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { test } from "node:test";
+import { readChoices, SCALES, writeChoices } from "../page/choices.js";
+import { lanes } from "../page/lanes.js";
+import { assess } from "../page/lock-rules.js";
+import { turns } from "../page/turns.js";
+import { millisOf, span } from "../page/words.js";
+import { lockWithPods, minutesAgo, pausedFor } from "./made-up.js";
+
+const examples = JSON.parse(readFileSync(new URL("../../../testdata/examples.json", import.meta.url), "utf8"));
+
+/** In the examples, a field that is empty or false is absent. @param {unknown} value */
+const compact = (value) => JSON.parse(JSON.stringify(value, (_, field) => (field === "" || field === false ? undefined : field)));
+
+/** @param {number} seed @returns {(bound: number) => number} */
+function seeded(seed) {
+  let state = seed * 7919;
+  return (bound) => {
+    state = (state * 48_271) % 2_147_483_647;
+    return state % bound;
+  };
+}
+
+test("spans are those of the examples", () => {
+  assert.ok(examples.spans.length > 0);
+  for (const { seconds, text } of examples.spans) assert.equal(span(seconds * 1000), text);
+});
+
+test("locks and pods have the states and sentences of the examples", () => {
+  assert.ok(examples.locks.length > 0);
+  for (const { name, want, ...situation } of examples.locks) {
+    assert.deepEqual({ name, ...compact(assess(situation, Date.parse(examples.now))) }, { name, ...want });
+  }
+});
+
+test("turns are those of the examples, in any order of the Events", () => {
+  assert.ok(examples.turns.length > 0);
+  for (const { name, lock, events = [], want } of examples.turns) {
+    for (let seed = 1; seed <= 20; seed++) {
+      const random = seeded(seed);
+      /** @type {Json[]} */
+      const shuffled = [];
+      for (const event of events) shuffled.splice(random(shuffled.length + 1), 0, event);
+      assert.deepEqual({ name, seed, turns: compact(turns(lock, shuffled)) }, { name, seed, turns: want });
+    }
+  }
+});
+
+test("durations are read as Go writes them", () => {
+  assert.deepEqual(["1h2m3s", "1.5s", "250ms", "0s", undefined].map(millisOf), [3_723_000, 1500, 250, 0, 0]);
+});
+
+/** @param {Json[]} objects */
+function lanesOf([lock, ...pods]) {
+  const now = Date.parse(minutesAgo(0));
+  return lanes({ lock, pods, podsUnknown: false, assessment: assess({ lock, pods }, now), turns: turns(lock, []) }, now);
+}
+
+/** @param {Json[]} objects */
+const kinds = (objects) => lanesOf(objects).map((lane) => lane.map(({ kind }) => kind).join(" "));
+
+test("the time between the runs of a Job is no fault, unless a holder vanished", () => {
+  const objects = lockWithPods("a/b", {
+    turns: [
+      ["x", 50, 45, "Released"],
+      ["y", 30, 25, "Vanished"],
+      ["z", 5],
+    ],
+  });
+  assert.deepEqual(kinds(objects), ["held gap held gap held"]);
+  objects[3].metadata.ownerReferences = [{ kind: "Job" }];
+  assert.deepEqual(kinds(objects), ["held unused held gap held"]);
+});
+
+test("a lock is vacant until now in the way that its state says", () => {
+  assert.deepEqual(kinds(lockWithPods("a/b")), ["unused"]);
+  assert.deepEqual(kinds(lockWithPods("a/b", { pods: ["x"] })), ["gap"]);
+  assert.deepEqual(kinds(lockWithPods("a/b", { ...pausedFor(5), turns: [["x", 50, 45, "Released"]] })), ["held paused"]);
+  assert.deepEqual(kinds(lockWithPods("a/b", { turns: [["x", 50, 45, "Suspended"]] })), ["held paused gap"]);
+  assert.deepEqual(
+    kinds(
+      lockWithPods("a/b", {
+        turns: [
+          ["x", 50, 45, "Released", { slot: 1 }],
+          ["y", 40],
+        ],
+      }),
+    ),
+    ["held", "held"],
+  );
+});
+
+test("stretches never overlap, and every time of two seconds without a holder has one", () => {
+  for (let seed = 1; seed <= 300; seed++) {
+    const random = seeded(seed);
+    let at = 2000;
+    /** @type {import("./made-up.js").ShortTurn[]} */
+    const past = Array.from({ length: 1 + random(19) }, () => {
+      const from = at - random(4) / 60;
+      at = from - random(60);
+      return [`pod-${random(3)}`, from, at, ["Released", "Vanished", "Suspended"][random(3)]];
+    });
+    const [lane] = lanesOf(lockWithPods("a/b", { turns: past }));
+    assert.equal(lane.at(-1)?.until, Date.parse(minutesAgo(0)), `seed ${seed}`);
+    for (let i = 1; i < lane.length; i++) assert.ok([0, 1000].includes(lane[i].from - lane[i - 1].until), `seed ${seed}`);
+  }
+});
+
+test("the address keeps any choices", () => {
+  for (let seed = 1; seed <= 300; seed++) {
+    const random = seeded(seed);
+    const text = () =>
+      Array.from({ length: random(8) }, () => ["a", " ", "&", "#", "=", "%2F", "+", "/", ",", "ü"][random(10)]).join("");
+    const choices = {
+      namespace: text(),
+      filter: text(),
+      only: undefined,
+      scale: SCALES[random(4)],
+      open: new Set(["a/b", "c/d"].slice(random(3))),
+    };
+    assert.deepEqual(readChoices(writeChoices(choices)), choices, `seed ${seed}`);
+  }
+});
