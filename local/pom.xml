@@ -76,6 +76,13 @@
   </dependencies>
 
   <build>
+    <resources>
+      <!-- The page of "kubectl holdfast ui". -->
+      <resource>
+        <targetPath>dev/holdfast/local/page</targetPath>
+        <directory>../clients/kubectl/internal/ui/page</directory>
+      </resource>
+    </resources>
     <plugins>
       <!-- The launcher uses these copies, so it starts without Maven and offline. -->
       <plugin>

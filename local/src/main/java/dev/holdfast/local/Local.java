@@ -7,6 +7,7 @@ import dev.holdfast.local.LocalFailure.Usage;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -46,16 +47,23 @@ final class Local {
     }
 
     /** Shows the cluster, and returns when a signal has closed it. */
-    void run() throws LocalFailure {
-        announce();
-        cluster.programs().forEach(this::restartWhenItEnds);
-        while (!cluster.isClosed()) {
-            table.show(rows());
-            Program.pause(BETWEEN_LOOKS);
+    void run(int portOfPage) throws LocalFailure {
+        var objects = new LocalObjects(cluster, Instant.now());
+        try (var page = new PageServer(portOfPage, objects.locks(), objects.pods(), objects::nodeSets)) {
+            announce(page.url());
+            cluster.programs().forEach(this::restartWhenItEnds);
+            while (!cluster.isClosed()) {
+                var rows = rows();
+                objects.saw(rows, Instant.now());
+                table.show(rows);
+                Program.pause(BETWEEN_LOOKS);
+            }
+        } catch (IOException e) {
+            throw new LocalFailure("cannot listen on any port of 127.0.0.1 for the page: " + e.getMessage());
         }
     }
 
-    private void announce() {
+    private void announce(String page) {
         for (var lock : cluster.resources().locks()) {
             screen.line("  lock " + lock.name() + ", leaseDuration "
                     + DurationText.format(lock.spec().leaseDuration()));
@@ -69,6 +77,7 @@ final class Local {
         for (var node : cluster.nodes()) {
             screen.line("  " + node.program().name() + "  " + node.address());
         }
+        screen.line("  see the locks at " + page);
         screen.line("  logs in " + cluster.logs() + "; Ctrl-C stops everything");
         screen.line("");
     }

@@ -6,6 +6,8 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.holdfast.contract.LockFile;
 import dev.holdfast.contract.SidecarVariables;
 import dev.holdfast.local.DeclaredResources.DeclaredNodeSet;
+import dev.holdfast.redlock.NodeStatus;
+import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
 import dev.holdfast.redlock.redis.NodeSet.Security;
 import dev.holdfast.redlock.redis.NodeSetAdmin;
@@ -36,6 +38,7 @@ final class LocalCluster implements AutoCloseable {
     private final List<RedisServer> nodes = new CopyOnWriteArrayList<>();
     private final List<Pod> pods = new CopyOnWriteArrayList<>();
     private final Map<DeclaredNodeSet, LockFile.Nodes> voters = new HashMap<>();
+    private final Map<DeclaredNodeSet, NodeSet> admitted = new HashMap<>();
     private volatile boolean closed;
 
     /** One sidecar, as a pod would run it. Probes and metrics have their own port. */
@@ -87,6 +90,15 @@ final class LocalCluster implements AutoCloseable {
         return options.listen();
     }
 
+    int sizeOf(DeclaredNodeSet set) {
+        return options.nodes().orElse(set.spec().nodes());
+    }
+
+    /** Asks each node of a set whether it votes. */
+    List<NodeStatus> inspect(DeclaredNodeSet set) {
+        return NodeSetAdmin.inspect(requireNonNull(admitted.get(set)));
+    }
+
     Stream<Program> programs() {
         return Stream.concat(
                 nodes.stream().map(RedisServer::program), pods.stream().map(Pod::program));
@@ -104,7 +116,7 @@ final class LocalCluster implements AutoCloseable {
         for (var set : resources.nodeSets()) {
             var prefix = resources.nodeSets().size() == 1 ? "redis-" : "redis-" + set.name() + "-";
             var servers = new ArrayList<RedisServer>();
-            for (int slot = 0; slot < options.nodes().orElse(set.spec().nodes()); slot++) {
+            for (int slot = 0; slot < sizeOf(set); slot++) {
                 var server = RedisServer.of(processes, redis, prefix + slot, ports.free());
                 server.program().start();
                 servers.add(server);
@@ -121,15 +133,16 @@ final class LocalCluster implements AutoCloseable {
      * Admits the nodes, with the code that the operator uses. This is safe, because the nodes are new and no sidecar
      * knows them yet.
      */
-    private static LockFile.Nodes admit(DeclaredNodeSet set, List<RedisServer> servers) throws LocalFailure {
+    private LockFile.Nodes admit(DeclaredNodeSet set, List<RedisServer> servers) throws LocalFailure {
         var uid = UUID.randomUUID().toString();
         var longest = set.spec().maxLeaseDuration();
         var endpoints = servers.stream()
                 .map(server -> new Endpoint("127.0.0.1", server.port()))
                 .toList();
+        var nodeSet = NodeSet.managed(set.name(), uid, endpoints, longest, false, Security.none());
         try {
-            NodeSetAdmin.create(dev.holdfast.redlock.redis.NodeSet.managed(
-                    set.name(), uid, endpoints, longest, false, Security.none()));
+            NodeSetAdmin.create(nodeSet);
+            admitted.put(set, nodeSet);
         } catch (UnusableNodeException e) {
             throw new LocalFailure("the Redis nodes cannot form a set: " + e.getMessage());
         }

@@ -46,7 +46,7 @@ public final class LocalMain {
                 start(cluster, redis.version());
                 switch (options.command()) {
                     case DEMO -> new Demo(screen, cluster).run();
-                    case LOCAL -> new Local(screen, cluster).run();
+                    case LOCAL -> new Local(screen, cluster).run(options.portOfPage());
                 }
             } catch (LocalFailure e) {
                 // After a signal, every step fails, so the user needs no message.

@@ -59,6 +59,11 @@ record Options(
         return port.orElseThrow() + PORTS_BETWEEN_PODS * pod;
     }
 
+    /** The last of the ports of pod 0, which its sidecar does not use. */
+    int portOfPage() {
+        return portOf(1) - 1;
+    }
+
     /** @param redisServer the server from the environment, which an option overrides */
     static Options parse(List<String> arguments, @Nullable String redisServer) throws Usage {
         var name = arguments.isEmpty() ? "" : arguments.getFirst();

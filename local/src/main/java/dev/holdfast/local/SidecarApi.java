@@ -27,7 +27,9 @@ record SidecarApi(int port) {
             @Nullable Long fencingToken,
             Duration validFor,
             @Nullable String holder,
-            int nodesReachable) {
+            int nodesReachable,
+            @Nullable Integer slot,
+            boolean handingOver) {
 
         private static LockAnswer of(JsonNode json) {
             var token = json.path("fencingToken");
@@ -39,7 +41,9 @@ record SidecarApi(int port) {
                     token.isIntegralNumber() ? Long.valueOf(token.asLong()) : null,
                     Duration.ofMillis(json.path("validForMs").asLong()),
                     holder.isTextual() ? holder.asText() : null,
-                    json.path("quorum").path("reachable").asInt());
+                    json.path("quorum").path("reachable").asInt(),
+                    json.has("slot") ? Integer.valueOf(json.path("slot").asInt()) : null,
+                    json.path("handingOver").asBoolean());
         }
     }
 

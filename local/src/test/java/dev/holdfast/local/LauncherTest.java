@@ -123,8 +123,8 @@ class LauncherTest {
                 .filter(line -> line.startsWith("n"))
                 .toList();
 
-        // Three Redis nodes, the API of the sidecar, and its port for probes and metrics.
-        assertThat(listeners).hasSize(5).allMatch(address -> address.startsWith("n127.0.0.1:"));
+        // Three Redis nodes, the API of the sidecar, its port for probes and metrics, and the page.
+        assertThat(listeners).hasSize(6).allMatch(address -> address.startsWith("n127.0.0.1:"));
         local.destroy();
         assertThat(local.waitFor(15, TimeUnit.SECONDS)).isTrue();
     }
@@ -182,8 +182,9 @@ class LauncherTest {
     }
 
     @Test
-    void restartsADeadProcess() throws Exception {
-        var local = launcher.launch("local", "--port", ports(), "--pods", "1");
+    void restartsADeadProcessAndShowsThatOnThePage() throws Exception {
+        int port = Launcher.freePorts();
+        var local = launcher.launch("local", "--port", Integer.toString(port), "--pods", "1");
         await().atMost(START).until(() -> launcher.output().contains("state=Leading"));
 
         local.descendants()
@@ -192,8 +193,35 @@ class LauncherTest {
 
         await().atMost(START).until(() -> launcher.output().contains("pod-0 ended (signal 9)"));
         await().atMost(START).until(() -> launcher.output().split("state=Leading", -1).length == 3);
-        local.destroy();
-        assertThat(local.waitFor(15, TimeUnit.SECONDS)).isTrue();
+
+        for (var program : List.of("chromium", "node")) {
+            assumeTrue(Executables.find(program).isPresent(), "install " + program);
+        }
+        var address = launcher.output().replaceFirst("(?s).*see the locks at (\\S+).*", "$1");
+        var shown = directory.resolve("page");
+        var browser = new ProcessBuilder("node", "../clients/kubectl/internal/ui/test/look.js", address)
+                .redirectErrorStream(true)
+                .redirectOutput(shown.toFile())
+                .start();
+        try {
+            awaitTexts(
+                    shown, "default/payments", "1 fine", "vanished", "3 of 3 nodes vote, 2 needed", "Acquired 2 times");
+
+            new SidecarApi(port).resign("payments", START);
+
+            awaitTexts(shown, "Acquired 3 times");
+            local.destroy();
+            assertThat(local.waitFor(15, TimeUnit.SECONDS)).isTrue();
+            awaitTexts(shown, "This picture is old");
+        } finally {
+            browser.getOutputStream().close();
+            browser.waitFor();
+        }
+    }
+
+    private static void awaitTexts(Path file, String... texts) {
+        await().atMost(START)
+                .untilAsserted(() -> assertThat(Files.readString(file)).contains(texts));
     }
 
     @ParameterizedTest

@@ -44,7 +44,7 @@ class LiveTableTest {
         return new TableRow(
                 pod,
                 "payments",
-                new LockAnswer("payments", "Leading", true, token, Duration.ofMillis(validFor), pod, 3));
+                new LockAnswer("payments", "Leading", true, token, Duration.ofMillis(validFor), pod, 3, null, false));
     }
 
     private Screen screen(boolean terminal, int columns) {
