@@ -21,6 +21,7 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/steer"
 	"holdfast.dev/kubectl-holdfast/internal/survey"
 	"holdfast.dev/kubectl-holdfast/internal/text"
+	"holdfast.dev/kubectl-holdfast/internal/ui"
 	"holdfast.dev/kubectl-holdfast/internal/upgrade"
 )
 
@@ -49,6 +50,7 @@ func commands() []command {
 		&steer.Resume{Clock: clock},
 		&keys.List{Clock: clock},
 		&keys.One{Clock: clock},
+		&ui.Command{},
 		&upgrade.Command{},
 	}
 }

@@ -1,0 +1,154 @@
+package ui
+
+import (
+	"crypto/subtle"
+	"embed"
+	"encoding/json"
+	"io"
+	"net/http"
+	"net/url"
+	"path"
+	"regexp"
+	"strings"
+
+	"holdfast.dev/kubectl-holdfast/internal/cluster"
+)
+
+//go:embed page
+var page embed.FS
+
+const (
+	holdfastAPI      = "apis/holdfast.dev/v1alpha1"
+	namespacePattern = `[a-z0-9]([-a-z0-9]*[a-z0-9])?`
+	inNamespace      = `(namespaces/` + namespacePattern + `/)?`
+)
+
+// A list is one that the page reads. The server sets its selector, so no request gets other objects.
+type list struct {
+	path            *regexp.Regexp
+	selector, value string
+}
+
+var lists = []list{
+	{path: regexp.MustCompile(`^/` + regexp.QuoteMeta(holdfastAPI) + `/` + inNamespace + `(distributedlocks|redisnodesets)$`)},
+	{regexp.MustCompile(`^/api/v1/` + inNamespace + `pods$`), "labelSelector", cluster.InjectLabel + "=true"},
+	{regexp.MustCompile(`^/api/v1/` + inNamespace + `events$`), "fieldSelector", "involvedObject.kind=DistributedLock"},
+	{regexp.MustCompile(`^/apis/coordination\.k8s\.io/v1/leases$`), "fieldSelector", "metadata.name=holdfast-operator"},
+}
+
+// acceptedPaths is for kubectl, which splits it at commas.
+func acceptedPaths() string {
+	var patterns []string
+	for _, list := range lists {
+		patterns = append(patterns, list.path.String())
+	}
+	return strings.Join(patterns, ",")
+}
+
+var (
+	isLocalHost = regexp.MustCompile(`(?i)^(localhost|127\.0\.0\.1)(:\d+)?$`).MatchString
+	// The package mime asks the system, and some installations of Windows call a script text/plain.
+	contentTypes = map[string]string{".html": "text/html", ".css": "text/css", ".js": "text/javascript", ".svg": "image/svg+xml"}
+)
+
+// server answers the browser.
+type server struct {
+	// prefix begins each path. It is a secret, because all users of a computer reach its ports.
+	prefix string
+	proxy  http.RoundTripper
+}
+
+func (s server) ServeHTTP(out http.ResponseWriter, request *http.Request) {
+	out.Header().Set("Cache-Control", "no-store")
+	out.Header().Set("X-Content-Type-Options", "nosniff")
+	// The page has the rest of its policy in itself. This part works only as a header.
+	out.Header().Set("Content-Security-Policy", "frame-ancestors 'none'")
+	// Paths are compared as they were sent. So none with an escape, a dot segment or a double slash matches.
+	sent, _, _ := strings.Cut(request.RequestURI, "?")
+	switch {
+	case !isLocalHost(request.Host):
+		// A foreign page can make its own name lead to this computer.
+		refuse(out, http.StatusForbidden, "open the page with the name 127.0.0.1 or localhost")
+	case request.Method != http.MethodGet || request.Header.Get("Upgrade") != "":
+		refuse(out, http.StatusForbidden, "the page only reads")
+	case len(sent) < len(s.prefix) || subtle.ConstantTimeCompare([]byte(sent[:len(s.prefix)]), []byte(s.prefix)) != 1:
+		refuse(out, http.StatusNotFound, "open the whole address that kubectl holdfast ui has printed; it is new at each start")
+	default:
+		s.serve(out, request, sent[len(s.prefix)-1:])
+	}
+}
+
+func (s server) serve(out http.ResponseWriter, request *http.Request, wanted string) {
+	for _, list := range lists {
+		if list.path.MatchString(wanted) {
+			s.pass(out, request, wanted+"?"+list.query(request.URL.Query()))
+			return
+		}
+	}
+	if wanted == "/" {
+		wanted = "/index.html"
+	}
+	content, err := page.ReadFile("page" + wanted)
+	if err != nil {
+		refuse(out, http.StatusForbidden, "this address serves only the page, and the lists that it shows")
+		return
+	}
+	out.Header().Set("Content-Type", contentTypes[path.Ext(wanted)]+"; charset=utf-8")
+	out.Write(content)
+}
+
+func (l list) query(asked url.Values) string {
+	query := url.Values{}
+	for _, name := range []string{"watch", "resourceVersion", "allowWatchBookmarks", "timeoutSeconds"} {
+		if asked.Has(name) {
+			query.Set(name, asked.Get(name))
+		}
+	}
+	if l.selector != "" {
+		query.Set(l.selector, l.value)
+	}
+	return query.Encode()
+}
+
+// pass makes a new request, so no header of the browser reaches the API server. Impersonate-User would be one.
+func (s server) pass(out http.ResponseWriter, asked *http.Request, target string) {
+	request, err := http.NewRequestWithContext(asked.Context(), http.MethodGet, "http://localhost"+target, nil)
+	if err != nil {
+		refuse(out, http.StatusBadRequest, err.Error())
+		return
+	}
+	request.Header.Set("Accept", "application/json")
+	answer, err := s.proxy.RoundTrip(request)
+	if err != nil {
+		refuse(out, http.StatusBadGateway, "kubectl proxy does not answer: "+err.Error())
+		return
+	}
+	defer answer.Body.Close()
+	out.Header().Set("Content-Type", "application/json")
+	// The page takes its time from this header.
+	if date := answer.Header.Get("Date"); date != "" {
+		out.Header().Set("Date", date)
+	}
+	out.WriteHeader(answer.StatusCode)
+	stream := flushing{out}
+	// A watch may have nothing to say for minutes, and the page waits for its headers.
+	stream.Write(nil)
+	io.Copy(stream, answer.Body)
+}
+
+type flushing struct{ out http.ResponseWriter }
+
+func (f flushing) Write(part []byte) (int, error) {
+	written, err := f.out.Write(part)
+	if err != nil {
+		return written, err
+	}
+	return written, http.NewResponseController(f.out).Flush()
+}
+
+// refuse answers as the API server does, so the page shows the message.
+func refuse(out http.ResponseWriter, code int, message string) {
+	out.Header().Set("Content-Type", "application/json")
+	out.WriteHeader(code)
+	json.NewEncoder(out).Encode(map[string]any{"kind": "Status", "code": code, "message": message})
+}
