@@ -129,6 +129,10 @@ final class LocalObjects {
         condition(conditions, "NodeSetReady", quorum, quorum ? "QuorumAvailable" : "NoQuorum", votes);
         condition(conditions, "Held", held, held ? "Held" : "NotHeld", held ? "" : "no pod holds the lock")
                 .put("lastTransitionTime", lastRelease(log).toString());
+        if (lock.spec().suspends()) {
+            // The sidecars have had this setting since their start, so none has campaigned.
+            condition(conditions, "Suspended", !held, "Suspended", "");
+        }
         return object;
     }
 
@@ -190,6 +194,8 @@ final class LocalObjects {
             var message =
                     "no quorum: " + answer.nodesReachable() + " of " + nodes + " nodes, " + (nodes / 2 + 1) + " needed";
             condition(conditions, type, false, ConditionReasons.NO_QUORUM, message);
+        } else if (lock.spec().suspends()) {
+            condition(conditions, type, false, ConditionReasons.SUSPENDED, "the lock is suspended");
         } else if (isUnhealthy(lock, now)) {
             var message = "its application is not healthy or does not run, so it does not campaign; no pod holds it";
             condition(conditions, type, false, ConditionReasons.NOT_HELD, message);
