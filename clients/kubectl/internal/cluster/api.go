@@ -74,7 +74,7 @@ func (a API) Kubelets() (map[string]string, error) {
 // Reread returns the present state of a pod, or ErrGone.
 func (a API) Reread(pod Pod) (Pod, error) {
 	var now Pod
-	err := a.Client.Run(nil, &now, "get", "--raw="+a.path(pod))
+	err := a.Client.Run(nil, &now, "get", "--raw="+path(pod))
 	if err == nil && now.Metadata.UID != pod.Metadata.UID {
 		return Pod{}, ErrGone
 	}
@@ -151,7 +151,7 @@ func (a API) Create(namespace string, manifest Object, dryRun bool) (Pod, error)
 func (a API) Delete(pod Pod) error {
 	unchanged := Object{"uid": pod.Metadata.UID, "resourceVersion": pod.Metadata.ResourceVersion}
 	options := Object{"apiVersion": "v1", "kind": "DeleteOptions", "preconditions": unchanged}
-	return classify(a.Client.Run(options, nil, "delete", "--raw="+a.path(pod), "--filename=-"))
+	return classify(a.Client.Run(options, nil, "delete", "--raw="+path(pod), "--filename=-"))
 }
 
 // DeleteByName deletes a pod if it exists, and does not wait for its end.
@@ -159,8 +159,8 @@ func (a API) DeleteByName(namespace, name string) error {
 	return a.Client.Run(nil, nil, "delete", "pod", name, "--namespace="+namespace, "--ignore-not-found", "--wait=false")
 }
 
-func (a API) path(pod Pod) string {
-	return a.Client.ServerPath() + "/api/v1/namespaces/" + pod.Metadata.Namespace + "/pods/" + pod.Metadata.Name
+func path(pod Pod) string {
+	return "/api/v1/namespaces/" + pod.Metadata.Namespace + "/pods/" + pod.Metadata.Name
 }
 
 func dryRunOption(dryRun bool) string {

@@ -8,10 +8,8 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"net/url"
 	"os/exec"
 	"strings"
-	"sync"
 	"time"
 )
 
@@ -28,9 +26,6 @@ type Client struct {
 	AllNamespaces bool
 
 	passed []string
-
-	serverPathOnce sync.Once
-	serverPath     string
 }
 
 // Declare adds the options that select a cluster, a user and namespaces.
@@ -93,33 +88,6 @@ func (c *Client) Run(input, result any, arguments ...string) error {
 		return fmt.Errorf("the answer of kubectl %s cannot be read: %w", arguments[0], err)
 	}
 	return nil
-}
-
-// ServerPath returns the path in the server's address, behind which some platforms have a cluster. It is usually empty.
-// The option --raw of kubectl leaves it out.
-func (c *Client) ServerPath() string {
-	c.serverPathOnce.Do(func() {
-		if address, err := url.Parse(c.server()); err == nil && address.Host != "" {
-			c.serverPath = strings.TrimSuffix(address.Path, "/")
-		}
-	})
-	return c.serverPath
-}
-
-func (c *Client) server() (server string) {
-	for _, option := range c.passed {
-		if value, isServer := strings.CutPrefix(option, "--server="); isServer {
-			server = value
-		}
-	}
-	var config struct {
-		Clusters []struct{ Cluster struct{ Server string } }
-	}
-	// This fails without a kubeconfig, as in a pod. There the address has no path.
-	if server == "" && c.Run(nil, &config, "config", "view", "--minify", "--output=json") == nil && len(config.Clusters) == 1 {
-		return config.Clusters[0].Cluster.Server
-	}
-	return server
 }
 
 // HasReason reports whether the API server refused a call for this reason, such as NotFound or Conflict.
