@@ -212,16 +212,6 @@
   </build>
 
   <profiles>
-    <!-- As in the operator's module: these tests mostly wait. -->
-    <profile>
-      <id>two-processes</id>
-      <activation>
-        <jdk>[25,)</jdk>
-      </activation>
-      <properties>
-        <forkCount>2</forkCount>
-      </properties>
-    </profile>
     <profile>
       <id>images</id>
       <build>
