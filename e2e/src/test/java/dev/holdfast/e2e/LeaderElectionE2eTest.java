@@ -20,6 +20,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer.OrderAnnotation;
 import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestInstance.Lifecycle;
@@ -304,6 +305,7 @@ class LeaderElectionE2eTest {
 
     @Test
     @Order(9)
+    @Tag("nightly")
     void holderKeepsTheLockWhileNodesAreReplaced() {
         payments.awaitAllNodesVoting();
         Observation before = payments.holder();
