@@ -9,6 +9,7 @@ import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse.BodyHandlers;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 
@@ -28,9 +29,24 @@ final class Pods implements AutoCloseable {
 
     Pods() throws Exception {
         sidecars = List.of(sidecar("pod-a"), sidecar("pod-b"));
+        for (SidecarProcess sidecar : sidecars) {
+            awaitNodes(sidecar);
+        }
         clients = sidecars.stream()
                 .map(sidecar -> Holdfast.connect(URI.create(sidecar.base())))
                 .toList();
+    }
+
+    /** ShedLock asks only once, and a sidecar that still loads its classes may be too slow for this short lease. */
+    private static void awaitNodes(SidecarProcess sidecar) throws Exception {
+        Instant deadline = Instant.now().plus(Duration.ofMinutes(1));
+        while (sidecar.state().isEmpty()
+                || sidecar.ask("/v1/locks/orders/keys/any").statusCode() != 200) {
+            if (Instant.now().isAfter(deadline)) {
+                throw new AssertionError("the sidecar does not reach its nodes:\n" + sidecar.log());
+            }
+            Thread.sleep(50);
+        }
     }
 
     private SidecarProcess sidecar(String pod) throws IOException {
