@@ -260,7 +260,7 @@ data:
           "id": 3,
           "type": "stat",
           "title": "Locks without holder",
-          "description": "Locks of mode Leader that no pod holds, although pods campaign. This is normal for some seconds after a crash.",
+          "description": "Locks of mode Leader that no pod holds, although pods campaign. This is normal for some seconds after a crash. Paused locks do not count.",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -307,7 +307,7 @@ data:
                 "type": "prometheus",
                 "uid": "${datasource}"
               },
-              "expr": "count(sum by (namespace, lock) (holdfast_lock_held{namespace=~\"$namespace\", lock=~\"$lock\"}) == 0) or vector(0)",
+              "expr": "count(sum by (namespace, lock) (holdfast_lock_held{namespace=~\"$namespace\", lock=~\"$lock\"}) == 0 unless on (namespace, lock) holdfast_lock_suspended{namespace=~\"$namespace\", lock=~\"$lock\"} == 1) or vector(0)",
               "legendFormat": "",
               "format": "time_series",
               "instant": true
