@@ -2,6 +2,7 @@ package dev.holdfast.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
@@ -29,13 +30,14 @@ class GapsE2eTest {
 
     @Test
     void workGoesOnAfterABadReleaseADeafApplicationAndAKilledSidecar() {
-        List<Outcome> outcomes = new Campaign(site)
-                .run(List.of(
-                        Incidents.MISSING_IMAGE.within(Figure.GAP.atMost(HALF_A_LEASE)),
-                        Incidents.DEAF.within(Figure.BEYOND.atMost(HALF_A_LEASE)),
-                        Incidents.SIDECAR_KILLED.within(Figure.GAP.atMost(HALF_A_LEASE))));
+        Campaign campaign = new Campaign(site);
+        List<Outcome> outcomes = new ArrayList<>(campaign.run(List.of(
+                Incidents.MISSING_IMAGE.within(Figure.GAP.atMost(HALF_A_LEASE)),
+                Incidents.DEAF.within(Figure.BEYOND.atMost(HALF_A_LEASE)))));
+        // Alone, because a sidecar requests little CPU. On two cores, other new pods would starve its start.
+        outcomes.addAll(campaign.run(List.of(Incidents.SIDECAR_KILLED.within(Figure.GAP.atMost(HALF_A_LEASE)))));
 
-        CampaignReport report = new CampaignReport("Three events at once, with " + site.describe());
+        CampaignReport report = new CampaignReport("Three events, with " + site.describe());
         report.add(outcomes);
         System.out.println(report.table());
         assertThat(outcomes).flatMap(Outcome::complaints).isEmpty();
