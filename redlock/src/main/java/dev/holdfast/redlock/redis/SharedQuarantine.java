@@ -32,6 +32,7 @@ public final class SharedQuarantine implements AutoCloseable {
     private static final long PAUSE = Duration.ofSeconds(1).toNanos();
 
     private final NodeSet nodes;
+    private final SharedNodes shared;
     private final Environment environment = new SystemEnvironment();
     private final List<Server> servers;
     private final Map<String, Redlock> engines = new HashMap<>();
@@ -42,6 +43,7 @@ public final class SharedQuarantine implements AutoCloseable {
     /** @param nodes with the operator's credentials. All sets on them use their {@code maxLease} and {@code durable} */
     public SharedQuarantine(NodeSet nodes) {
         this.nodes = nodes;
+        this.shared = new SharedNodes(nodes);
         this.servers =
                 IntStream.range(0, nodes.nodes().size()).mapToObj(Server::new).toList();
     }
@@ -65,20 +67,8 @@ public final class SharedQuarantine implements AutoCloseable {
         return !watching;
     }
 
-    private NodeSet set(String uid) {
-        return new NodeSet(
-                nodes.name(),
-                uid,
-                nodes.nodes(),
-                nodes.maxLease(),
-                nodes.durable(),
-                false,
-                nodes.security(),
-                nodes.external());
-    }
-
     private Redlock open(String uid) {
-        NodeSet set = set(uid);
+        NodeSet set = shared.set(uid);
         if (set.external()) { // Looks at external nodes need connections of their own.
             return set.open("operator", environment, RedlockObserver.NONE).start();
         }
@@ -177,7 +167,7 @@ public final class SharedQuarantine implements AutoCloseable {
         private NodeConnection connect() {
             NodeConnection open = connection;
             if (open == null) {
-                Handshake handshake = new Handshake(set(nodes.uid()), node);
+                Handshake handshake = new Handshake(shared.set(nodes.uid()), node);
                 open = handshake.open();
                 connection = open;
                 handshake.status(open);
