@@ -153,8 +153,8 @@ public final class LockBar {
     }
 
     private Survey survey(NodeSet set, List<Outcome<Seen>> outcomes) {
-        // An external server also needs the others to record it. That takes many connections, so it is asked only for
-        // the first proof.
+        // An external server votes only if the others record it. That check opens many connections, so it runs only
+        // before the first proof.
         List<NodeStatus> external = set.external()
                         && !wasBarred
                         && watched.stream().filter(Map::isEmpty).count() > outcomes.size() / 2
