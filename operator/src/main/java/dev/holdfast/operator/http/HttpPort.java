@@ -167,7 +167,7 @@ public final class HttpPort {
             if (!connection.isIdle()) {
                 warn("a request took too long");
             }
-            if (connection.isReceiving()) {
+            if (connection.isReceiving() && !connection.wasAheadWithin(allowed.dividedBy(2), now)) {
                 connection.close(408, "send the whole request within " + allowed.toMillis() + " ms");
             } else {
                 connection.close(503, "too many requests wait; try again");

@@ -3,6 +3,7 @@ package dev.holdfast.operator.http;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.ChannelOption;
 import io.netty.channel.ChannelOutboundBuffer;
 import io.netty.channel.FixedRecvByteBufAllocator;
@@ -16,8 +17,10 @@ import io.vertx.core.http.HttpServerRequest;
 import io.vertx.core.http.impl.http1.VertxHttpRequestDecoder;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalLong;
 import javax.net.ssl.SSLEngine;
 import org.jspecify.annotations.Nullable;
 
@@ -51,6 +54,9 @@ final class PortConnection extends VertxHttpRequestDecoder {
     /** When the handshake, the request, the wait, the answer or the pause began. */
     private long since = System.nanoTime();
 
+    /** When a read last filled its buffer, so that more was probably waiting. */
+    private OptionalLong filledAt = OptionalLong.empty();
+
     private boolean inHandshake;
     private boolean inRequest;
     private boolean takesRequests = true;
@@ -81,6 +87,7 @@ final class PortConnection extends VertxHttpRequestDecoder {
         channel.config().setOption(ChannelOption.SO_SNDBUF, KERNEL_SENDS);
         channel.pipeline().replace(VertxHttpRequestDecoder.class, "httpDecoder", connection);
         tls.ifPresent(connection::shakeHands);
+        channel.pipeline().addFirst(connection.new FullReads());
         return connection;
     }
 
@@ -107,6 +114,11 @@ final class PortConnection extends VertxHttpRequestDecoder {
     /** Whether a handshake or a request has begun, and is not complete. */
     boolean isReceiving() {
         return inHandshake || inRequest;
+    }
+
+    /** Whether the caller has lately sent faster than this process reads. Then the caller is not the slow one. */
+    boolean wasAheadWithin(Duration time, long now) {
+        return filledAt.isPresent() && now - filledAt.getAsLong() < time.toNanos();
     }
 
     boolean isWorkedOn() {
@@ -223,5 +235,15 @@ final class PortConnection extends VertxHttpRequestDecoder {
             unanswered.end();
         }
         super.channelInactive(context);
+    }
+
+    private final class FullReads extends ChannelInboundHandlerAdapter {
+        @Override
+        public void channelRead(ChannelHandlerContext context, Object read) {
+            if (read instanceof ByteBuf bytes && bytes.readableBytes() == READ) {
+                filledAt = OptionalLong.of(System.nanoTime());
+            }
+            context.fireChannelRead(read);
+        }
     }
 }

@@ -15,7 +15,9 @@ import dev.holdfast.operator.http.HttpPort.Limits;
 import dev.holdfast.operator.webhook.AdmissionHandler.Lookup;
 import io.fabric8.kubernetes.api.model.HasMetadata;
 import io.vertx.core.Vertx;
+import java.io.IOException;
 import java.net.Socket;
+import java.net.SocketTimeoutException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -125,6 +127,35 @@ class WebhookLimitsTest {
             case "headers" -> pod.secure(POST);
             default -> pod.secure(unfinished(1000));
         };
+    }
+
+    /** A busy operator reads a large review too slowly. It must not tell that caller to send faster. */
+    @Test
+    void callerWhoseBytesKeepComingIsToldToTryAgain() throws Exception {
+        listen(512, BYTES, Duration.ofSeconds(2));
+        Socket fast = apiServer.secure(POST + "Content-Length: 3000000\r\n\r\n");
+
+        await().pollInterval(Duration.ofMillis(100)).until(() -> {
+            boolean isAnswered = hasAnswer(fast);
+            if (!isAnswered) {
+                send(fast, " ".repeat(64 << 10));
+            }
+            return isAnswered;
+        });
+
+        assertThat(answer(fast)).contains("503").contains("try again");
+    }
+
+    /** Reads the first byte of the answer, if it has come. */
+    private static boolean hasAnswer(Socket socket) throws IOException {
+        socket.setSoTimeout(1);
+        try {
+            return socket.getInputStream().read() >= 0;
+        } catch (SocketTimeoutException _) {
+            return false;
+        } finally {
+            socket.setSoTimeout(30_000);
+        }
     }
 
     @Test
