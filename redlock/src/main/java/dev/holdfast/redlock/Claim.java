@@ -17,9 +17,6 @@ import org.jspecify.annotations.Nullable;
  */
 final class Claim {
 
-    /** Long enough for a successor's round trip, and short if it has vanished. Never longer than a lease. */
-    private static final long RESERVE_MILLIS = 300;
-
     final Lock lock;
     final int slot;
 
@@ -249,7 +246,7 @@ final class Claim {
         }
 
         private void ask(int node) {
-            long reserve = successor.isEmpty() ? 0 : Math.min(RESERVE_MILLIS, timing.leaseMillis());
+            long reserve = successor.isEmpty() ? 0 : Math.min(claims.reserveMillis, timing.leaseMillis());
             Request release = keptMillis > 0
                     ? new Request.Keep(name, id, keptUntil, keptMillis)
                     : new Request.Release(

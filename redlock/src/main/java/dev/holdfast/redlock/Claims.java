@@ -18,8 +18,17 @@ final class Claims {
      */
     private static final int MOST_REPEATED = 1000;
 
+    /** Long enough for a successor's round trip, and short if it has vanished. */
+    private static final long RESERVE_MILLIS = 300;
+
+    /** The same for a successor in another region. */
+    private static final long RESERVE_MILLIS_ACROSS_CLUSTERS = 1000;
+
     /** This process's name, as others see it. */
     final String holder;
+
+    /** For how long a release reserves the lock for a successor, unless the lease is shorter. */
+    final long reserveMillis;
 
     private final Engine engine;
     private final String process;
@@ -41,9 +50,10 @@ final class Claims {
 
     private boolean draining;
 
-    Claims(Engine engine, String holder) {
+    Claims(Engine engine, String holder, boolean isAcrossClusters) {
         this.engine = engine;
         this.holder = holder;
+        this.reserveMillis = isAcrossClusters ? RESERVE_MILLIS_ACROSS_CLUSTERS : RESERVE_MILLIS;
         this.releasesToRepeat = new int[engine.nodes()];
         byte[] bits = new byte[16];
         engine.environment.random().nextBytes(bits);

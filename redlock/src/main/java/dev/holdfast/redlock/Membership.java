@@ -43,10 +43,10 @@ final class Membership {
     private final Engine engine;
     private final SafetyRules rules;
     private final Servers servers;
-    private final List<String> clusters;
     private final IntConsumer lookAgain;
     private final long longest;
     private final List<Place> places;
+    private List<String> clusters;
     private @Nullable Agreement agreement;
 
     /**
@@ -63,6 +63,14 @@ final class Membership {
         this.places = Stream.generate(() -> new Place(engine.now()))
                 .limit(engine.nodes())
                 .toList();
+    }
+
+    /** The word of a cluster that was not asked before must also last for the whole quarantine. */
+    void shareWith(List<String> now) {
+        if (!now.equals(clusters)) {
+            clusters = now;
+            agreement = null;
+        }
     }
 
     /**

@@ -99,6 +99,11 @@ final class Quarantine {
 
     // Everything below runs in tasks of the engine.
 
+    /** See {@link Redlock#shareWith}. */
+    void shareWith(List<String> clusters) {
+        membership.ifPresent(members -> members.shareWith(clusters));
+    }
+
     private void notifyObservers() {
         List<NodeStatus> now = status;
         List<Consumer<List<NodeStatus>>> all = List.copyOf(observers);

@@ -7,6 +7,7 @@ import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
@@ -25,8 +26,12 @@ import java.util.regex.Pattern;
  */
 public final class Redlock implements AutoCloseable {
 
-    private static final Pattern HOLDER = Pattern.compile("[\\x21-\\x7e&&[^@]]{1,253}");
+    /** Room for the name of a pod, a dot, and the name of its cluster. */
+    private static final Pattern HOLDER = Pattern.compile("[\\x21-\\x7e&&[^@]]{1,317}");
 
+    private static final Pattern CLUSTER = Pattern.compile("[a-z0-9][-a-z0-9]{0,62}");
+
+    private final Optional<String> cluster;
     private final Engine engine;
     private final Claims claims;
     private final Contenders contenders;
@@ -49,6 +54,33 @@ public final class Redlock implements AutoCloseable {
         this(nodes, holder, longestLease, environment, observer, SafetyRules.ALL, Membership.ONE_CLUSTER);
     }
 
+    /**
+     * An engine on external nodes that several clusters share. Its name on the nodes is {@code <holder>.<cluster>}. A
+     * successor named {@code .<cluster>} is the first waiter of that cluster.
+     *
+     * @param clusters names without dots and commas, beginning with that of this process. A new set starts only when each
+     *     of them has reached the same servers
+     * @throws IllegalArgumentException also if there is no cluster
+     */
+    public static Redlock across(
+            List<String> clusters,
+            List<LockNode> nodes,
+            String holder,
+            Duration longestLease,
+            Environment environment,
+            RedlockObserver observer) {
+        String name = holder + '.' + checked(clusters).getFirst();
+        return new Redlock(nodes, name, longestLease, environment, observer, SafetyRules.ALL, clusters);
+    }
+
+    private static List<String> checked(List<String> clusters) {
+        if (clusters.isEmpty() || !clusters.stream().allMatch(CLUSTER.asMatchPredicate())) {
+            throw new IllegalArgumentException("clusters " + clusters
+                    + ": name at least one, each with up to 63 lower-case letters, digits and '-'");
+        }
+        return List.copyOf(clusters);
+    }
+
     /** @param clusters those that share external nodes, beginning with that of this process */
     Redlock(
             List<LockNode> nodes,
@@ -63,11 +95,12 @@ public final class Redlock implements AutoCloseable {
         }
         if (!HOLDER.matcher(holder).matches()) {
             throw new IllegalArgumentException(
-                    "holder name \"" + holder + "\": use 1 to 253 printable ASCII characters without spaces and @");
+                    "holder name \"" + holder + "\": use 1 to 317 printable ASCII characters without spaces and @");
         }
         LeaseTiming.of(longestLease, environment.drift());
         this.engine = new Engine(nodes, longestLease, environment, rules, observer::answered);
-        this.claims = new Claims(engine, holder);
+        this.cluster = clusters.equals(Membership.ONE_CLUSTER) ? Optional.empty() : Optional.of(clusters.getFirst());
+        this.claims = new Claims(engine, holder, cluster.isPresent());
         this.contenders = new Contenders(engine, claims, observer);
         this.quarantine = new Quarantine(engine, clusters, contenders::poll);
         engine.onDoubt(quarantine::recheck);
@@ -291,6 +324,25 @@ public final class Redlock implements AutoCloseable {
     /** This process's name, as others see it. */
     public String holder() {
         return claims.holder;
+    }
+
+    /** The cluster of this process; empty unless it was opened {@link #across} clusters. */
+    public Optional<String> cluster() {
+        return cluster;
+    }
+
+    /**
+     * Changes the clusters that share the nodes. A set that is about to start begins its quarantine again.
+     *
+     * @throws IllegalArgumentException unless the first one is this process's {@link #cluster}
+     */
+    public void shareWith(List<String> clusters) {
+        List<String> all = checked(clusters);
+        if (!cluster.equals(Optional.of(all.getFirst()))) {
+            throw new IllegalArgumentException(
+                    "this process cannot move to cluster " + all.getFirst() + "; restart it");
+        }
+        engine.run(() -> quarantine.shareWith(all));
     }
 
     /** Wall time, for people. */

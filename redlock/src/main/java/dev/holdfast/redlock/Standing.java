@@ -39,6 +39,11 @@ public enum Standing {
         return place(wallMicros) - LEVEL / 2;
     }
 
+    /** Whether the waiter at this place of a queue is neither failing nor leaving. Both numbers are in microseconds. */
+    public static boolean couldWork(long place, long wallMicros) {
+        return place < FAILING.front(wallMicros);
+    }
+
     /** In nanoseconds. How long it leaves a free lock to those ahead of it, who may be gone. */
     long headStart() {
         return level * HEAD_START.toNanos();

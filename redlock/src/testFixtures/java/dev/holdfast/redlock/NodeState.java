@@ -320,12 +320,14 @@ final class NodeState {
 
     private String newestPlace(String lock, String name, long now) {
         Waiters queue = queues.get(lock);
+        boolean isCluster = name.startsWith(".");
         return queue == null || queue.expiresAt <= now
                 ? ""
-                : queue.staysUntil.descendingKeySet().stream()
-                        .filter(waiter -> waiter.endsWith("@" + name))
-                        .findFirst()
-                        .orElse("");
+                : (isCluster ? queue.staysUntil.keySet() : queue.staysUntil.descendingKeySet())
+                        .stream()
+                                .filter(waiter -> waiter.endsWith(isCluster ? name : "@" + name))
+                                .findFirst()
+                                .orElse("");
     }
 
     private void leaveQueue(String lock, String waiter) {

@@ -278,7 +278,7 @@ public final class Election implements AutoCloseable {
 
     /**
      * Hands the lock over to one process, if this process leads with this token. Another process may take the lock if
-     * the successor does not wait for it, or does not take it within 300 ms.
+     * the successor does not wait for it, or does not take it within 300 ms. Across clusters, it has a second.
      */
     public void handOver(long token, String successor) {
         ask(led -> {
@@ -288,6 +288,16 @@ public final class Election implements AutoCloseable {
             }
             return leads;
         });
+    }
+
+    /** Reads the holder from all nodes, once. See {@link Redlock#inspect}. */
+    public CompletableFuture<Redlock.Inspection> inspect() {
+        return redlock.inspect(lock, 0);
+    }
+
+    /** See {@link Redlock#cluster}. */
+    public Optional<String> cluster() {
+        return redlock.cluster();
     }
 
     /** Runs a question about the present term on the election's thread. False if that thread does not run. */

@@ -19,6 +19,9 @@ final class BarScript {
 
     static final String LIFT = "lift";
 
+    /** Begins the key with the clusters that pause a lock. */
+    static final String PAUSING = "pausing:";
+
     private static final byte[] TEXT = Scripts.resource("bar.lua");
 
     private final NodeSet set;
@@ -66,18 +69,18 @@ final class BarScript {
     View call(String successor, IntFunction<String> steps) {
         CommandArguments command = new CommandArguments(Command.EVAL)
                 .add(TEXT)
-                .add(2 + 2 * Lock.MOST_HOLDERS)
+                .add(3 + 2 * Lock.MOST_HOLDERS)
                 .add(set.key("node"))
                 .add(set.key("max"));
         for (int slot = 0; slot < Lock.MOST_HOLDERS; slot++) {
             String name = slot == 0 ? lock : lock + '#' + slot;
             command.add(set.key("lock:" + name)).add(set.key("wait:" + name));
         }
-        command.add(marker).add(successor);
+        command.add(set.key(PAUSING + lock)).add(marker).add(successor);
         for (int slot = 0; slot < Lock.MOST_HOLDERS; slot++) {
             command.add(steps.apply(slot));
         }
-        List<?> answer = (List<?>) connection.call(command);
+        List<?> answer = (List<?>) connection.call(command.add(String.join(",", set.clusters())));
         Map<Integer, OpenSlot> open = new HashMap<>();
         for (Object each : (List<?>) answer.get(2)) {
             List<?> slot = (List<?>) each;

@@ -202,7 +202,8 @@ public final class LockBar {
     }
 
     /**
-     * Lifts the bar of a lock, and wakes its waiters. Changes nothing on a node without a bar.
+     * Lifts the bar of a lock, and wakes its waiters. Changes nothing on a node without a bar. If clusters share the
+     * set, the bar stays until each cluster that has set it has lifted it.
      *
      * @return whether all nodes have confirmed it
      */

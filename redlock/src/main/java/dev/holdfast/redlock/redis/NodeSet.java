@@ -28,6 +28,7 @@ import java.util.stream.Stream;
  *     servers record each other, and a process counts only those that it reaches over new connections too. A set
  *     starts, and recovers from the loss of most memories, only while all nodes answer, and after twice
  *     {@code maxLease}. See {@link #managed} for when it may be false
+ * @param clusters see {@link #sharedBy}; empty if one cluster uses the set
  */
 public record NodeSet(
         String name,
@@ -37,19 +38,37 @@ public record NodeSet(
         boolean durable,
         boolean functions,
         Security security,
-        boolean external) {
+        boolean external,
+        List<String> clusters) {
 
     private static final Duration MAX_LEASE = Duration.ofMinutes(1);
     private static final Pattern UID = Pattern.compile("[A-Za-z0-9._-]{1,253}");
 
     public NodeSet {
         nodes = List.copyOf(nodes);
+        clusters = List.copyOf(clusters);
         if (!UID.matcher(uid).matches()) {
             throw new IllegalArgumentException("node set uid \"" + uid + "\": use letters, digits, '.', '_' and '-'");
         }
         if (external && functions) {
             throw new IllegalArgumentException("external nodes run scripts, not functions");
         }
+        if (!external && !clusters.isEmpty()) {
+            throw new IllegalArgumentException("clusters can share only external nodes");
+        }
+    }
+
+    /** A set that one cluster uses. */
+    public NodeSet(
+            String name,
+            String uid,
+            List<Endpoint> nodes,
+            Duration maxLease,
+            boolean durable,
+            boolean functions,
+            Security security,
+            boolean external) {
+        this(name, uid, nodes, maxLease, durable, functions, security, external, List.of());
     }
 
     /** An external set, unless it calls functions. */
@@ -92,6 +111,16 @@ public record NodeSet(
     }
 
     /**
+     * This set, as several clusters share it. Each must use the same uid. See {@link Redlock#across}.
+     *
+     * @param all beginning with the cluster of this process
+     * @throws IllegalArgumentException if the set is not external
+     */
+    public NodeSet sharedBy(List<String> all) {
+        return new NodeSet(name, uid, nodes, maxLease, durable, functions, security, external, all);
+    }
+
+    /**
      * Opens the set. Returns at once, and connects in the background.
      *
      * @param holder this process's name, as others see it; without spaces and @
@@ -102,7 +131,9 @@ public record NodeSet(
 
     /** Opens the set with another environment and an observer. Call {@link Redlock#start} on the result. */
     public Redlock open(String holder, Environment environment, RedlockObserver observer) {
-        return new Redlock(connect(environment), holder, maxLease, environment, observer);
+        return clusters.isEmpty()
+                ? new Redlock(connect(environment), holder, maxLease, environment, observer)
+                : Redlock.across(clusters, connect(environment), holder, maxLease, environment, observer);
     }
 
     List<LockNode> connect(Environment environment) {

@@ -61,7 +61,8 @@ public final class SharedNodes {
                 nodes.durable(),
                 false,
                 nodes.security(),
-                nodes.external());
+                nodes.external(),
+                nodes.clusters());
     }
 
     /** The result of a call on one node. */
@@ -235,7 +236,7 @@ public final class SharedNodes {
         return "holdfast:{" + uid + "}:" + rest;
     }
 
-    private static CommandArguments command(Command command, String... arguments) {
+    static CommandArguments command(Command command, String... arguments) {
         CommandArguments all = new CommandArguments(command);
         List.of(arguments).forEach(all::add);
         return all;

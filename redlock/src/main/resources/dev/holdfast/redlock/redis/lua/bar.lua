@@ -1,6 +1,7 @@
 -- Bars the slots of a lock, or lifts their bars. Also works on a node that does not vote yet.
--- KEYS: node, max, then for each slot its lock and its waiters
--- ARGV: the start of the marker if the node votes, a successor's name or '', then a step for each slot
+-- KEYS: node, max, then for each slot its lock and its waiters, then the clusters that pause the lock
+-- ARGV: the start of the marker if the node votes, a successor's name or '', then a step for each slot, then the clusters
+-- that share the nodes, beginning with the caller's, or ''
 -- Steps: bar; spare, which leaves a missing entry; lift; an attempt to displace; a displaced record that has expired
 -- Answers 1 if the node votes, the greatest number, and for each slot that is not simply barred its state, record and number.
 -- A bar is a kept entry that must be watched for ten years. It has the displaced record, or -, in the place of the owner.
@@ -11,6 +12,19 @@ local max=match(found[2] or '','^%d+$') or '0000000000000000'
 local votes=string.sub(found[1] or '',1,#ARGV[1])==ARGV[1]
 local greatest=votes and match(found[1],' (%d+) %d+ %d$') or '0'
 local slots={}
+
+-- Each cluster enters and removes only its own name. The bars stay until no cluster of the list pauses the lock.
+local clusters=table.remove(ARGV)
+if clusters~='' then
+  local own,pausing=match(clusters,'^[^,]+'),{}
+  if ARGV[3]~='lift' then pausing[1]=own end
+  for name in string.gmatch(found[#KEYS] or '','[^,]+') do
+    if name~=own and string.find(clusters..',',','..name..',',1,true) then pausing[#pausing+1]=name end
+  end
+  if #pausing==0 then call('DEL',KEYS[#KEYS]) else call('SET',KEYS[#KEYS],table.concat(pausing,',')) end
+  if ARGV[3]=='lift' and #pausing>0 then return {votes and 1 or 0,greatest,slots} end
+end
+
 for slot=0,#ARGV-3 do
   local step,lock,waiters,entry=ARGV[slot+3],KEYS[2*slot+3],KEYS[2*slot+4],found[2*slot+3]
   local number,att,seq,ttl,dirty,owner=match(entry and #entry<=1000 and entry or '','^(%d+) (%S+) (%d+) (%d+) (%d) (%S+)$')

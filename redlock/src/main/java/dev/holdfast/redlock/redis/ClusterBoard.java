@@ -1,0 +1,195 @@
+package dev.holdfast.redlock.redis;
+
+import static dev.holdfast.redlock.redis.SharedNodes.command;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import dev.holdfast.redlock.redis.LockCensus.Stored;
+import dev.holdfast.redlock.redis.SharedNodes.Outcome;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import redis.clients.jedis.CommandArguments;
+import redis.clients.jedis.Protocol.Command;
+
+/**
+ * Lets the operators of all clusters of a shared set read each other's {@link ClusterReport}, and the state of their
+ * locks. Calls block for round trips. Only one thread at a time may call.
+ *
+ * <p>A report also claims its cluster's name. A copy of a cluster has the same name, but another identity. It finds the
+ * report of the original and writes none, however old that is, until a person says that it replaces the original.
+ */
+public final class ClusterBoard {
+
+    private static final int SERVER_ID = 12;
+
+    private final String identity;
+
+    // From the last exchange.
+    private List<String> servers = List.of();
+    private boolean mayClaim;
+
+    /** @param identity of this cluster; letters, digits and '-' */
+    public ClusterBoard(String identity) {
+        this.identity = identity;
+    }
+
+    /** Whose the name of this cluster is. */
+    public sealed interface Name {
+
+        /** A quorum of nodes has this cluster's report. */
+        record Own() implements Name {}
+
+        /** Another cluster reports under this name. */
+        record Taken(String identity) implements Name {}
+
+        /** Too few nodes have answered, or they have no report yet. */
+        record Open() implements Name {}
+    }
+
+    /**
+     * What the nodes have shown.
+     *
+     * @param servers for each place; empty if it did not answer
+     * @param reports the newest one of each cluster that has any
+     * @param locks by name; empty unless a quorum of nodes has answered
+     */
+    public record Reading(
+            Name name,
+            List<Optional<Reached>> servers,
+            Map<String, ClusterReport> reports,
+            Map<String, LockCensus> locks) {}
+
+    /** A server process. Its id is as in {@link ClusterReport#servers}. */
+    public record Reached(String id, Duration uptime) {}
+
+    private record Answer(Reached server, Map<String, ClusterReport> reports, Map<String, Stored> locks) {}
+
+    /**
+     * Writes this cluster's report, and reads those of the others. The first call only reads.
+     *
+     * @param set {@linkplain NodeSet#sharedBy shared} by some clusters
+     * @param notes see {@link ClusterReport#notes}
+     * @param locks the names of the locks to read
+     * @param replaces the identity whose name this cluster takes over; empty for none
+     */
+    public Reading exchange(NodeSet set, Map<String, String> notes, Set<String> locks, String replaces) {
+        ClusterReport report = new ClusterReport(identity, set.maxLease(), servers, notes, Duration.ZERO);
+        boolean claims = mayClaim;
+        List<Optional<Answer>> outcomes = new SharedNodes(set)
+                .onEach((_, connection) -> exchange(set, connection, report, claims, locks)).stream()
+                        .map(outcome -> outcome instanceof Outcome.Done<Answer>(var answer)
+                                ? Optional.of(answer)
+                                : Optional.<Answer>empty())
+                        .toList();
+        List<Answer> answers = outcomes.stream().flatMap(Optional::stream).toList();
+        int quorum = outcomes.size() / 2 + 1;
+        servers = outcomes.stream()
+                .map(outcome -> outcome.map(answer -> answer.server.id).orElse(ClusterReport.NO_SERVER))
+                .toList();
+        List<String> claimants = answers.stream()
+                .flatMap(answer ->
+                        Stream.ofNullable(answer.reports.get(set.clusters().getFirst())))
+                .map(ClusterReport::identity)
+                .filter(claimant -> claimant.equals(identity) || !claimant.equals(replaces))
+                .toList();
+        // All claimants find the same one: that with the most nodes, and then the least text.
+        String winner = claimants.stream()
+                .min(Comparator.<String>comparingInt(claimant -> -Collections.frequency(claimants, claimant))
+                        .thenComparing(Comparator.naturalOrder()))
+                .orElse(identity);
+        mayClaim = answers.size() >= quorum && winner.equals(identity);
+        Name name = Collections.frequency(claimants, identity) >= quorum
+                ? new Name.Own()
+                : answers.size() < quorum || mayClaim ? new Name.Open() : new Name.Taken(winner);
+        return new Reading(
+                name,
+                outcomes.stream().map(outcome -> outcome.map(Answer::server)).toList(),
+                newest(answers),
+                answers.size() < quorum ? Map.of() : census(locks, answers, quorum));
+    }
+
+    private Answer exchange(
+            NodeSet set, NodeConnection connection, ClusterReport report, boolean claims, Set<String> locks) {
+        Map<String, String> info = Handshake.parse(connection.info());
+        Reached server = new Reached(
+                info.getOrDefault("run_id", "").substring(0, SERVER_ID),
+                Duration.ofSeconds(Long.parseLong(info.getOrDefault("uptime_in_seconds", "0"))));
+        List<?> time = (List<?>) connection.call(new CommandArguments(Command.TIME));
+        long now = Long.parseLong(Replies.text(time, 0)) * 1000 + Long.parseLong(Replies.text(time, 1)) / 1000;
+        set.clusters().forEach(cluster -> connection.write(command(Command.GET, set.key("cluster:" + cluster))));
+        List<Object> texts = replies(connection, set.clusters().size());
+        Map<String, ClusterReport> reports = new HashMap<>();
+        for (int i = 0; i < texts.size(); i++) {
+            String cluster = set.clusters().get(i);
+            ClusterReport.parse(text(texts, i), now).ifPresent(found -> reports.put(cluster, found));
+        }
+        String own = set.clusters().getFirst();
+        boolean isOwn = reports.containsKey(own) && reports.get(own).identity().equals(identity);
+        if (!report.servers().isEmpty() && (claims || isOwn)) {
+            connection.call(command(Command.SET, set.key("cluster:" + own), report.text(now)));
+            reports.put(own, report);
+        }
+        return new Answer(server, reports, read(set, connection, List.copyOf(locks), now));
+    }
+
+    private static Map<String, Stored> read(NodeSet set, NodeConnection connection, List<String> locks, long now) {
+        for (String lock : locks) {
+            connection.write(command(Command.MGET, set.key("lock:" + lock), set.key(BarScript.PAUSING + lock)));
+            connection.write(command(Command.ZRANGE, set.key("wait:" + lock), Long.toString(now), "+inf", "BYSCORE"));
+        }
+        List<Object> replies = replies(connection, 2 * locks.size());
+        Map<String, Stored> stored = new HashMap<>();
+        for (int i = 0; i < locks.size(); i++) {
+            List<?> texts = (List<?>) replies.get(2 * i);
+            List<String> queue = ((List<?>) replies.get(2 * i + 1))
+                    .stream().map(waiter -> new String((byte[]) waiter, UTF_8)).toList();
+            Set<String> pausing = Stream.of(text(texts, 1).split(",", -1))
+                    .filter(cluster -> !cluster.isEmpty())
+                    .collect(Collectors.toUnmodifiableSet());
+            stored.put(locks.get(i), new Stored(text(texts, 0), queue, pausing, now));
+        }
+        return stored;
+    }
+
+    private static Map<String, ClusterReport> newest(List<Answer> answers) {
+        return answers.stream()
+                .flatMap(answer -> answer.reports.entrySet().stream())
+                .collect(Collectors.toUnmodifiableMap(
+                        Map.Entry::getKey,
+                        Map.Entry::getValue,
+                        (one, other) -> one.age().compareTo(other.age()) <= 0 ? one : other));
+    }
+
+    private static Map<String, LockCensus> census(Set<String> locks, List<Answer> answers, int quorum) {
+        return locks.stream()
+                .collect(Collectors.toUnmodifiableMap(
+                        Function.identity(),
+                        lock -> LockCensus.of(
+                                answers.stream()
+                                        .flatMap(answer -> Stream.ofNullable(answer.locks.get(lock)))
+                                        .toList(),
+                                quorum)));
+    }
+
+    private static List<Object> replies(NodeConnection connection, int count) {
+        List<Object> replies = connection.getMany(count);
+        for (Object reply : replies) {
+            if (reply instanceof RuntimeException refused) {
+                throw refused;
+            }
+        }
+        return replies;
+    }
+
+    private static String text(List<?> replies, int index) {
+        return replies.get(index) instanceof byte[] bytes ? new String(bytes, UTF_8) : "";
+    }
+}

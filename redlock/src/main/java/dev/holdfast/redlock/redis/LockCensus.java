@@ -1,0 +1,91 @@
+package dev.holdfast.redlock.redis;
+
+import dev.holdfast.redlock.Acquisition.Holder;
+import dev.holdfast.redlock.Standing;
+import java.time.Duration;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * Who takes part in a lock with one holder, as the nodes show it at one moment. It is for people, and no lease depends on
+ * it.
+ *
+ * @param lease the one that a quorum shows. Its holder may have vanished
+ * @param waiters the names of the processes that could take the lock over
+ * @param pausing the clusters whose bar a quorum has
+ * @param bars for each node that has a bar, the clusters that have set it
+ */
+public record LockCensus(Optional<ShownLease> lease, Set<String> waiters, Set<String> pausing, Set<Set<String>> bars) {
+
+    private static final Pattern HELD = Pattern.compile(
+            "(?<number>\\d{16}) (?<attempt>[^~ @]+@(?<holder>\\S{1,317})) (?<operation>\\d{1,18}) (?<lease>\\d{1,9}) .*");
+    private static final Pattern WAITER = Pattern.compile("(?<place>\\d{16})\\.[^@]+@(?<name>\\S{1,317})");
+
+    /**
+     * A lease on the nodes.
+     *
+     * @param holder each later lease has a greater token than this one
+     * @param operation rises with each renewal
+     */
+    public record ShownLease(Holder holder, long operation, Duration length) {}
+
+    /** What one node has stored of a lock. Its texts are empty if it has none. */
+    record Stored(String entry, List<String> queue, Set<String> pausing, long nodeMillis) {}
+
+    static LockCensus of(List<Stored> nodes, int quorum) {
+        return new LockCensus(
+                lease(nodes, quorum),
+                nodes.stream().flatMap(LockCensus::waiters).collect(Collectors.toUnmodifiableSet()),
+                nodes.stream()
+                        .flatMap(node -> node.pausing.stream())
+                        .filter(cluster -> nodes.stream()
+                                        .filter(node -> node.pausing.contains(cluster))
+                                        .count()
+                                >= quorum)
+                        .collect(Collectors.toUnmodifiableSet()),
+                nodes.stream()
+                        .map(Stored::pausing)
+                        .filter(clusters -> !clusters.isEmpty())
+                        .collect(Collectors.toUnmodifiableSet()));
+    }
+
+    private static Optional<ShownLease> lease(List<Stored> nodes, int quorum) {
+        return nodes.stream()
+                .map(node -> HELD.matcher(node.entry))
+                .filter(Matcher::matches)
+                .collect(Collectors.groupingBy(entry -> entry.group("attempt")))
+                .values()
+                .stream()
+                .filter(entries -> entries.size() >= quorum)
+                .findAny()
+                .map(entries -> new ShownLease(
+                        // The greatest number that a quorum has reached, because each later acquisition meets that
+                        // quorum.
+                        new Holder(
+                                entries.getFirst().group("holder"),
+                                greatestFirst(entries, "number").get(quorum - 1)),
+                        greatestFirst(entries, "operation").getFirst(),
+                        Duration.ofMillis(greatestFirst(entries, "lease").getFirst())));
+    }
+
+    private static List<Long> greatestFirst(List<Matcher> entries, String field) {
+        return entries.stream()
+                .map(entry -> Long.valueOf(entry.group(field)))
+                .sorted(Comparator.reverseOrder())
+                .toList();
+    }
+
+    private static Stream<String> waiters(Stored node) {
+        return node.queue.stream()
+                .map(WAITER::matcher)
+                .filter(Matcher::matches)
+                .filter(waiter -> Standing.couldWork(Long.parseLong(waiter.group("place")), node.nodeMillis * 1000))
+                .map(waiter -> waiter.group("name"));
+    }
+}
