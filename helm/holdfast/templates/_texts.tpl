@@ -23,6 +23,8 @@
 {{- end -}}
 {{- end -}}
 {{- end -}}
+{{- include "holdfast.check" (list "clusterName" .clusterName "([a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?)?"
+  "write at most 63 lower-case letters, digits and '-', such as fra") -}}
 {{- range .watchNamespaces -}}
 {{- include "holdfast.checkNamespace" (list "watchNamespaces" .) -}}
 {{- end -}}

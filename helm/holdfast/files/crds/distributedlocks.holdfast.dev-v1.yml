@@ -277,9 +277,36 @@ spec:
                   \ the holder."
                 format: "int64"
                 type: "integer"
+              cluster:
+                description: "The name of this cluster. Absent unless clusters share\
+                  \ the lock."
+                maxLength: 63
+                type: "string"
+              clusters:
+                description: "The clusters that share the lock, as its nodes show\
+                  \ them. Absent while too few nodes answer."
+                items:
+                  properties:
+                    candidates:
+                      description: "How many of its pods hold the lock or could take\
+                        \ it over."
+                      format: "int64"
+                      type: "integer"
+                    name:
+                      description: "The cluster's name."
+                      maxLength: 63
+                      type: "string"
+                    suspended:
+                      description: "True if the lock has spec.suspend there, which\
+                        \ pauses it in all clusters."
+                      type: "boolean"
+                  type: "object"
+                maxItems: 9
+                type: "array"
               conditions:
                 description: "Ready, NodeSetReady and Held. With spec.suspend, also\
-                  \ Suspended."
+                  \ Suspended. Across clusters, also StandbyReady. With the annotation\
+                  \ holdfast.dev/hand-over, also HandedOver."
                 items:
                   properties:
                     lastTransitionTime:
@@ -312,9 +339,23 @@ spec:
                 x-kubernetes-list-map-keys:
                 - "type"
                 x-kubernetes-list-type: "map"
+              handOver:
+                description: "How far the request in the annotation holdfast.dev/hand-over\
+                  \ has come."
+                properties:
+                  fencingToken:
+                    description: "The fencing token of the holder that was asked.\
+                      \ Absent before that."
+                    format: "int64"
+                    type: "integer"
+                  request:
+                    description: "The value of the annotation."
+                    maxLength: 320
+                    type: "string"
+                type: "object"
               heldBy:
                 description: "The names of the pods that hold the lock, for kubectl\
-                  \ get."
+                  \ get. A pod of another cluster is pod.cluster."
                 maxLength: 2048
                 type: "string"
               history:
@@ -338,8 +379,9 @@ spec:
                       maxLength: 256
                       type: "string"
                     pod:
-                      description: "The pod that held the lock."
-                      maxLength: 253
+                      description: "The pod that held the lock. A pod of another cluster\
+                        \ is pod.cluster."
+                      maxLength: 320
                       type: "string"
                     since:
                       description: "When the pod acquired the lock, by the clock of\
@@ -359,8 +401,14 @@ spec:
                 maxItems: 60
                 type: "array"
               holder:
-                description: "The first of holders. Absent if no pod holds the lock."
+                description: "The first of holders, or the holder in another cluster.\
+                  \ Absent if no pod holds the lock."
                 properties:
+                  cluster:
+                    description: "The pod's cluster. Absent unless clusters share\
+                      \ the lock."
+                    maxLength: 63
+                    type: "string"
                   fencingToken:
                     description: "The holder's fencing token. It is greater than every\
                       \ earlier one of the slot."
@@ -381,15 +429,20 @@ spec:
                     format: "int64"
                     type: "integer"
                   uid:
-                    description: "The pod's uid."
+                    description: "The pod's uid. Absent for a pod of another cluster."
                     maxLength: 317
                     type: "string"
                 type: "object"
               holders:
-                description: "The pods that hold the lock, by slot. Always empty in\
-                  \ mode Mutex."
+                description: "The pods of this cluster that hold the lock, by slot.\
+                  \ Always empty in mode Mutex."
                 items:
                   properties:
+                    cluster:
+                      description: "The pod's cluster. Absent unless clusters share\
+                        \ the lock."
+                      maxLength: 63
+                      type: "string"
                     fencingToken:
                       description: "The holder's fencing token. It is greater than\
                         \ every earlier one of the slot."
@@ -410,7 +463,7 @@ spec:
                       format: "int64"
                       type: "integer"
                     uid:
-                      description: "The pod's uid."
+                      description: "The pod's uid. Absent for a pod of another cluster."
                       maxLength: 317
                       type: "string"
                   type: "object"

@@ -49,12 +49,34 @@ spec:
                 description: "Redis nodes that exist already. The operator creates\
                   \ none."
                 properties:
+                  clusters:
+                    description: "The clusters that share the locks of this set, by\
+                      \ the chart's clusterName. Apply the same set in each, with\
+                      \ the same namespace and name. A place that only has a node\
+                      \ is no cluster. Remove a cluster that is gone for good."
+                    items:
+                      maxLength: 317
+                      type: "string"
+                    maxItems: 9
+                    minItems: 1
+                    type: "array"
+                    x-kubernetes-validations:
+                    - message: "a cluster's name has at most 63 lower-case letters,\
+                        \ digits and, between them, '-'"
+                      rule: "self.all(name, name.matches('^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$'))"
+                    - message: "a cluster is listed twice"
+                      rule: "self.all(name, self.exists_one(other, other == name))"
                   credentialsSecret:
                     description: "A Secret with the keys username, password and, for\
                       \ TLS, ca.crt."
                     maxLength: 253
                     minLength: 1
                     type: "string"
+                  durable:
+                    description: "Whether each node keeps everything through a restart:\
+                      \ appendonly yes, appendfsync always, and a volume. It then\
+                      \ votes again at once. Holdfast can check only appendonly."
+                    type: "boolean"
                   endpoints:
                     description: "The nodes as host:port, without redis://. List 1,\
                       \ 3, 5, 7 or 9."
@@ -110,6 +132,13 @@ spec:
                 required:
                 - "endpoints"
                 type: "object"
+                x-kubernetes-validations:
+                - message: "clusters cannot be added or removed, because a shared\
+                    \ set has other keys; make a new node set"
+                  rule: "has(self.clusters) == has(oldSelf.clusters)"
+                - message: "durable never changes; make a new node set"
+                  rule: "(has(self.durable) && self.durable) == (has(oldSelf.durable)\
+                    \ && oldSelf.durable)"
               image:
                 default: "valkey/valkey:8.1-alpine"
                 description: "The nodes' image. Valkey, or Redis 6.2 or later. The\
@@ -311,13 +340,17 @@ spec:
               rule: "has(self.external) == has(oldSelf.external)"
             - message: "external nodes bring their own storage; remove storage"
               rule: "!has(self.external) || !has(self.storage)"
+            - message: "with external.clusters, maxLeaseDuration must be at least\
+                \ 15s"
+              rule: "!has(self.external) || !has(self.external.clusters) || duration(self.maxLeaseDuration)\
+                \ >= duration('15s')"
           status:
             description: "The observed state, written by the operator."
             properties:
               conditions:
                 description: "Ready, Bootstrapped, QuorumAvailable, AllNodesVoting,\
                   \ UpToDate, NodesSpread and InUse. The cluster's Redis also has\
-                  \ CapacitySufficient."
+                  \ CapacitySufficient, and a set with external.clusters has ClustersAgree."
                 items:
                   properties:
                     lastTransitionTime:

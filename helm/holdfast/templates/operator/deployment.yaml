@@ -87,6 +87,10 @@ spec:
             - name: HOLDFAST_CLUSTER_NODE_SET
               value: {{ include "holdfast.clusterNodeSet" . | quote }}
             {{- end }}
+            {{- with .Values.clusterName }}
+            - name: HOLDFAST_CLUSTER_NAME
+              value: {{ . | quote }}
+            {{- end }}
             - name: HOLDFAST_OWN_NODE_SET
               value: {{ include "holdfast.ownNodeSet" . | quote }}
             - name: HOLDFAST_LOG_LEVEL

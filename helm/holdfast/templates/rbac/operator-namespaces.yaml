@@ -1,5 +1,5 @@
 {{- include "holdfast.values" . -}}
-{{- if .Values.clusterNodeSet.enabled }}
+{{- if or .Values.clusterNodeSet.enabled .Values.clusterName }}
 {{- /* A Role cannot grant this, because it is deleted with its namespace. */}}
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -8,6 +8,14 @@ metadata:
   labels:
     {{- include "holdfast.labels" . | nindent 4 }}
 rules:
+  {{- if .Values.clusterName }}
+  # Its uid distinguishes this cluster from a copy with the same name.
+  - apiGroups: [""]
+    resources: [namespaces]
+    resourceNames: [kube-system]
+    verbs: [get]
+  {{- end }}
+  {{- if .Values.clusterNodeSet.enabled }}
   # To find out whether a namespace with locks on the cluster's Redis is gone.
   - apiGroups: [""]
     resources: [namespaces]
@@ -16,6 +24,7 @@ rules:
       {{- toYaml . | nindent 6 }}
     {{- end }}
     verbs: [get]
+  {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding

@@ -37,6 +37,12 @@ public record LockFile(
         return lock + SUFFIX;
     }
 
+    /** The same settings, with {@code suspend}. */
+    public LockFile suspended() {
+        return new LockFile(
+                lock, namespace, mode, holders, leaseDuration, lockDelay, maxHold, appHealth, nodeSet, true);
+    }
+
     /** The fields in their order, as maps, lists, texts, numbers and booleans. */
     public Map<String, Object> toJson() {
         Map<String, Object> json = new LinkedHashMap<>();
@@ -142,11 +148,12 @@ public record LockFile(
      * The Redis nodes that vote on a lock.
      *
      * @param name of the node set, by which a sidecar finds its {@linkplain SidecarFiles#credentials credentials}
-     * @param uid the node set's uid, which no other set ever has
+     * @param uid which no other set ever has; for a shared set, the same in all its clusters
      * @param durable whether the nodes keep everything through a restart
      * @param functions whether sidecars call functions on the nodes, because they may not send scripts
      * @param addresses host:port, in order
      * @param external whether people run the nodes, so that an address may lead to another server, or to several
+     * @param sharing absent unless several clusters share the set
      */
     public record Nodes(
             String name,
@@ -156,7 +163,8 @@ public record LockFile(
             boolean tls,
             boolean functions,
             List<String> addresses,
-            boolean external) {
+            boolean external,
+            Optional<Sharing> sharing) {
 
         private Map<String, Object> toJson() {
             Map<String, Object> json = new LinkedHashMap<>();
@@ -169,11 +177,17 @@ public record LockFile(
             if (external) {
                 json.put("external", true);
             }
-            json.put("nodes", addresses);
+            // An older sidecar must find no nodes. It would take the namesake of its pod in another cluster for itself.
+            json.put(sharing.isPresent() ? "sharedNodes" : "nodes", addresses);
+            sharing.ifPresent(shared -> {
+                json.put("cluster", shared.cluster());
+                json.put("clusters", shared.clusters());
+            });
             return json;
         }
 
         private static Nodes ofJson(JsonMap json) {
+            boolean isShared = json.has("sharedNodes");
             return new Nodes(
                     json.text("name"),
                     json.text("uid"),
@@ -181,8 +195,11 @@ public record LockFile(
                     json.flag("durable"),
                     json.flag("tls"),
                     json.flag("functions"),
-                    json.texts("nodes"),
-                    json.flag("external"));
+                    json.texts(isShared ? "sharedNodes" : "nodes"),
+                    json.flag("external"),
+                    isShared
+                            ? Optional.of(new Sharing(json.text("cluster"), json.texts("clusters")))
+                            : Optional.empty());
         }
     }
 }

@@ -69,6 +69,12 @@ public final class PodContract {
     /** The successor in the {@link ResignRequest} to the holder of a suspended lock. It stands for no pod. */
     public static final String SUSPENDING_SUCCESSOR = "holdfast-suspend";
 
+    /** On a lock: the cluster to which it moves once. Any text may follow after a space, to repeat the request. */
+    public static final String HAND_OVER_ANNOTATION = "holdfast.dev/hand-over";
+
+    /** With the value {@code true} on a lock: it needs no {@code nodeSet}, although its namespace has a shared set. */
+    public static final String THIS_CLUSTER_ONLY_ANNOTATION = "holdfast.dev/this-cluster-only";
+
     private PodContract() {}
 
     /** The type of the pod condition that shows whether the pod holds a lock, and of the readiness gate. */

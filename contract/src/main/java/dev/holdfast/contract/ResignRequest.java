@@ -8,11 +8,12 @@ import java.util.regex.Pattern;
  * A request to hand over a lock once, in the holder's {@link PodContract#resignAnnotation}.
  *
  * @param token the fencing token of the lease to hand over. The request has no effect if the pod leads with another one
- * @param successor the pod that should acquire the lock next
+ * @param successor the pod that should acquire the lock next. With {@link Sharing}, also {@code <pod>.<cluster>}, or
+ *     {@code .<cluster>} for any pod there
  */
 public record ResignRequest(long token, String successor) {
 
-    private static final Pattern TEXT = Pattern.compile("(\\d{1,16}) ([a-z0-9]([-.a-z0-9]*[a-z0-9])?)");
+    private static final Pattern TEXT = Pattern.compile("(\\d{1,16}) (\\.?[a-z0-9]([-.a-z0-9]*[a-z0-9])?)");
 
     /** Empty for any other text than {@link #text} writes. */
     public static Optional<ResignRequest> parse(String text) {

@@ -65,8 +65,8 @@ class LockFileTest {
 
     @Test
     void hasDefaultsForWhatOlderOperatorsDoNotWrite() {
-        LockFile.Nodes nodes =
-                new LockFile.Nodes("own", "u-1", Duration.ofMinutes(1), false, false, false, List.of("a:6379"), false);
+        LockFile.Nodes nodes = new LockFile.Nodes(
+                "own", "u-1", Duration.ofMinutes(1), false, false, false, List.of("a:6379"), false, Optional.empty());
 
         assertThat(LockFile.ofJson(with("ofANewerVersion", 1)))
                 .isEqualTo(new LockFile(
@@ -80,6 +80,19 @@ class LockFileTest {
                         Optional.empty(),
                         nodes,
                         false));
+    }
+
+    @Test
+    void sidecarsThatDoNotKnowClustersFindNoNodesInASharedSet() {
+        Optional<Sharing> sharing = Optional.of(new Sharing("fra", List.of("dub", "fra")));
+        LockFile.Nodes nodes = new LockFile.Nodes(
+                "eu", "shared.shop.eu", Duration.ofMinutes(1), true, false, false, List.of("a:6379"), true, sharing);
+        Duration lease = Duration.ofSeconds(10);
+        LockFile file = new LockFile(
+                "payments", "", LockMode.Leader, 1, lease, lease, Optional.empty(), Optional.empty(), nodes, false);
+
+        assertThat(((Map<?, ?>) file.toJson().getOrDefault("nodeSet", NODES)).containsKey("nodes"))
+                .isFalse();
     }
 
     @Test

@@ -10,18 +10,23 @@ import org.jspecify.annotations.Nullable;
 /** The observed state of a lock. It changes with the holders, candidates, spec or conditions, never on renewals. */
 @JsonInclude(JsonInclude.Include.NON_NULL)
 public record DistributedLockStatus(
-        @JsonPropertyDescription("Ready, NodeSetReady and Held. With spec.suspend, also Suspended.")
+        @JsonPropertyDescription(
+                "Ready, NodeSetReady and Held. With spec.suspend, also Suspended. Across clusters, also"
+                        + " StandbyReady. With the annotation holdfast.dev/hand-over, also HandedOver.")
         List<Condition> conditions,
 
-        @JsonPropertyDescription("The first of holders. Absent if no pod holds the lock.") @Nullable
+        @JsonPropertyDescription(
+                "The first of holders, or the holder in another cluster. Absent if no pod holds the lock.")
+        @Nullable
         Holder holder,
 
-        @JsonPropertyDescription("The pods that hold the lock, by slot. Always empty in mode Mutex.")
+        @JsonPropertyDescription("The pods of this cluster that hold the lock, by slot. Always empty in mode Mutex.")
         @Size(max = 1000)
         @Nullable
         List<Holder> holders,
 
-        @JsonPropertyDescription("The names of the pods that hold the lock, for kubectl get.")
+        @JsonPropertyDescription(
+                "The names of the pods that hold the lock, for kubectl get. A pod of another cluster is pod.cluster.")
         @Size(max = 2048)
         @Nullable
         String heldBy,
@@ -44,7 +49,21 @@ public record DistributedLockStatus(
 
         @JsonPropertyDescription("True from a pause until every Redis node has confirmed its end. Otherwise absent.")
         @Nullable
-        Boolean barred) {
+        Boolean barred,
+
+        @JsonPropertyDescription("The name of this cluster. Absent unless clusters share the lock.")
+        @Size(max = 63)
+        @Nullable
+        String cluster,
+
+        @JsonPropertyDescription(
+                "The clusters that share the lock, as its nodes show them. Absent while too few nodes answer.")
+        @Size(max = 9)
+        @Nullable
+        List<ClusterShare> clusters,
+
+        @JsonPropertyDescription("How far the request in the annotation holdfast.dev/hand-over has come.") @Nullable
+        HandOverRequest handOver) {
 
     /** How many turns the history has. */
     public static final int TURNS = 20;
@@ -58,6 +77,7 @@ public record DistributedLockStatus(
         conditions = conditions == null ? List.of() : List.copyOf(conditions);
         holders = holders == null ? null : List.copyOf(holders);
         history = history == null || history.isEmpty() ? null : List.copyOf(history);
+        clusters = clusters == null || clusters.isEmpty() ? null : List.copyOf(clusters);
     }
 
     /** A status without a history and a pause. */
@@ -69,13 +89,49 @@ public record DistributedLockStatus(
             int candidates,
             long transitions,
             long observedGeneration) {
-        this(conditions, holder, holders, heldBy, candidates, transitions, observedGeneration, null, null);
+        this(
+                conditions,
+                holder,
+                holders,
+                heldBy,
+                candidates,
+                transitions,
+                observedGeneration,
+                null,
+                null,
+                null,
+                null,
+                null);
     }
+
+    /** The part that one cluster has in a lock. */
+    @JsonInclude(JsonInclude.Include.NON_NULL)
+    public record ClusterShare(
+            @JsonPropertyDescription("The cluster's name.") @Size(max = 63)
+            String name,
+
+            @JsonPropertyDescription("How many of its pods hold the lock or could take it over.")
+            int candidates,
+
+            @JsonPropertyDescription("True if the lock has spec.suspend there, which pauses it in all clusters.")
+            @Nullable
+            Boolean suspended) {}
+
+    /** A request to move the lock to a cluster. The operator carries it out once. */
+    @JsonInclude(JsonInclude.Include.NON_NULL)
+    public record HandOverRequest(
+            @JsonPropertyDescription("The value of the annotation.") @Size(max = 320)
+            String request,
+
+            @JsonPropertyDescription("The fencing token of the holder that was asked. Absent before that.") @Nullable
+            Long fencingToken) {}
 
     @JsonInclude(JsonInclude.Include.NON_NULL)
     public record Holder(
             @JsonPropertyDescription("The holder's pod.") String pod,
-            @JsonPropertyDescription("The pod's uid.") String uid,
+
+            @JsonPropertyDescription("The pod's uid. Absent for a pod of another cluster.") @Nullable
+            String uid,
 
             @JsonPropertyDescription("The holder's slot, from 0. Absent if the lock has one holder.") @Nullable
             Integer slot,
@@ -84,12 +140,24 @@ public record DistributedLockStatus(
             long fencingToken,
 
             @JsonPropertyDescription("When the pod acquired the lock, by the clock of its machine.") @Nullable
-            String since) {}
+            String since,
+
+            @JsonPropertyDescription("The pod's cluster. Absent unless clusters share the lock.")
+            @Size(max = 63)
+            @Nullable
+            String cluster) {
+
+        /** The holder of a lock that one cluster uses. */
+        public Holder(String pod, String uid, @Nullable Integer slot, long fencingToken, @Nullable String since) {
+            this(pod, uid, slot, fencingToken, since, null);
+        }
+    }
 
     /** The time for which one pod held the lock with one fencing token. */
     @JsonInclude(JsonInclude.Include.NON_NULL)
     public record Turn(
-            @JsonPropertyDescription("The pod that held the lock.") @Size(max = 253)
+            @JsonPropertyDescription("The pod that held the lock. A pod of another cluster is pod.cluster.")
+            @Size(max = 320)
             String pod,
 
             @JsonPropertyDescription("Its slot, from 0. Absent if the lock had one holder.") @Nullable

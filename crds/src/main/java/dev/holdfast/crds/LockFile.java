@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 
 /** The older name of {@link dev.holdfast.contract.LockFile}. It can only write. */
 public final class LockFile {
@@ -21,7 +22,8 @@ public final class LockFile {
                 nodes.tls,
                 nodes.functions,
                 nodes.addresses,
-                nodes.external);
+                nodes.external,
+                Optional.empty());
         return mapper.valueToTree(spec.file(lock, namespace, voters).toJson());
     }
 

@@ -25,6 +25,10 @@ import org.jspecify.annotations.Nullable;
 @ValidationRule(
         value = "!has(self.external) || !has(self.storage)",
         message = "external nodes bring their own storage; remove storage")
+@ValidationRule(
+        value =
+                "!has(self.external) || !has(self.external.clusters) || duration(self.maxLeaseDuration) >= duration('15s')",
+        message = "with external.clusters, maxLeaseDuration must be at least 15s")
 public record RedisNodeSetSpec(
         @JsonPropertyDescription(
                 "How many independent masters: 1, 3, 5, 7 or 9. One tolerates no failure, three tolerate one.")
@@ -243,7 +247,13 @@ public record RedisNodeSetSpec(
             Long tolerationSeconds) {}
 
     /** Redis nodes that exist already. The operator creates none. */
-    @JsonInclude(JsonInclude.Include.NON_NULL)
+    @JsonInclude(JsonInclude.Include.NON_EMPTY)
+    @ValidationRule(
+            value = "has(self.clusters) == has(oldSelf.clusters)",
+            message = "clusters cannot be added or removed, because a shared set has other keys; make a new node set")
+    @ValidationRule(
+            value = "(has(self.durable) && self.durable) == (has(oldSelf.durable) && oldSelf.durable)",
+            message = "durable never changes; make a new node set")
     public record External(
             @JsonPropertyDescription("The nodes as host:port, without redis://. List 1, 3, 5, 7 or 9.")
             @Required
@@ -289,7 +299,26 @@ public record RedisNodeSetSpec(
             String credentialsSecret,
 
             @JsonPropertyDescription(TLS_DESCRIPTION) @Default("Off")
-            Tls tls) {
+            Tls tls,
+
+            @JsonPropertyDescription(
+                    "The clusters that share the locks of this set, by the chart's clusterName. Apply the same set in each,"
+                            + " with the same namespace and name. A place that only has a node is no cluster. Remove a"
+                            + " cluster that is gone for good.")
+            @Size(min = 1, max = 9)
+            @ValidationRule(
+                    value = "self.all(name, name.matches('^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$'))",
+                    message = "a cluster's name has at most 63 lower-case letters, digits and, between them, '-'")
+            @ValidationRule(
+                    value = "self.all(name, self.exists_one(other, other == name))",
+                    message = "a cluster is listed twice")
+            List<String> clusters,
+
+            @JsonPropertyDescription(
+                    "Whether each node keeps everything through a restart: appendonly yes, appendfsync always, and a"
+                            + " volume. It then votes again at once. Holdfast can check only appendonly.")
+            @Nullable
+            Boolean durable) {
 
         /** Only for a new set. A stored one cannot correct its endpoints, and must still accept other changes. */
         private static final String EACH_NEW = "oldSelf.hasValue() || self.all(e, ";
@@ -305,6 +334,12 @@ public record RedisNodeSetSpec(
         public External {
             endpoints = endpoints == null ? List.of() : List.copyOf(endpoints);
             tls = Tls.normalize(tls);
+            clusters = clusters == null ? List.of() : List.copyOf(clusters);
+        }
+
+        /** Nodes that one cluster uses, and that may lose their memory. */
+        public External(List<String> endpoints, @Nullable String credentialsSecret, Tls tls) {
+            this(endpoints, credentialsSecret, tls, List.of(), null);
         }
     }
 }

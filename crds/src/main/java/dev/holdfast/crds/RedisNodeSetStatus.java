@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 public record RedisNodeSetStatus(
         @JsonPropertyDescription(
                 "Ready, Bootstrapped, QuorumAvailable, AllNodesVoting, UpToDate, NodesSpread and InUse. The cluster's Redis"
-                        + " also has CapacitySufficient.")
+                        + " also has CapacitySufficient, and a set with external.clusters has ClustersAgree.")
         List<Condition> conditions,
 
         @JsonPropertyDescription("The nodes, in order.") @Size(max = 9)

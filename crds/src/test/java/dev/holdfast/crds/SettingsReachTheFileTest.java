@@ -9,6 +9,7 @@ import dev.holdfast.contract.LockFile;
 import java.lang.reflect.RecordComponent;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -17,8 +18,8 @@ import org.junit.jupiter.api.Test;
 class SettingsReachTheFileTest {
 
     private static final Set<String> ONLY_FOR_THE_OPERATOR = Set.of("/nodeSet", "/exposure");
-    private static final LockFile.Nodes NODES =
-            new LockFile.Nodes("own", "u-1", Duration.ofMinutes(1), true, false, true, List.of("a:6379"), true);
+    private static final LockFile.Nodes NODES = new LockFile.Nodes(
+            "own", "u-1", Duration.ofMinutes(1), true, false, true, List.of("a:6379"), true, Optional.empty());
 
     private static final String ONE = """
             {"mode": "Leader", "holders": 2, "leaseDuration": "11s", "lockDelay": "1s", "maxHold": "1h",

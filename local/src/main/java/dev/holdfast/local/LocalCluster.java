@@ -21,6 +21,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.Stream;
@@ -147,7 +148,7 @@ final class LocalCluster implements AutoCloseable {
             throw new LocalFailure("the Redis nodes cannot form a set: " + e.getMessage());
         }
         var addresses = servers.stream().map(RedisServer::address).toList();
-        return new LockFile.Nodes(set.name(), uid, longest, false, false, false, addresses, false);
+        return new LockFile.Nodes(set.name(), uid, longest, false, false, false, addresses, false, Optional.empty());
     }
 
     void startPods() throws LocalFailure {

@@ -89,7 +89,10 @@ final class OperatorApp implements AutoCloseable {
                 nodes,
                 config.injection().namespaces(),
                 new NodeSetReconciler.Settings(
-                        config.namespace(), config.secretPropagationTimeout(), config.clusterNodeSet()),
+                        config.namespace(),
+                        config.secretPropagationTimeout(),
+                        config.clusterNodeSet(),
+                        config.clusterName()),
                 config.ownNodeSet(),
                 MicrometerMetrics.withoutPerResourceMetrics(metrics.forNewLoops()),
                 election);

@@ -27,6 +27,7 @@ import java.util.stream.Collectors;
  * @param healthPort like {@code webhookPort}, but another port
  * @param secretPropagationTimeout how long kubelets may take to bring a changed Secret to pods
  * @param ownNodeSet the spec of the RedisNodeSet for a namespace that asks for its own nodes, from the chart
+ * @param clusterName for node sets that clusters share; empty if the cluster has no name
  */
 record OperatorConfig(
         String namespace,
@@ -37,7 +38,8 @@ record OperatorConfig(
         int webhookPort,
         int healthPort,
         Duration secretPropagationTimeout,
-        Map<String, Object> ownNodeSet) {
+        Map<String, Object> ownNodeSet,
+        String clusterName) {
 
     private static final int WEBHOOK_PORT = 9443;
     private static final int HEALTH_PORT = 8080;
@@ -46,7 +48,7 @@ record OperatorConfig(
 
     private static final ObjectMapper JSON = new ObjectMapper();
 
-    /** The own nodes of namespaces get the defaults of a RedisNodeSet. */
+    /** The own nodes of namespaces get the defaults of a RedisNodeSet, and the cluster has no name. */
     OperatorConfig(
             String namespace,
             String pod,
@@ -65,7 +67,8 @@ record OperatorConfig(
                 webhookPort,
                 healthPort,
                 secretPropagationTimeout,
-                Map.of());
+                Map.of(),
+                "");
     }
 
     /**
@@ -101,7 +104,8 @@ record OperatorConfig(
                         SECRET_PROPAGATION_TIMEOUT,
                         "a duration such as 90s or 5m",
                         text -> DurationText.ofResource(text).orElseThrow()),
-                variables.parse("HOLDFAST_OWN_NODE_SET", Map.of(), "a JSON object", OperatorConfig::object));
+                variables.parse("HOLDFAST_OWN_NODE_SET", Map.of(), "a JSON object", OperatorConfig::object),
+                variables.text("HOLDFAST_CLUSTER_NAME", ""));
     }
 
     private static Map<String, Object> object(String text) throws JsonProcessingException {

@@ -13,6 +13,7 @@ import dev.holdfast.operator.nodeset.NodeClient;
 import dev.holdfast.operator.nodeset.NodeClient.YieldingClient;
 import dev.holdfast.operator.nodeset.NodeSetReconciler;
 import dev.holdfast.operator.nodeset.OwnNodeSet;
+import dev.holdfast.operator.nodeset.SharedSets;
 import io.fabric8.kubernetes.api.model.HasMetadata;
 import io.fabric8.kubernetes.api.model.ListOptionsBuilder;
 import io.fabric8.kubernetes.client.KubernetesClient;
@@ -48,6 +49,7 @@ final class Reconciliation implements AutoCloseable {
     private final Set<String> leftOut;
     private final NodeSetReconciler.Settings settings;
     private final Operator operator;
+    private final SharedSets sharedSets;
     private final LockReconciler lockReconciler;
     private final Controller<DistributedLock> locks;
     private final Controller<RedisNodeSet> nodeSets;
@@ -95,9 +97,11 @@ final class Reconciliation implements AutoCloseable {
                 .withExecutorService(threads.executor)
                 .withReconciliationTerminationTimeout(LAST_WORDS)
                 .withMetrics(metrics));
+        this.sharedSets = new SharedSets(client, nodes, settings.clusterName());
         NodeSetReconciler setReconciler = new NodeSetReconciler(
                 client,
                 patient,
+                sharedSets,
                 sources -> new TenantDirectory(sources, patient, namespaces, wallClock, settings),
                 wallClock,
                 settings);
@@ -108,7 +112,8 @@ final class Reconciliation implements AutoCloseable {
                 settings,
                 namespaces::provide,
                 new OwnNodeSet(client, ownNodeSet),
-                new NodeBars(patient, setReconciler::credentials));
+                new NodeBars(patient, setReconciler::credentials),
+                sharedSets);
         this.locks = register(lockReconciler, served);
         this.nodeSets = register(setReconciler, served.isEmpty() ? served : settings.watched(served));
     }
@@ -184,6 +189,7 @@ final class Reconciliation implements AutoCloseable {
     @Override
     public void close() {
         operator.stop();
+        sharedSets.close();
         // If some event sources cannot start, the SDK does not stop the others.
         Stream.of(locks, nodeSets)
                 .flatMap(controller -> controller.getEventSourceManager().allEventSources().stream())

@@ -74,6 +74,18 @@ record LockHolders(String lock, List<Hold> holds, List<Pod> claims, List<Pod> li
                 pods);
     }
 
+    /** The same pods, after a pod of another cluster has acquired the lock with this token. */
+    LockHolders supersededBy(long token) {
+        Stream<Pod> superseded =
+                holds.stream().filter(hold -> hold.token < token).map(Hold::pod);
+        return new LockHolders(
+                lock,
+                holds.stream().filter(hold -> hold.token >= token).toList(),
+                Stream.concat(claims.stream(), superseded).toList(),
+                living,
+                all);
+    }
+
     /** The pod of this name, even if it has ended. */
     Optional<Pod> pod(String name) {
         return all.stream()
@@ -153,6 +165,11 @@ record LockHolders(String lock, List<Hold> holds, List<Pod> claims, List<Pod> li
                         || (hasRunSidecar(pod)
                                 && Instant.parse(pod.getMetadata().getCreationTimestamp())
                                         .isBefore(made)));
+    }
+
+    /** The pods that the webhook gave another node set for this lock. */
+    Stream<Pod> livingOnAnother(String nodeSet) {
+        return living.stream().filter(pod -> isOnAnother(nodeSet, pod));
     }
 
     /** Reads the annotation in which the webhook recorded the node sets. */
@@ -245,7 +262,7 @@ record LockHolders(String lock, List<Hold> holds, List<Pod> claims, List<Pod> li
                         .anyMatch(state -> state != null && state.getRunning() != null);
     }
 
-    private static boolean hasRunSidecar(Pod pod) {
+    static boolean hasRunSidecar(Pod pod) {
         return sidecarRuns(pod) || sidecar(pod).anyMatch(container -> container.getContainerID() != null);
     }
 

@@ -3,19 +3,24 @@ package dev.holdfast.operator.lock;
 import dev.holdfast.contract.DurationText;
 import dev.holdfast.contract.LockFile;
 import dev.holdfast.contract.PodContract;
+import dev.holdfast.contract.ResignRequest;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.api.ApplyErrors;
 import dev.holdfast.operator.api.EventRecorder;
 import dev.holdfast.operator.api.ManagedResources;
 import dev.holdfast.operator.api.SecretStore;
+import dev.holdfast.operator.api.SpecChanged;
 import dev.holdfast.operator.api.TidyEventSource;
 import dev.holdfast.operator.api.UnknownValues;
 import dev.holdfast.operator.nodeset.LockNodes;
 import dev.holdfast.operator.nodeset.NodeBars;
 import dev.holdfast.operator.nodeset.NodeBars.Finding;
+import dev.holdfast.operator.nodeset.NodeSetNames;
 import dev.holdfast.operator.nodeset.NodeSetReconciler;
 import dev.holdfast.operator.nodeset.OwnNodeSet;
+import dev.holdfast.operator.nodeset.SharedLock;
+import dev.holdfast.operator.nodeset.SharedSets;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.Secret;
 import io.fabric8.kubernetes.api.model.Service;
@@ -33,6 +38,7 @@ import io.javaoperatorsdk.operator.api.reconciler.Reconciler;
 import io.javaoperatorsdk.operator.api.reconciler.UpdateControl;
 import io.javaoperatorsdk.operator.processing.event.ResourceID;
 import io.javaoperatorsdk.operator.processing.event.source.EventSource;
+import io.javaoperatorsdk.operator.processing.event.source.inbound.SimpleInboundEventSource;
 import io.javaoperatorsdk.operator.processing.event.source.informer.InformerEventSource;
 import io.javaoperatorsdk.operator.processing.retry.GradualRetry;
 import java.time.Clock;
@@ -41,6 +47,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
@@ -57,7 +64,8 @@ import org.jspecify.annotations.Nullable;
         name = "distributedlock",
         // The cache may show the wanted status while the API server has another, and no event follows.
         maxReconciliationInterval = @MaxReconciliationInterval(interval = 2, timeUnit = TimeUnit.MINUTES),
-        informer = @Informer(informerListLimit = NodeSetReconciler.PAGE_SIZE))
+        generationAwareEventProcessing = false,
+        informer = @Informer(onUpdateFilter = SpecChanged.class, informerListLimit = NodeSetReconciler.PAGE_SIZE))
 @GradualRetry(maxAttempts = -1, initialInterval = 500, maxInterval = 30_000)
 public final class LockReconciler implements Reconciler<DistributedLock> {
 
@@ -85,6 +93,7 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
     private final WaitingPods waiting;
     private final Suspension suspension;
     private final PodNudges nudges;
+    private final SharedSets sharedSets;
     private final ManagedResources<Secret, DistributedLock> secrets = new ManagedResources<>(Secret.class);
     private final ManagedResources<Service, DistributedLock> services =
             new ManagedResources<>(Service.class, (_, service) -> LockResources.isHolderService(service));
@@ -96,6 +105,8 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
     /** Null before event sources are prepared. */
     private volatile @Nullable InformerEventSource<Pod, DistributedLock> injectedPods;
 
+    private volatile @Nullable InformerEventSource<RedisNodeSet, DistributedLock> knownSets;
+
     /**
      * Reconciles all locks, on many threads.
      *
@@ -105,6 +116,7 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
      * @param clusterNodes returns a namespace's nodes on the cluster's Redis; may block
      * @param ownNodeSet creates the set of a namespace that asks for its own nodes
      * @param bars makes the nodes refuse suspended locks
+     * @param sharedSets knows what other clusters do with a lock
      */
     public LockReconciler(
             KubernetesClient client,
@@ -113,7 +125,9 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
             NodeSetReconciler.Settings nodeSets,
             Function<String, LockNodes> clusterNodes,
             OwnNodeSet ownNodeSet,
-            NodeBars bars) {
+            NodeBars bars,
+            SharedSets sharedSets) {
+        this.sharedSets = sharedSets;
         this.wallClock = wallClock;
         this.nodeSets = nodeSets;
         this.clusterNodes = clusterNodes;
@@ -134,29 +148,37 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
     public UpdateControl<DistributedLock> reconcile(DistributedLock lock, Context<DistributedLock> context) {
         Optional<RedisNodeSet> set = context.getSecondaryResource(RedisNodeSet.class);
         LockHolders earlier = LockHolders.of(lock.getMetadata().getName(), context.getSecondaryResources(Pod.class));
-        LockNodes nodes = nodes(lock, set, earlier, context);
+        Optional<SharedLock> seen = set.flatMap(it -> sharedSets.find(it, earlier.lock()));
+        Optional<String> configuration = configuration(earlier.lock(), context);
+        Optional<LockNodes.Waiting> notNamed = notNamed(lock, configuration.isEmpty(), context);
+        LockNodes found = SharingRules.checkNamed(nodes(lock, set, earlier, configuration), notNamed, configuration);
+        LockNodes nodes = SharingRules.check(lock, found, seen, configuration);
         Optional<Finding> finding = suspension.bar(lock, set, nodes, earlier);
         // Read after the nodes, which may take seconds. An older holder would undo the work of a sweep.
         Set<Pod> pods = context.getSecondaryResources(Pod.class);
-        LockHolders holders = LockHolders.of(lock.getMetadata().getName(), pods);
-        ApplyErrors errors = apply(lock, nodes, holders, context);
-        boolean isChangingHands = holders.isChangingHands(lock, wallClock.instant());
+        LockHolders holders = LockHolders.of(earlier.lock(), pods).supersededBy(AcrossClusters.tokenElsewhere(seen));
+        AcrossClusters across = AcrossClusters.of(lock, clusterIn(set), seen, holders, notNamed);
+        boolean isPausedElsewhere = !across.pausing().isEmpty();
+        ApplyErrors errors = apply(lock, nodes, holders, isPausedElsewhere, context);
+        boolean isChangingHands = across.elsewhere().isEmpty() && holders.isChangingHands(lock, wallClock.instant());
         showHolders(lock, pods, holders, isChangingHands, errors, context);
-        errors.applyOrThrow("Pod", () -> handover.request(lock, holders));
-        finding.ifPresent(found -> errors.applyOrThrow("Pod", () -> suspension.askHolders(lock, found, holders)));
+        errors.applyOrThrow("Pod", () -> requestHandover(lock, holders, seen));
+        finding.ifPresent(it -> errors.applyOrThrow("Pod", () -> suspension.askHolders(lock, it, holders)));
         List<Duration> next = new ArrayList<>();
         if (nodes instanceof LockNodes.Ready) {
-            errors.applyOrThrow("Pod", () -> nudges.send(lock, holders).ifPresent(next::add));
+            errors.applyOrThrow(
+                    "Pod", () -> nudges.send(lock, holders, isPausedElsewhere).ifPresent(next::add));
         }
         LockNodes shown = errors.isEmpty() ? nodes : refused(nodes, errors);
-        boolean isShown = status.show(lock, shown, holders, suspension.shown(lock, nodes, finding, holders));
+        boolean isShown = status.show(lock, shown, holders, suspension.shown(lock, nodes, finding, holders), across);
         boolean areAllTold = waiting.tell(lock, holders);
         if (lock.getSpec().suspends()) {
             next.add(Suspension.untilNextStep(nodes, finding, holders));
         } else if (isShown) {
-            suspension.lift(lock, set, nodes, holders).ifPresent(next::add);
+            suspension.lift(lock, set, nodes, holders, seen).ifPresent(next::add);
         }
-        if (!isShown) {
+        // A request is carried out only when the status has recorded it.
+        if (!isShown || across.handover().filter(it -> it.isNewFor(lock)).isPresent()) {
             next.add(CACHE_DELAY);
         }
         if (isChangingHands) {
@@ -170,6 +192,49 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
         }
         UpdateControl<DistributedLock> done = UpdateControl.noUpdate();
         return next.isEmpty() ? done : done.rescheduleAfter(Collections.min(next));
+    }
+
+    /** What people ask for comes before a rollout. */
+    private void requestHandover(DistributedLock lock, LockHolders holders, Optional<SharedLock> seen) {
+        Optional<ResignRequest> asked =
+                seen.filter(_ -> !lock.getSpec().suspends()).flatMap(it -> ClusterHandover.toHolder(lock, it));
+        if (asked.isEmpty()) {
+            handover.request(lock, holders);
+            return;
+        }
+        holders.holds().stream()
+                .filter(hold -> hold.token() == asked.get().token())
+                .forEach(hold -> suspension.ask(holders.lock(), hold.pod(), asked.get()));
+    }
+
+    /** The name of this cluster, if it shares the set with others. */
+    private Optional<String> clusterIn(Optional<RedisNodeSet> set) {
+        return set.filter(it -> NodeSetNames.clusters(it).contains(nodeSets.clusterName()))
+                .map(_ -> nodeSets.clusterName());
+    }
+
+    /**
+     * Before a lock's first configuration, this also asks the API server. If that has no shared set either, the lock is
+     * older than any, and so is in the first report of {@link LockNotes}.
+     */
+    private Optional<LockNodes.Waiting> notNamed(
+            DistributedLock lock, boolean isNew, Context<DistributedLock> context) {
+        if (!SharingRules.mayHaveForgottenItsSet(lock)) {
+            return Optional.empty();
+        }
+        String namespace = lock.getMetadata().getNamespace();
+        Optional<LockNodes.Waiting> cached =
+                SharingRules.notNamed(Objects.requireNonNull(knownSets).list(namespace, _ -> true));
+        return cached.isPresent() || !isNew || nodeSets.clusterName().isEmpty()
+                ? cached
+                : SharingRules.notNamed(
+                        context
+                                .getClient()
+                                .resources(RedisNodeSet.class)
+                                .inNamespace(namespace)
+                                .list()
+                                .getItems()
+                                .stream());
     }
 
     /**
@@ -207,10 +272,10 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
 
     /** The nodes that the lock's sidecars may use, or why there are none. */
     private LockNodes nodes(
-            DistributedLock lock, Optional<RedisNodeSet> set, LockHolders holders, Context<DistributedLock> context) {
+            DistributedLock lock, Optional<RedisNodeSet> set, LockHolders holders, Optional<String> configuration) {
         Instant made = set.map(it -> Instant.parse(it.getMetadata().getCreationTimestamp()))
                 .orElse(Instant.MAX);
-        return migration.check(lock, configuration(holders.lock(), context), nodes(lock, set), made, holders);
+        return migration.check(lock, configuration, nodes(lock, set), made, holders);
     }
 
     /** The nodes that the lock's spec asks for. */
@@ -236,7 +301,9 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
                             + DurationText.format(longest) + " of " + LockStatus.nodeSet(name)
                             + "; shorten it, or delete the lock and apply it again with another node set");
         }
-        return isOnCluster ? clusterNodes.apply(lock.getMetadata().getNamespace()) : LockNodes.of(set.get());
+        return isOnCluster
+                ? clusterNodes.apply(lock.getMetadata().getNamespace())
+                : LockNodes.of(set.get(), nodeSets.clusterName());
     }
 
     private String withoutNodeSet(String name) {
@@ -256,7 +323,11 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
     }
 
     private ApplyErrors apply(
-            DistributedLock lock, LockNodes nodes, LockHolders holders, Context<DistributedLock> context) {
+            DistributedLock lock,
+            LockNodes nodes,
+            LockHolders holders,
+            boolean isPausedElsewhere,
+            Context<DistributedLock> context) {
         LockResources wanted = new LockResources(lock);
         ApplyErrors errors = new ApplyErrors();
         if (OwnNodeSet.isWantedBy(lock)
@@ -266,7 +337,10 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
         }
         if (nodes instanceof LockNodes.Ready ready) {
             // Without nodes, the sidecars keep their old configuration.
-            errors.collect("Secret", () -> secrets.apply(lock, List.of(wanted.configuration(ready.nodes())), context));
+            errors.collect(
+                    "Secret",
+                    () -> secrets.apply(
+                            lock, List.of(wanted.configuration(ready.nodes(), isPausedElsewhere)), context));
         }
         errors.collect(
                 "RoleBinding", () -> roleBindings.apply(lock, wanted.roleBindings(holders.serviceAccounts()), context));
@@ -301,14 +375,22 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
         var informer = context.getControllerConfiguration().getInformerConfig();
         Set<String> namespaces =
                 informer.watchAllNamespaces() ? informer.getNamespaces() : nodeSets.watched(informer.getNamespaces());
-        sources.add(new TidyEventSource<>(
+        InformerEventSource<RedisNodeSet, DistributedLock> sets = new TidyEventSource<>(
                 InformerEventSourceConfiguration.from(RedisNodeSet.class, DistributedLock.class)
                         .withNamespaces(namespaces)
                         .withInformerListLimit(NodeSetReconciler.PAGE_SIZE)
                         .withSecondaryToPrimaryMapper(set -> locksOn(set, context))
                         .withPrimaryToSecondaryMapper((DistributedLock lock) -> Set.of(nodeSetOf(lock)))
                         .build(),
-                context));
+                context);
+        sources.add(sets);
+        knownSets = sets;
+        SimpleInboundEventSource<DistributedLock> otherClusters = new SimpleInboundEventSource<>("other-clusters");
+        sources.add(otherClusters);
+        sharedSets.serve(new LockNotes(
+                namespace -> context.getPrimaryCache().list(namespace, _ -> true),
+                namespace -> pods.list(namespace, _ -> true),
+                otherClusters::propagateEvent));
         return sources;
     }
 
@@ -339,8 +421,13 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
     }
 
     private Set<ResourceID> locksOn(RedisNodeSet set, EventSourceContext<DistributedLock> context) {
+        boolean isShared = !NodeSetNames.clusters(set).isEmpty();
         return context.getPrimaryCache()
-                .list(lock -> nodeSetOf(lock).equals(ResourceID.fromResource(set)))
+                .list(lock -> nodeSetOf(lock).equals(ResourceID.fromResource(set))
+                        || (isShared
+                                && lock.getMetadata()
+                                        .getNamespace()
+                                        .equals(set.getMetadata().getNamespace())))
                 .map(ResourceID::fromResource)
                 .collect(Collectors.toSet());
     }

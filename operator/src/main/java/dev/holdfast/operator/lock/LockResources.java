@@ -56,7 +56,8 @@ final class LockResources {
     }
 
     /** The Secret with the configuration of the lock's sidecars. */
-    Secret configuration(LockFile.Nodes nodes) {
+    Secret configuration(LockFile.Nodes nodes, boolean isPausedElsewhere) {
+        LockFile file = spec.file(name, namespace, nodes);
         return new SecretBuilder()
                 .withNewMetadata()
                 .withName(PodContract.lockObject(name))
@@ -66,8 +67,7 @@ final class LockResources {
                 .withType("Opaque")
                 .addToData(
                         LockFile.name(name),
-                        SecretStore.encode(
-                                Json.indented(spec.file(name, namespace, nodes).toJson())))
+                        SecretStore.encode(Json.indented((isPausedElsewhere ? file.suspended() : file).toJson())))
                 .build();
     }
 

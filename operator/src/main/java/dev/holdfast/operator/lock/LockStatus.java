@@ -20,6 +20,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /**
  * Writes a lock's status, which shows whether pods can acquire the lock and which pods hold it. Records an Event for
@@ -58,7 +59,12 @@ final class LockStatus {
      *
      * @return false if the lock has changed since it was read. Then its status stays, because it may be newer
      */
-    boolean show(DistributedLock lock, LockNodes nodes, LockHolders lockHolders, Suspension.Shown pause) {
+    boolean show(
+            DistributedLock lock,
+            LockNodes nodes,
+            LockHolders lockHolders,
+            Suspension.Shown pause,
+            AcrossClusters across) {
         Optional<DistributedLockStatus> before = Optional.ofNullable(lock.getStatus());
         List<Holder> known = before.map(LockStatus::holders).orElse(List.of());
         boolean isOneOfSeveral =
@@ -69,7 +75,8 @@ final class LockStatus {
                         hold.pod().getMetadata().getUid(),
                         isOneOfSeveral ? hold.slot() : null,
                         hold.token(),
-                        hold.since()))
+                        hold.since(),
+                        across.cluster().orElse(null)))
                 .toList();
         List<Holder> acquired = without(holders, known);
         List<Holder> released = known.stream()
@@ -78,32 +85,41 @@ final class LockStatus {
         long generation = lock.getMetadata().getGeneration();
         Conditions conditions =
                 new Conditions(before.map(DistributedLockStatus::conditions).orElse(List.of()), generation, wallClock);
-        describe(nodes, lockHolders, conditions);
-        conditions.set(
-                "Held",
-                !holders.isEmpty(),
-                holders.isEmpty() ? "NotHeld" : "Held",
-                holders.isEmpty()
-                        ? notHeld(lock, lockHolders.candidates())
-                        : isOneOfSeveral
-                                ? holders.size() + " of " + lock.getSpec().holders() + " slots are held"
-                                : holds(holders.getFirst()));
+        describe(nodes, lockHolders, across.notNamed(), conditions);
+        Optional<Holder> elsewhere = across.elsewhere().flatMap(AcrossClusters::withFullName);
+        List<Holder> everywhere =
+                Stream.concat(holders.stream(), elsewhere.stream()).toList();
+        if (elsewhere.isPresent()) {
+            conditions.set("Held", false, "HeldInAnotherCluster", holds(elsewhere.get()));
+        } else if (holders.isEmpty()) {
+            conditions.set("Held", false, "NotHeld", notHeld(lock, lockHolders.candidates(), across.pausing()));
+        } else {
+            String slots = holders.size() + " of " + lock.getSpec().holders() + " slots are held";
+            conditions.set("Held", true, "Held", isOneOfSeveral ? slots : holds(holders.getFirst()));
+        }
+        across.standby().ifPresent(it -> conditions.set(Standby.TYPE, it.isReady(), it.reason(), it.message()));
+        across.handover().ifPresent(it -> conditions.set(ClusterHandover.TYPE, it.isDone(), it.reason(), it.message()));
+        Stream<Holder> knownElsewhere =
+                before.map(DistributedLockStatus::holder).flatMap(AcrossClusters::withFullName).stream();
         pause.condition()
                 .ifPresent(it -> conditions.set(SuspendedCondition.TYPE, it.isProven(), it.reason(), it.message()));
         DistributedLockStatus status = new DistributedLockStatus(
                 conditions.list(),
-                holders.isEmpty() ? null : holders.getFirst(),
+                holders.isEmpty() ? across.elsewhere().orElse(null) : holders.getFirst(),
                 holders,
-                holders.isEmpty() ? null : names(holders),
+                everywhere.isEmpty() ? null : names(everywhere),
                 lockHolders.candidates(),
                 before.map(DistributedLockStatus::transitions).orElse(0L) + acquired.size(),
                 generation,
                 LockHistory.next(
                         before.map(DistributedLockStatus::history).orElse(List.of()),
-                        known,
-                        holders,
+                        Stream.concat(known.stream(), knownElsewhere).toList(),
+                        everywhere,
                         new TurnEnds(lock.getSpec(), lockHolders, wallClock.instant())),
-                pause.isBarred() ? true : null);
+                pause.isBarred() ? true : null,
+                across.cluster().orElse(null),
+                across.standby().map(Standby::clusters).orElse(null),
+                across.handover().map(ClusterHandover::request).orElse(null));
         if (before.equals(Optional.of(status))) {
             return true;
         }
@@ -152,7 +168,7 @@ final class LockStatus {
     private static List<Holder> without(List<Holder> holders, List<Holder> known) {
         return holders.stream()
                 .filter(now -> known.stream()
-                        .noneMatch(old -> old.uid().equals(now.uid())
+                        .noneMatch(old -> Objects.equals(old.uid(), now.uid())
                                 && old.fencingToken() == now.fencingToken()
                                 && Objects.equals(old.since(), now.since())))
                 .toList();
@@ -168,7 +184,10 @@ final class LockStatus {
                 + "with fencing token " + holder.fencingToken();
     }
 
-    private static String notHeld(DistributedLock lock, int candidates) {
+    private static String notHeld(DistributedLock lock, int candidates, List<String> pausing) {
+        if (!pausing.isEmpty()) {
+            return "no pod holds the lock, because it has spec.suspend in cluster " + String.join(" and ", pausing);
+        }
         if (lock.getSpec().suspends()) {
             return "no pod holds the lock, because it has spec.suspend";
         }
@@ -178,7 +197,8 @@ final class LockStatus {
                 : "no pod holds the lock; candidates: " + candidates;
     }
 
-    private void describe(LockNodes nodes, LockHolders lockHolders, Conditions conditions) {
+    private void describe(
+            LockNodes nodes, LockHolders lockHolders, Optional<LockNodes.Waiting> notNamed, Conditions conditions) {
         switch (nodes) {
             case LockNodes.Waiting(var reason, var message) ->
                 conditions.set("Ready", false, reason, message).set("NodeSetReady", false, reason, message);
@@ -188,6 +208,12 @@ final class LockStatus {
             case LockNodes.Ready(var told, var _, var summary) -> {
                 if (isCutOff(lockHolders)) {
                     conditions.set("Ready", false, "NodesUnreachable", unreachable(told.addresses()));
+                } else if (notNamed.isPresent()) {
+                    conditions.set(
+                            "Ready",
+                            false,
+                            notNamed.get().reason(),
+                            notNamed.get().message());
                 } else {
                     conditions.set("Ready", true, "Ready", summary);
                 }

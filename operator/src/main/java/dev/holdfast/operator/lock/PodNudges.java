@@ -34,18 +34,18 @@ record PodNudges(PodPatches patches, Clock wallClock) {
      *
      * @return when to call again; empty if nothing is left to try
      */
-    Optional<Duration> send(DistributedLock lock, LockHolders pods) {
+    Optional<Duration> send(DistributedLock lock, LockHolders pods, boolean isPausedElsewhere) {
+        boolean isPaused = lock.getSpec().suspends() || isPausedElsewhere;
+        // Another cluster's pause changes no generation here.
+        long generation = isPausedElsewhere ? 0 : lock.getMetadata().getGeneration();
         List<Pod> behind = pods.living().stream()
-                .filter(pod -> lock.getSpec().suspends() ? pods.isCampaigning(pod) : pods.isSuspended(pod))
+                .filter(pod -> isPaused ? pods.isCampaigning(pod) : pods.isSuspended(pod))
                 .sorted(Comparator.comparing(pod -> pod.getMetadata().getName()))
                 .limit(AT_A_TIME)
                 .toList();
         boolean isAnyLeft = false;
         for (Pod pod : behind) {
-            isAnyLeft |= send(
-                    pod,
-                    PodContract.nudgeAnnotation(pods.lock()),
-                    lock.getMetadata().getGeneration());
+            isAnyLeft |= send(pod, PodContract.nudgeAnnotation(pods.lock()), generation);
         }
         return isAnyLeft ? Optional.of(AGAIN) : Optional.empty();
     }

@@ -8,6 +8,8 @@ import dev.holdfast.operator.nodeset.LockNodes;
 import dev.holdfast.operator.nodeset.NodeBars;
 import dev.holdfast.operator.nodeset.NodeBars.Finding;
 import dev.holdfast.operator.nodeset.NodeBars.RunningLease;
+import dev.holdfast.operator.nodeset.SharedLock;
+import io.fabric8.kubernetes.api.model.Pod;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.HashMap;
@@ -108,7 +110,7 @@ final class Suspension {
                 .map(lease -> lease.getKey().pod())
                 .collect(Collectors.toSet());
         Duration watchFor = isRace(List.copyOf(pause.leases.keySet()), pods) ? STEP : Duration.ZERO;
-        Finding finding = pause.bar.advance(set.get(), ready.nodes().uid(), displaced, watchFor);
+        Finding finding = pause.bar.advance(set.get(), ready.nodes(), displaced, watchFor);
         pause.leases.keySet().retainAll(finding.leases());
         finding.leases().forEach(lease -> pause.leases.putIfAbsent(lease, now));
         return Optional.of(finding);
@@ -135,15 +137,17 @@ final class Suspension {
                 tokens.put(name, hold.token());
             }
         }
-        String annotation = PodContract.resignAnnotation(pods.lock());
-        tokens.forEach((name, token) -> {
-            String request = new ResignRequest(token, PodContract.SUSPENDING_SUCCESSOR).text();
-            pods.pod(name)
-                    .filter(pod -> !SuspendedCondition.keepsItsLocks(pod))
-                    .filter(pod ->
-                            !request.equals(pod.getMetadata().getAnnotations().get(annotation)))
-                    .ifPresent(pod -> patches.annotate(pod, annotation, request));
-        });
+        tokens.forEach((name, token) -> pods.pod(name)
+                .ifPresent(pod -> ask(pods.lock(), pod, new ResignRequest(token, PodContract.SUSPENDING_SUCCESSOR))));
+    }
+
+    /** Asks a pod to hand over, unless its containers would run on. */
+    void ask(String lock, Pod pod, ResignRequest request) {
+        String annotation = PodContract.resignAnnotation(lock);
+        if (!SuspendedCondition.keepsItsLocks(pod)
+                && !request.text().equals(pod.getMetadata().getAnnotations().get(annotation))) {
+            patches.annotate(pod, annotation, request.text());
+        }
     }
 
     /** What the lock's next status says. */
@@ -176,10 +180,17 @@ final class Suspension {
      * Lifts the bar of a lock that is not suspended. Call it only after the status has lost the condition. It also
      * lifts a bar that the status does not know, if pods campaign in vain. A deleted lock of the same name leaves one.
      *
+     * @param seen for a shared lock, whose pods also campaign in vain while another cluster holds or pauses it
      * @return when to call again; empty if nothing is left to do
      */
-    Optional<Duration> lift(DistributedLock lock, Optional<RedisNodeSet> set, LockNodes nodes, LockHolders pods) {
-        boolean isInVain = pods.holds().isEmpty() && isAnyCampaigning(pods);
+    Optional<Duration> lift(
+            DistributedLock lock,
+            Optional<RedisNodeSet> set,
+            LockNodes nodes,
+            LockHolders pods,
+            Optional<SharedLock> seen) {
+        boolean isInVain =
+                seen.map(SharedLock::hasStrayBar).orElseGet(() -> pods.holds().isEmpty() && isAnyCampaigning(pods));
         if ((!isBarred(lock) && !isInVain) || set.isEmpty() || !(nodes instanceof LockNodes.Ready ready)) {
             lifts.remove(uid(lock));
             return Optional.empty();
@@ -192,7 +203,7 @@ final class Suspension {
         if (due - now > 0) {
             return Optional.of(Duration.ofNanos(due - now).plus(AT_ONCE));
         }
-        boolean isDone = bars.lift(set.get(), ready.nodes().uid(), pods.lock());
+        boolean isDone = bars.lift(set.get(), ready.nodes(), pods.lock());
         lifts.put(uid(lock), new Lift(now + LIFT_AGAIN.toNanos(), isDone));
         return Optional.of(isDone && isBarred(lock) ? LockReconciler.CACHE_DELAY : LIFT_AGAIN);
     }

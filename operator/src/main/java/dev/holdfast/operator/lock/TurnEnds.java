@@ -52,6 +52,9 @@ record TurnEnds(DistributedLockSpec spec, LockHolders pods, Instant now) {
                 .orElseGet(() -> time(null));
         Instant end = next.filter(noticed::isAfter).orElse(noticed);
         Instant until = end.isBefore(since) ? since : end;
+        if (holder.filter(it -> it.uid() == null).isPresent()) {
+            return new Ending("Unknown", "the lock's history in that cluster says why").of(turn, until);
+        }
         Optional<Ending> requested = pod.flatMap(it -> requested(it, turn));
         if (until.plus(LATE).isBefore(now)) {
             return requested

@@ -1,7 +1,10 @@
 package dev.holdfast.operator.nodeset;
 
 import dev.holdfast.contract.LockFile;
+import dev.holdfast.contract.Sharing;
 import dev.holdfast.crds.RedisNodeSet;
+import java.util.List;
+import java.util.Optional;
 
 /** The nodes that the sidecars of a lock may use. */
 public sealed interface LockNodes {
@@ -17,13 +20,23 @@ public sealed interface LockNodes {
     /** Sidecars cannot use any nodes yet. A condition shows the reason and the message. */
     record Waiting(String reason, String message) implements LockNodes {}
 
-    /** The nodes of a node set in the lock's own namespace. */
-    static LockNodes of(RedisNodeSet set) {
+    /**
+     * The nodes of a node set in the lock's own namespace.
+     *
+     * @param cluster the name of this cluster; empty if it has none
+     */
+    static LockNodes of(RedisNodeSet set, String cluster) {
         String name = set.getMetadata().getName();
+        List<String> clusters = NodeSetNames.clusters(set);
+        if (!clusters.isEmpty() && !clusters.contains(cluster)) {
+            ClusterAgreement refusal = ClusterAgreement.withoutName(cluster, set);
+            return new Waiting(refusal.reason(), refusal.message());
+        }
         if (!NodeBootstrap.isAdmitted(set)) {
             return new Waiting("NodeSetStarting", "the nodes of RedisNodeSet \"" + name + "\" are starting");
         }
-        return ready(set, set.getMetadata().getUid(), false, set.getStatus().voting());
+        Optional<Sharing> sharing = clusters.isEmpty() ? Optional.empty() : Optional.of(new Sharing(cluster, clusters));
+        return ready(set, NodeSetNames.uid(set), false, set.getStatus().voting(), sharing);
     }
 
     /**
@@ -34,15 +47,20 @@ public sealed interface LockNodes {
      * @param voting how many nodes vote
      */
     static Ready ready(RedisNodeSet set, String uid, boolean functions, int voting) {
+        return ready(set, uid, functions, voting, Optional.empty());
+    }
+
+    private static Ready ready(RedisNodeSet set, String uid, boolean functions, int voting, Optional<Sharing> sharing) {
         LockFile.Nodes nodes = new LockFile.Nodes(
                 set.getMetadata().getName(),
                 uid,
                 set.getSpec().maxLeaseDuration(),
-                set.getSpec().storage() != null,
+                NodeSetNames.isDurable(set),
                 NodeSetNames.usesTls(set),
                 functions,
                 NodeSetNames.addresses(set),
-                set.getSpec().external() != null);
+                set.getSpec().external() != null,
+                sharing);
         int size = nodes.addresses().size();
         return new Ready(nodes, voting > size / 2, voting + " of " + size + " nodes vote");
     }

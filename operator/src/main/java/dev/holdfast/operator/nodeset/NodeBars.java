@@ -1,14 +1,19 @@
 package dev.holdfast.operator.nodeset;
 
+import dev.holdfast.contract.LockFile;
 import dev.holdfast.contract.PodContract;
+import dev.holdfast.contract.Sharing;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.redlock.Environment;
 import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.redlock.redis.LockBar;
+import dev.holdfast.redlock.redis.NodeSet;
+import dev.holdfast.redlock.redis.SharedNodes;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Function;
+import java.util.stream.Collectors;
 
 /** Makes the nodes refuse suspended locks. {@link LockBar} says how. Calls block for round trips. Thread-safe. */
 public final class NodeBars {
@@ -34,7 +39,7 @@ public final class NodeBars {
     public record Finding(
             boolean isBarred, boolean hasQuorum, long greatestToken, List<RunningLease> leases, List<String> faults) {}
 
-    /** A lease that may still run. If it is displaced, the nodes no longer renew it. */
+    /** A lease that may still run. If it is displaced, the nodes no longer renew it. A pod elsewhere is pod.cluster. */
     public record RunningLease(String pod, long token, boolean isDisplaced) {}
 
     /** The bar of one lock. It remembers for how long it has watched leases, so only one thread at a time may use it. */
@@ -48,15 +53,21 @@ public final class NodeBars {
         /**
          * Bars the slots that are free.
          *
-         * @param uid of the set itself, or of a logical set on its nodes
-         * @param displaced the pods whose leases the nodes must no longer renew
+         * @param told the set itself, or a logical set on its nodes
+         * @param displaced the pods of this cluster whose leases the nodes must no longer renew
          * @param watchFor how long to wait for releases
          */
-        public Finding advance(RedisNodeSet set, String uid, Set<String> displaced, Duration watchFor) {
+        public Finding advance(RedisNodeSet set, LockFile.Nodes told, Set<String> displaced, Duration watchFor) {
+            // Only its own operator knows whether a pod would go on without the lock.
+            Set<String> holders = told.sharing()
+                    .map(sharing -> displaced.stream()
+                            .map(pod -> Sharing.holder(pod, sharing.cluster()))
+                            .collect(Collectors.toSet()))
+                    .orElse(displaced);
             LockBar.Survey survey;
             try {
                 survey = nodes.shared(
-                        set, credentials.apply(set), it -> bar.advance(it.set(uid), displaced::contains, watchFor));
+                        set, credentials.apply(set), it -> bar.advance(nodesOf(it, told), holders::contains, watchFor));
             } catch (IllegalArgumentException e) {
                 // A stored set may have an address that newer definitions refuse.
                 return new Finding(false, false, 0, List.of(), List.of(String.valueOf(e.getMessage())));
@@ -66,10 +77,20 @@ public final class NodeBars {
                     survey.faults().size() <= NodeSetNames.addresses(set).size() / 2,
                     survey.greatestToken(),
                     survey.leases().stream()
-                            .map(lease -> new RunningLease(lease.holder(), lease.token(), lease.isDisplaced()))
+                            .map(lease -> new RunningLease(
+                                    told.sharing()
+                                            .map(sharing -> sharing.shortName(lease.holder()))
+                                            .orElse(lease.holder()),
+                                    lease.token(),
+                                    lease.isDisplaced()))
                             .toList(),
                     survey.faults());
         }
+    }
+
+    private static NodeSet nodesOf(SharedNodes nodes, LockFile.Nodes told) {
+        NodeSet set = nodes.set(told.uid());
+        return told.sharing().map(sharing -> set.sharedBy(sharing.ownFirst())).orElse(set);
     }
 
     /** Changes nothing on the nodes yet. */
@@ -78,9 +99,9 @@ public final class NodeBars {
     }
 
     /** Lets pods acquire a lock again. Returns whether all nodes have confirmed that. */
-    public boolean lift(RedisNodeSet set, String uid, String lock) {
+    public boolean lift(RedisNodeSet set, LockFile.Nodes told, String lock) {
         try {
-            return nodes.shared(set, credentials.apply(set), it -> LockBar.lift(it.set(uid), lock));
+            return nodes.shared(set, credentials.apply(set), it -> LockBar.lift(nodesOf(it, told), lock));
         } catch (IllegalArgumentException _) {
             return false; // The set's status says what is wrong with it.
         }

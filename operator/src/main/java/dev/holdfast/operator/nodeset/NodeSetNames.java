@@ -81,6 +81,26 @@ public record NodeSetNames(String set, String namespace) {
         return (external == null ? nodeSet.getSpec().tls() : external.tls()) == Tls.On;
     }
 
+    /** The clusters that share a set; empty if one cluster uses it. */
+    public static List<String> clusters(RedisNodeSet nodeSet) {
+        External external = nodeSet.getSpec().external();
+        return external == null ? List.of() : external.clusters();
+    }
+
+    /** Part of each key on the nodes. A shared set has the same one in each cluster, and when it is created again. */
+    public static String uid(RedisNodeSet nodeSet) {
+        NodeSetNames names = of(nodeSet);
+        return clusters(nodeSet).isEmpty()
+                ? nodeSet.getMetadata().getUid()
+                : "shared." + names.namespace + '.' + names.set;
+    }
+
+    /** Whether a set's nodes keep everything through a restart. */
+    static boolean isDurable(RedisNodeSet nodeSet) {
+        External external = nodeSet.getSpec().external();
+        return external == null ? nodeSet.getSpec().storage() != null : Boolean.TRUE.equals(external.durable());
+    }
+
     /** The addresses of a set's nodes, in order. */
     public static List<String> addresses(RedisNodeSet nodeSet) {
         External external = nodeSet.getSpec().external();

@@ -11,6 +11,7 @@ import dev.holdfast.operator.api.EventRecorder;
 import dev.holdfast.operator.api.Labels;
 import dev.holdfast.operator.api.ManagedResources;
 import dev.holdfast.operator.api.SecretStore;
+import dev.holdfast.operator.api.SpecChanged;
 import dev.holdfast.operator.api.StatusPatch;
 import dev.holdfast.operator.api.TidyEventSource;
 import dev.holdfast.operator.api.UnknownValues;
@@ -34,7 +35,7 @@ import io.javaoperatorsdk.operator.api.reconciler.Reconciler;
 import io.javaoperatorsdk.operator.api.reconciler.UpdateControl;
 import io.javaoperatorsdk.operator.processing.event.ResourceID;
 import io.javaoperatorsdk.operator.processing.event.source.EventSource;
-import io.javaoperatorsdk.operator.processing.event.source.filter.OnUpdateFilter;
+import io.javaoperatorsdk.operator.processing.event.source.inbound.SimpleInboundEventSource;
 import io.javaoperatorsdk.operator.processing.event.source.informer.InformerEventSource;
 import io.javaoperatorsdk.operator.processing.retry.GradualRetry;
 import java.time.Clock;
@@ -58,10 +59,7 @@ import org.jspecify.annotations.Nullable;
 @ControllerConfiguration(
         name = NodeSetReconciler.NAME,
         generationAwareEventProcessing = false,
-        informer =
-                @Informer(
-                        onUpdateFilter = NodeSetReconciler.SpecChanged.class,
-                        informerListLimit = NodeSetReconciler.PAGE_SIZE))
+        informer = @Informer(onUpdateFilter = SpecChanged.class, informerListLimit = NodeSetReconciler.PAGE_SIZE))
 @GradualRetry(maxAttempts = -1, initialInterval = 500, maxInterval = 30_000)
 public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
 
@@ -83,6 +81,7 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
 
     private final KubernetesClient client;
     private final NodeClient nodes;
+    private final SharedSets sharedSets;
     private final Function<Tenants.Sources, Tenants.Directory> openDirectory;
     private final Clock wallClock;
     private final Settings settings;
@@ -114,11 +113,13 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
     public NodeSetReconciler(
             KubernetesClient client,
             NodeClient nodes,
+            SharedSets sharedSets,
             Function<Tenants.Sources, Tenants.Directory> openDirectory,
             Clock wallClock,
             Settings settings) {
         this.client = client;
         this.nodes = nodes;
+        this.sharedSets = sharedSets;
         this.openDirectory = openDirectory;
         this.wallClock = wallClock;
         this.settings = settings;
@@ -135,9 +136,21 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
      * @param operatorNamespace the namespace of the operator and of the cluster's node set
      * @param secretPropagationTimeout how long kubelets may take to bring a changed Secret to pods
      * @param clusterNodeSet the spec of the cluster's node set; empty if there is none
+     * @param clusterName for sets that clusters share; empty if the cluster has no name
      */
     public record Settings(
-            String operatorNamespace, Duration secretPropagationTimeout, Optional<Map<String, Object>> clusterNodeSet) {
+            String operatorNamespace,
+            Duration secretPropagationTimeout,
+            Optional<Map<String, Object>> clusterNodeSet,
+            String clusterName) {
+
+        /** For a cluster without a name. */
+        public Settings(
+                String operatorNamespace,
+                Duration secretPropagationTimeout,
+                Optional<Map<String, Object>> clusterNodeSet) {
+            this(operatorNamespace, secretPropagationTimeout, clusterNodeSet, "");
+        }
 
         /**
          * The namespaces that can have node sets. These are the given ones and the namespace of the cluster's node set.
@@ -181,6 +194,9 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
                         .build(),
                 context);
         sources.add(locks);
+        SimpleInboundEventSource<RedisNodeSet> otherClusters = new SimpleInboundEventSource<>("other-clusters");
+        sources.add(otherClusters);
+        sharedSets.follow(context.getPrimaryCache()::get, otherClusters::propagateEvent);
         SecretStore opened = new SecretStore(client, secrets, settings.operatorNamespace());
         store = opened;
         directory = openDirectory.apply(new Tenants.Sources(context.getPrimaryCache()::list, locks, opened, events));
@@ -252,10 +268,13 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
     private NodeSetStatus watch(RedisNodeSet set, Tenants tenants) {
         ExternalLogin login = ExternalLogin.of(set, Objects.requireNonNull(store));
         NodeClient.Credentials credentials = login.credentials();
+        sharedSets.watch(set, credentials);
         Progress admitted = NodeBootstrap.external(set);
         List<Node> seen =
                 nodes.inspect(set, credentials).stream().map(login::explain).toList();
-        watchQuarantine(set, tenants, seen, credentials);
+        if (NodeSetNames.clusters(set).isEmpty()) {
+            watchQuarantine(set, tenants, seen, credentials);
+        }
         return new NodeSetStatus(
                 set,
                 admitted,
@@ -376,7 +395,7 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
         Duration well =
                 view.spread().filter(SpreadCondition::awaitsMachine).isPresent() ? LOOK_WHEN_CROWDED : LOOK_WHEN_WELL;
         Duration next = isSettled ? well : weak;
-        RedisNodeSetStatus status = view.status(wallClock);
+        RedisNodeSetStatus status = view.status(wallClock, sharedSets.agreement(view.set()));
         if (!status.equals(view.set().getStatus())) {
             if (view.bootstrap().isOver()) {
                 StatusPatch.write(client, view.set(), status);
@@ -386,22 +405,5 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
             }
         }
         return UpdateControl.<RedisNodeSet>noUpdate().rescheduleAfter(next);
-    }
-
-    /** Changes of the spec, and of annotations, because one of them requests a new password. */
-    static final class SpecChanged implements OnUpdateFilter<RedisNodeSet> {
-
-        @Override
-        public boolean accept(RedisNodeSet now, RedisNodeSet before) {
-            return !Objects.equals(
-                            now.getMetadata().getGeneration(),
-                            before.getMetadata().getGeneration())
-                    || !Objects.equals(
-                            now.getMetadata().getAnnotations(),
-                            before.getMetadata().getAnnotations())
-                    || !Objects.equals(
-                            now.getMetadata().getDeletionTimestamp(),
-                            before.getMetadata().getDeletionTimestamp());
-        }
     }
 }

@@ -85,6 +85,11 @@ record NodeSetStatus(
     }
 
     RedisNodeSetStatus status(Clock wallClock) {
+        return status(wallClock, Optional.empty());
+    }
+
+    /** @param agreement absent unless this cluster shares the set with others */
+    RedisNodeSetStatus status(Clock wallClock, Optional<ClusterAgreement> agreement) {
         int quorum = size() / 2 + 1;
         boolean isQuorate = voting() >= quorum;
         MissingVotes missing = MissingVotes.among(seen);
@@ -93,8 +98,17 @@ record NodeSetStatus(
         List<Condition> before =
                 set.getStatus() == null ? List.of() : set.getStatus().conditions();
         String reason = bootstrap.isOver() ? "NoQuorum" : bootstrap.reason();
-        Conditions conditions = new Conditions(before, set.getMetadata().getGeneration(), wallClock)
-                .set("Ready", isQuorate, isQuorate ? "Ready" : reason, withDefect(isQuorate ? votes : whyNot(votes)))
+        Conditions conditions = new Conditions(before, set.getMetadata().getGeneration(), wallClock);
+        agreement
+                .filter(ClusterAgreement::keepsThisClusterOut)
+                .ifPresentOrElse(
+                        refusal -> conditions.set("Ready", false, refusal.reason(), refusal.message()),
+                        () -> conditions.set(
+                                "Ready",
+                                isQuorate,
+                                isQuorate ? "Ready" : reason,
+                                withDefect(isQuorate ? votes : whyNot(votes, agreement))));
+        conditions
                 .set(Progress.CONDITION, bootstrap.isOver(), bootstrap.reason(), bootstrap.message())
                 .set(Progress.FORMER_CONDITION, bootstrap.isOver(), bootstrap.formerReason(), bootstrap.message())
                 .set("QuorumAvailable", isQuorate, isQuorate ? "Quorum" : "NoQuorum", votes)
@@ -107,6 +121,7 @@ record NodeSetStatus(
             conditions.set("UpToDate", false, "ObjectRefused", refused);
         }
         spread.ifPresent(it -> it.addTo(conditions));
+        agreement.ifPresent(it -> conditions.set("ClustersAgree", it.isAgreed(), it.reason(), it.message()));
         conditions.set(
                 "InUse",
                 !usage.isEmpty(),
@@ -124,8 +139,12 @@ record NodeSetStatus(
                 conditions.list(), seen, voting(), quorum, set.getMetadata().getGeneration());
     }
 
-    private String whyNot(String votes) {
-        return bootstrap.isOver() ? votes : bootstrap.message();
+    private String whyNot(String votes, Optional<ClusterAgreement> agreement) {
+        String cause = agreement
+                .filter(it -> !it.isAgreed())
+                .map(it -> "a new set starts when every cluster reaches every node; " + it.message() + "; ")
+                .orElse("");
+        return bootstrap.isOver() ? cause + votes : bootstrap.message();
     }
 
     /** Nodes that need no password vote in spite of a defect of the Secret. */

@@ -154,10 +154,10 @@ public final class RedisNodeClient implements NodeClient, AutoCloseable {
                 : Optional.empty();
         return new NodeSet(
                 set.getMetadata().getName(),
-                set.getMetadata().getUid(),
+                NodeSetNames.uid(set),
                 NodeSetNames.addresses(set).stream().map(endpoints).toList(),
                 set.getSpec().maxLeaseDuration(),
-                set.getSpec().storage() != null,
+                NodeSetNames.isDurable(set),
                 false,
                 new Security(() -> login, authority),
                 set.getSpec().external() != null);

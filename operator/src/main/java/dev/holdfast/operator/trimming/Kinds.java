@@ -168,17 +168,21 @@ final class Kinds {
     private static Resource custom(Fields spec, int room) {
         Fields condition = fields().with(WORD, "type", "status", "reason", "lastTransitionTime", "observedGeneration")
                 .with(start(8 * KIB), "message");
-        Fields holder = fields().with(NAME, "pod").with(WORD, "uid", "slot", "fencingToken", "since");
+        Fields holder = fields().with(NAME, "pod").with(WORD, "uid", "slot", "fencingToken", "since", "cluster");
         Fields turn =
                 fields().with(NAME, "pod", "message").with(WORD, "slot", "fencingToken", "since", "until", "ended");
         Fields status = fields().with(items(32, condition), "conditions")
                 .with(items(DistributedLockStatus.LONGEST_HISTORY, turn), "history")
-                .with(WORD, "barred")
+                .with(WORD, "barred", "cluster")
+                .with(holder, "holder")
+                .with(fields().with(text(2 * KIB), "request").with(WORD, "fencingToken"), "handOver")
                 .with(items(1000, holder), "holders")
                 .andRest();
         // Any annotation of Holdfast makes the operator look at a node set again.
-        Shape annotations =
-                OWN_KEYS.with(text(16 * KIB), "holdfast.dev/rotate-credentials").with(NAME, "holdfast.dev/applied");
+        Shape annotations = OWN_KEYS.with(text(16 * KIB), "holdfast.dev/rotate-credentials")
+                .with(NAME, "holdfast.dev/applied")
+                .with(start(2 * KIB), PodContract.HAND_OVER_ANNOTATION)
+                .with(WORD, PodContract.THIS_CLUSTER_ONLY_ANNOTATION, "holdfast.dev/replaces-cluster");
         Shape labels = fields().with(WORD, PodContract.NODES_LABEL);
         return new Resource(
                 STATUS.with(IDENTITY.with(annotations, "annotations").with(labels, "labels"), "metadata")

@@ -37,7 +37,8 @@ class LockStatusTest {
                         old,
                         new LockNodes.Waiting("NodeSetMissing", "none"),
                         LockHolders.of("late", List.of()),
-                        Suspension.Shown.NOTHING))
+                        Suspension.Shown.NOTHING,
+                        AcrossClusters.NOTHING))
                 .isInstanceOfSatisfying(
                         KubernetesClientException.class,
                         refused -> assertThat(refused.getCode()).isEqualTo(422));
@@ -52,11 +53,19 @@ class LockStatusTest {
         LockHolders none = LockHolders.of("late", List.of());
         LockStatus status = new LockStatus(client, new EventRecorder(client, Clock.systemUTC()), Clock.systemUTC());
         assertThat(status.show(
-                        cached, new LockNodes.Waiting("NodeSetStarting", "newer"), none, Suspension.Shown.NOTHING))
+                        cached,
+                        new LockNodes.Waiting("NodeSetStarting", "newer"),
+                        none,
+                        Suspension.Shown.NOTHING,
+                        AcrossClusters.NOTHING))
                 .isTrue();
 
         assertThat(status.show(
-                        cached, new LockNodes.Waiting("NodeSetMissing", "older"), none, Suspension.Shown.NOTHING))
+                        cached,
+                        new LockNodes.Waiting("NodeSetMissing", "older"),
+                        none,
+                        Suspension.Shown.NOTHING,
+                        AcrossClusters.NOTHING))
                 .isFalse();
 
         assertThat(client.resource(cached)
@@ -82,7 +91,8 @@ class LockStatusTest {
                 lock,
                 new LockNodes.Waiting("NodeSetStarting", "starting"),
                 LockHolders.of("late", pods),
-                Suspension.Shown.NOTHING);
+                Suspension.Shown.NOTHING,
+                AcrossClusters.NOTHING);
 
         DistributedLockStatus shown = client.resource(lock).get().getStatus();
         client.resource(lock).delete();

@@ -25,7 +25,15 @@ class NodeSetMigrationTest {
 
     private static final Ready READY = new Ready(
             new LockFile.Nodes(
-                    "cluster", "new", Duration.ofMinutes(1), false, false, true, List.of("node:6379"), false),
+                    "cluster",
+                    "new",
+                    Duration.ofMinutes(1),
+                    false,
+                    false,
+                    true,
+                    List.of("node:6379"),
+                    false,
+                    Optional.empty()),
             true,
             "all vote");
     private static final String OLD = "{\"nodeSet\":{\"uid\":\"old\",\"maxLeaseDuration\":\"2m\"}}";

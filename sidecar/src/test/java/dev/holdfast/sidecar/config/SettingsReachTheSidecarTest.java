@@ -40,7 +40,8 @@ class SettingsReachTheSidecarTest {
                         flag,
                         flag,
                         List.of("redis-" + number + ":6379"),
-                        flag),
+                        flag,
+                        Optional.empty()),
                 flag);
     }
 
