@@ -36,7 +36,7 @@ public record SharedLock(
      */
     public record Contest(Optional<Renewed> lease, Set<String> candidates) {}
 
-    /** @param token each later lease has a greater one */
+    /** A lease that its holder renews. Each later lease has a greater token. */
     public record Renewed(String holder, long token) {
 
         public String cluster() {
