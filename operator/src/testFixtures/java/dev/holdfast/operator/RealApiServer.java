@@ -41,6 +41,11 @@ public final class RealApiServer implements ExecutionCondition, ParameterResolve
         return parameter.getParameter().getType() == ApiServer.class ? server : server.client();
     }
 
+    /** Starts the API server of a second cluster. The caller closes it. */
+    static ApiServer another() {
+        return new ApiServer(directory(), version().orElseThrow());
+    }
+
     private static Path directory() {
         String named = System.getenv("KUBE_API_TEST_DIR");
         return named == null ? Path.of(System.getProperty("user.home"), ".kubeapitest") : Path.of(named);
