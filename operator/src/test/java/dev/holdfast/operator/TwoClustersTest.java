@@ -99,7 +99,7 @@ class TwoClustersTest {
 
     @Test
     @Order(2)
-    void lockThatForgetsItsSetGetsNoConfiguration() {
+    void lockThatForgetsItsSetOrNamesAnotherGetsNoConfiguration() {
         dub.shop.createLockOnCluster("payments", "{}");
 
         awaitLock(dub, "payments", "Ready", "NodeSetNotNamed", "apply it with nodeSet: eu");
@@ -110,6 +110,11 @@ class TwoClustersTest {
         dub.annotateLock("cache", "holdfast.dev/this-cluster-only", "true");
         // This cluster has no Redis of its own.
         dub.shop.awaitLock("cache", "Ready", "NodeSetMissing");
+
+        dub.deleteLock("payments");
+        dub.shop.createLock("payments", "{nodeSet: old}");
+        awaitLock(dub, "payments", "Ready", "NodeSetNotNamed", "apply it with nodeSet: eu");
+        assertThat(dub.shop.configuration("payments")).isNull();
 
         dub.deleteLock("payments");
         dub.shop.createLock("payments", PAYMENTS.formatted(""));

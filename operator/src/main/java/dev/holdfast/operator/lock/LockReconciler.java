@@ -214,27 +214,23 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
     }
 
     /**
-     * Before a lock's first configuration, this also asks the API server. If that has no shared set either, the lock is
+     * Before a lock's first configuration, this asks the API server and not the cache. If that has no shared set, the lock is
      * older than any, and so is in the first report of {@link LockNotes}.
      */
     private Optional<LockNodes.Waiting> notNamed(
             DistributedLock lock, boolean isNew, Context<DistributedLock> context) {
-        if (!SharingRules.mayHaveForgottenItsSet(lock)) {
-            return Optional.empty();
-        }
         String namespace = lock.getMetadata().getNamespace();
-        Optional<LockNodes.Waiting> cached =
-                SharingRules.notNamed(Objects.requireNonNull(knownSets).list(namespace, _ -> true));
-        return cached.isPresent() || !isNew || nodeSets.clusterName().isEmpty()
-                ? cached
-                : SharingRules.notNamed(
-                        context
-                                .getClient()
-                                .resources(RedisNodeSet.class)
-                                .inNamespace(namespace)
-                                .list()
-                                .getItems()
-                                .stream());
+        List<RedisNodeSet> sets = isNew
+                        && SharingRules.namesNoSet(lock)
+                        && !nodeSets.clusterName().isEmpty()
+                ? context.getClient()
+                        .resources(RedisNodeSet.class)
+                        .inNamespace(namespace)
+                        .list()
+                        .getItems()
+                : Objects.requireNonNull(knownSets).list(namespace, _ -> true).toList();
+        return SharingRules.notNamed(
+                lock, sets, set -> sharedSets.notes(set, lock.getMetadata().getName()));
     }
 
     /**

@@ -13,7 +13,9 @@ import dev.holdfast.operator.nodeset.LockNodes.Waiting;
 import dev.holdfast.operator.nodeset.NodeSetNames;
 import dev.holdfast.operator.nodeset.SharedLock;
 import java.util.Comparator;
+import java.util.List;
 import java.util.Optional;
+import java.util.function.Function;
 import java.util.stream.Stream;
 
 /**
@@ -21,7 +23,8 @@ import java.util.stream.Stream;
  * each cluster would have a holder. Both rules withhold a lock's first configuration, without which no pod starts:
  *
  * <ol>
- *   <li>A lock that comes after the shared set of its namespace must name a set.
+ *   <li>A lock that comes after the shared set of its namespace must name a set. It must be a shared one if another
+ *       cluster has the lock there.
  *   <li>A lock on the shared set waits while another cluster reports one of its name on other nodes. This covers the locks
  *       that came before the set.
  * </ol>
@@ -32,19 +35,35 @@ final class SharingRules {
 
     private SharingRules() {}
 
-    /** Whether the lock's author has named no set, and has not said that this is on purpose. */
-    static boolean mayHaveForgottenItsSet(DistributedLock lock) {
+    /** Whether the lock's author has named no set. */
+    static boolean namesNoSet(DistributedLock lock) {
         boolean isBoundByWebhook =
                 PodContract.OWN_NODE_SET.equals(lock.getSpec().nodeSet())
                         && PodContract.OWN_NODE_SET.equals(
                                 lock.getMetadata().getLabels().get(PodContract.NODES_LABEL));
-        return (lock.getSpec().nodeSet() == null || isBoundByWebhook)
-                && !"true".equals(lock.getMetadata().getAnnotations().get(PodContract.THIS_CLUSTER_ONLY_ANNOTATION));
+        return lock.getSpec().nodeSet() == null || isBoundByWebhook;
     }
 
-    /** Rule 1, for a lock that {@link #mayHaveForgottenItsSet}, and the sets of its namespace. */
-    static Optional<Waiting> notNamed(Stream<RedisNodeSet> sets) {
-        return sets.filter(set -> !NodeSetNames.clusters(set).isEmpty())
+    /**
+     * Rule 1.
+     *
+     * @param sets those of the lock's namespace
+     * @param notes what the other clusters of a set say about this lock
+     */
+    static Optional<Waiting> notNamed(
+            DistributedLock lock, List<RedisNodeSet> sets, Function<RedisNodeSet, Stream<String>> notes) {
+        List<RedisNodeSet> shared = sets.stream()
+                .filter(set -> !NodeSetNames.clusters(set).isEmpty())
+                .toList();
+        boolean isSettled = shared.stream()
+                        .anyMatch(set -> set.getMetadata()
+                                .getName()
+                                .equals(lock.getSpec().nodeSet()))
+                || "true".equals(lock.getMetadata().getAnnotations().get(PodContract.THIS_CLUSTER_ONLY_ANNOTATION));
+        return shared.stream()
+                .filter(_ -> !isSettled)
+                .filter(set -> namesNoSet(lock)
+                        || notes.apply(set).map(LockNote::parse).anyMatch(LockNote.Inside.class::isInstance))
                 .map(set -> set.getMetadata().getName())
                 .min(Comparator.naturalOrder())
                 .map(set -> new Waiting(

@@ -19,6 +19,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -40,6 +41,7 @@ final class SharedSetWatch implements AutoCloseable {
     private volatile NodeClient.Credentials credentials;
     private volatile ClusterAgreement agreement = ClusterAgreement.unread("the operator has not read the nodes yet");
     private volatile Map<String, SharedLock> locks = Map.of();
+    private volatile Map<String, ClusterReport> reports = Map.of();
     private volatile boolean over;
 
     // Only the thread uses these fields.
@@ -83,6 +85,11 @@ final class SharedSetWatch implements AutoCloseable {
 
     Optional<SharedLock> find(String lock) {
         return Optional.ofNullable(locks.get(lock));
+    }
+
+    Stream<String> notes(String lock) {
+        return reports.values().stream()
+                .flatMap(report -> Stream.ofNullable(report.notes().get(lock)));
     }
 
     boolean isOver() {
@@ -142,6 +149,9 @@ final class SharedSetWatch implements AutoCloseable {
         Reading reading = board.exchange(shared, surroundings.locks.notes(set), names, replaces.strip());
         sign(shared, login, reading.name());
         show(ClusterAgreement.of(set, sharing, reading));
+        Map<String, ClusterReport> others = new HashMap<>(reading.reports());
+        others.remove(sharing.cluster());
+        reports = Map.copyOf(others);
         sightings.keySet().retainAll(names);
         Map<String, SharedLock> before = locks;
         locks = names.stream()
@@ -179,8 +189,6 @@ final class SharedSetWatch implements AutoCloseable {
     }
 
     private SharedLock lock(String name, Sharing sharing, Reading reading) {
-        Map<String, ClusterReport> reports = new HashMap<>(reading.reports());
-        reports.remove(sharing.cluster());
         LockSightings seen = sightings.computeIfAbsent(name, _ -> new LockSightings());
         Optional<LockCensus> census = Optional.ofNullable(reading.locks().get(name));
         Optional<SharedLock.Contest> pods = census.map(it -> seen.add(it, System.nanoTime()));
@@ -195,8 +203,9 @@ final class SharedSetWatch implements AutoCloseable {
                                 Map.Entry::getKey,
                                 report -> report.getValue().notes().getOrDefault(name, ""))),
                 sharing.others().stream()
-                        .filter(cluster -> !reports.containsKey(cluster)
-                                || reports.get(cluster).age().compareTo(ClusterAgreement.RECENT) > 0)
+                        .filter(cluster -> Optional.ofNullable(reports.get(cluster))
+                                .filter(report -> report.age().compareTo(ClusterAgreement.RECENT) <= 0)
+                                .isEmpty())
                         .collect(Collectors.toUnmodifiableSet()),
                 seen.pausing(),
                 census.stream()

@@ -10,6 +10,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -109,6 +110,11 @@ public final class SharedSets implements AutoCloseable {
     /** Absent unless this cluster shares the set, and has read its nodes since the lock exists. */
     public Optional<SharedLock> find(RedisNodeSet set, String lock) {
         return watchOf(set).flatMap(watch -> watch.find(lock));
+    }
+
+    /** What other clusters have said about a lock of this name. Here, it may be on other nodes. */
+    public Stream<String> notes(RedisNodeSet set, String lock) {
+        return watchOf(set).stream().flatMap(watch -> watch.notes(lock));
     }
 
     private Optional<SharedSetWatch> watchOf(RedisNodeSet set) {
