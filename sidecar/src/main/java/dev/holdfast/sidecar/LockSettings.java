@@ -2,7 +2,9 @@ package dev.holdfast.sidecar;
 
 import dev.holdfast.contract.LockFile.AppHealth;
 import dev.holdfast.contract.ResignRequest;
+import dev.holdfast.contract.Sharing;
 import dev.holdfast.contract.Start;
+import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Election.Condition;
 import dev.holdfast.redlock.election.ElectionEvent;
@@ -13,6 +15,7 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import org.slf4j.Logger;
@@ -29,11 +32,22 @@ final class LockSettings implements AutoCloseable {
     private final Map<String, Election> elections = new HashMap<>();
     private final Map<String, Mutex> mutexes = new HashMap<>();
     private final Map<String, ApplicationProbe> probes = new HashMap<>();
+    private final Map<String, Sharing> sharings = new HashMap<>();
+    private final Map<String, Redlock> engines;
     private final boolean startsWhenHeld;
     private final Runnable onHealthy;
 
-    /** @param onHealthy runs after each health check that succeeds */
-    LockSettings(List<Election> elections, List<Mutex> mutexes, Start start, Runnable onHealthy) {
+    /**
+     * @param engines by the uid of their node set
+     * @param onHealthy runs after each health check that succeeds
+     */
+    LockSettings(
+            List<Election> elections,
+            List<Mutex> mutexes,
+            Map<String, Redlock> engines,
+            Start start,
+            Runnable onHealthy) {
+        this.engines = Map.copyOf(engines);
         this.onHealthy = onHealthy;
         this.startsWhenHeld = start == Start.WhenHeld;
         elections.forEach(election -> this.elections.put(election.lock(), election));
@@ -52,6 +66,7 @@ final class LockSettings implements AutoCloseable {
             takeInOrder(List.copyOf(elections.values()));
         }
         for (LockConfig lock : locks) {
+            lock.sharing().ifPresent(sharing -> sharings.put(lock.lock().name(), sharing));
             Election election = elections.get(lock.lock().name());
             if (election != null) {
                 election.suspend(lock.suspend());
@@ -97,6 +112,9 @@ final class LockSettings implements AutoCloseable {
         String name = now.lock().name();
         Election election = elections.get(name);
         Mutex mutex = mutexes.get(name);
+        if (!now.sharing().equals(before.sharing())) {
+            now.sharing().ifPresent(sharing -> share(now, sharing));
+        }
         if (election != null) {
             // The operator requests the hand-over, because it knows which holders may be asked.
             election.suspend(now.suspend());
@@ -122,6 +140,16 @@ final class LockSettings implements AutoCloseable {
                 .log("settings have changed");
     }
 
+    /** Locks of one node set have one engine. Each of their files brings the same list, and a repeated one has no effect. */
+    private void share(LockConfig lock, Sharing sharing) {
+        Objects.requireNonNull(engines.get(lock.nodeSet().uid())).shareWith(sharing.ownFirst());
+        sharings.put(lock.lock().name(), sharing);
+        log.atInfo()
+                .addKeyValue("lock", lock.lock().name())
+                .addKeyValue("clusters", String.join(",", sharing.clusters()))
+                .log("clusters have changed");
+    }
+
     private void changeHealth(Election election, Optional<AppHealth> now) {
         ApplicationProbe probe = probes.get(election.lock());
         if (now.isEmpty() && probe != null) {
@@ -140,12 +168,14 @@ final class LockSettings implements AutoCloseable {
     synchronized void resign(String lock, ResignRequest request) {
         Election election = elections.get(lock);
         if (election != null) {
+            Sharing sharing = sharings.get(lock);
+            String successor = sharing == null ? request.successor() : sharing.successor(request.successor());
             log.atInfo()
                     .addKeyValue("lock", lock)
                     .addKeyValue("fencingToken", request.token())
-                    .addKeyValue("successor", request.successor())
+                    .addKeyValue("successor", successor)
                     .log("hand-over requested");
-            election.handOver(request.token(), request.successor());
+            election.handOver(request.token(), successor);
         }
     }
 

@@ -86,7 +86,7 @@ public final class SidecarMain {
     private final CompletableFuture<Void> serving = new CompletableFuture<>();
 
     private final Vertx vertx;
-    private final SidecarMetrics metrics = new SidecarMetrics();
+    private final SidecarMetrics metrics;
     private final Optional<PodConditions> conditions;
     private final PodEnd end;
     private final Optional<UnstartedHolder> unstarted;
@@ -96,6 +96,8 @@ public final class SidecarMain {
 
     private SidecarMain(SidecarConfig config, Optional<Transport> transport) {
         this.config = config;
+        this.metrics = new SidecarMetrics(
+                config.locks().stream().flatMap(lock -> lock.cluster().stream()).findFirst());
         this.vertx = startVertx(transport);
         this.state = new SavedState(config.state());
         this.conditions = conditions(config.cluster());
@@ -117,7 +119,7 @@ public final class SidecarMain {
                 .map(folder -> new UnstartedHolder(environment, pod, new UnstartedHolder.Elections(elections), folder));
         // With WhenHeld, Kubernetes restarts containers without asking again, so the pod keeps its locks.
         this.onSignOfLife = startsWhenHeld() || elections.isEmpty() ? () -> {} : candidacy(pod)::onSignOfLife;
-        this.settings = new LockSettings(elections, mutexes, config.start(), onSignOfLife);
+        this.settings = new LockSettings(elections, mutexes, nodeSets, config.start(), onSignOfLife);
         this.watch = new ConfigWatch(config, settings::change, settings::resign);
     }
 
@@ -222,7 +224,7 @@ public final class SidecarMain {
     private void serve() throws InterruptedException {
         Set<String> resumed = state.resume(elections, mutexes, metrics);
         ApiServer api = apiServer().onCall(onSignOfLife);
-        HealthServer health = guarded(healthServer()).onEnding(end::onHook);
+        HealthServer health = guarded(healthServer()).onEnding(end::onHook).serveHere(api);
         // The API comes first, because the first server adopts the early socket.
         Future<?> listening = api.listen(config.port(), config.forContainers())
                 .compose(_ -> health.listen(config.healthAddress(), config.healthPort()));

@@ -44,7 +44,7 @@ public final class ConfigWatch implements AutoCloseable {
     /**
      * Creates a watch. It does not poll before {@link #start}.
      *
-     * @param onChange receives the old and the new configuration of a lock whose settings or health check changed. It
+     * @param onChange receives the old and the new configuration of a lock whose settings or clusters changed. It
      *     throws an {@link IllegalArgumentException} if the new configuration is invalid
      * @param onResign receives the name of a lock that this pod must hand over, and the request
      */
@@ -116,9 +116,13 @@ public final class ConfigWatch implements AutoCloseable {
             } else if (now.mode() != before.mode() || !now.hasTheNodesOf(before)) {
                 mistakes.add("the mode or nodes of lock " + now.lock().name()
                         + " changed; restart the workload's pods to apply the change");
+            } else if (!now.cluster().equals(before.cluster())) {
+                mistakes.add("the name of this cluster in lock " + now.lock().name()
+                        + " changed; restart the workload's pods to apply the change");
             } else {
                 if (!now.lock().equals(before.lock())
                         || !now.appHealth().equals(before.appHealth())
+                        || !now.sharing().equals(before.sharing())
                         || now.suspend() != before.suspend()) {
                     onChange.accept(before, now);
                     known.put(now.lock().name(), now);

@@ -3,6 +3,7 @@ package dev.holdfast.sidecar.config;
 import dev.holdfast.contract.LockFile;
 import dev.holdfast.contract.LockFile.AppHealth;
 import dev.holdfast.contract.LockMode;
+import dev.holdfast.contract.Sharing;
 import dev.holdfast.contract.SidecarFiles;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.redis.NodeSet;
@@ -25,10 +26,21 @@ import java.util.Optional;
  */
 public record LockConfig(LockMode mode, Lock lock, NodeSet nodeSet, Optional<AppHealth> appHealth, boolean suspend) {
 
+    /** The clusters that share the lock; empty if only this one uses it. */
+    public Optional<Sharing> sharing() {
+        List<String> clusters = nodeSet.clusters();
+        return clusters.stream().findFirst().map(own -> new Sharing(own, clusters));
+    }
+
+    /** The name of this pod's cluster; empty unless the lock is shared. */
+    public Optional<String> cluster() {
+        return sharing().map(Sharing::cluster);
+    }
+
     /**
      * Whether both configurations have the same nodes and the same connection settings. Credentials and the CA may
      * differ, because each new connection reads them again. An upgrade or a rollback of the operator changes
-     * whether the file calls them external.
+     * whether the file calls them external. The clusters that share the nodes may differ too.
      */
     boolean hasTheNodesOf(LockConfig other) {
         return nodeSet.name().equals(other.nodeSet.name())
@@ -66,7 +78,7 @@ public record LockConfig(LockMode mode, Lock lock, NodeSet nodeSet, Optional<App
                 nodes.tls()
                         ? Optional.of(() -> certificateAuthority(folder.resolve(SidecarFiles.NODE_AUTHORITY)))
                         : Optional.empty());
-        return new NodeSet(
+        NodeSet set = new NodeSet(
                 nodes.name(),
                 nodes.uid(),
                 endpoints,
@@ -75,6 +87,7 @@ public record LockConfig(LockMode mode, Lock lock, NodeSet nodeSet, Optional<App
                 nodes.functions(),
                 security,
                 nodes.external());
+        return nodes.sharing().map(sharing -> set.sharedBy(sharing.ownFirst())).orElse(set);
     }
 
     /** Called for each connection, because the mounted Secret may have changed. */

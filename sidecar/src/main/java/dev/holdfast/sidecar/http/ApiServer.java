@@ -37,6 +37,7 @@ public final class ApiServer {
 
     private final Connections connections;
     private final Routes routes;
+    private final HereRoutes here;
     private volatile HostCheck hosts = HostCheck.POD;
 
     /**
@@ -66,6 +67,8 @@ public final class ApiServer {
                 new Routes(vertx, connections, request -> hosts.refusal(request).or(() -> guard.apply(request)));
         Locks locks = Locks.of(elections, mutexes);
         new LeaderRoutes(locks).addTo(routes);
+        this.here = new HereRoutes(locks);
+        here.addTo(routes);
         MutexRoutes keys = new MutexRoutes(locks);
         keys.addTo(routes);
         new LeaseRoutes(leases).addTo(routes);
@@ -100,6 +103,10 @@ public final class ApiServer {
                 leases,
                 MOST_WAITING,
                 request -> NOT_ABOUT_LOCKS.contains(String.valueOf(request.path())) ? Optional.empty() : unavailable);
+    }
+
+    HereRoutes here() {
+        return here;
     }
 
     /** All routes, such as {@code GET /v1/locks/:lock}. */

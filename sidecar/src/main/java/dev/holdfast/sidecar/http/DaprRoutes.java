@@ -96,7 +96,7 @@ final class DaprRoutes {
                         when terms.patience().isZero() ->
                             lock(call, mutex, wanted, new Terms(terms.leaseDuration(), Contender.WHILE_OVERDUE, false));
                         case Outcome.Refused _ -> call.answer(200, new JsonObject().put("success", false));
-                        default -> call.refuse(MutexRoutes.refusal(refused));
+                        default -> call.refuse(MutexRoutes.refusal(refused, mutex));
                     }
                 });
     }

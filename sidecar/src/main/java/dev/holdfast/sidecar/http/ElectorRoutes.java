@@ -1,5 +1,6 @@
 package dev.holdfast.sidecar.http;
 
+import dev.holdfast.contract.Sharing;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.sidecar.http.EventStream.State;
 import io.vertx.core.json.JsonObject;
@@ -52,7 +53,7 @@ final class ElectorRoutes {
     private JsonObject json(Election election, boolean isSent) {
         JsonObject holder = LockState.of(election, isSent ? election.promise() : election.leadership())
                 .getJsonObject("holder");
-        String current = holder == null ? "" : holder.getString("pod");
+        String current = holder == null ? "" : nameOf(holder, election);
         if (!current.equals(name)) {
             name = current;
             lastUpdate = clock.instant();
@@ -60,6 +61,13 @@ final class ElectorRoutes {
         return new JsonObject()
                 .put("name", name)
                 .put("last_update", lastUpdate.truncatedTo(ChronoUnit.SECONDS).toString());
+    }
+
+    /** Applications compare this name with their pod's, so a namesake in another cluster must have another one. */
+    private static String nameOf(JsonObject holder, Election election) {
+        String pod = holder.getString("pod");
+        String cluster = holder.getString("cluster");
+        return Optional.ofNullable(cluster).equals(election.cluster()) ? pod : Sharing.holder(pod, cluster);
     }
 
     /** Sends events without a name, one at the beginning and one for each change of the holder. */

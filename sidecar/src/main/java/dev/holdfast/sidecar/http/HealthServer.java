@@ -12,7 +12,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.Supplier;
 
-/** Serves probes for the kubelet, and metrics. No call harms a good lease, because the whole network can call it. */
+/** Serves probes and metrics. No call harms a good lease, because the whole network can call it. */
 public final class HealthServer {
 
     /** This is many times what a kubelet and Prometheus need. */
@@ -132,6 +132,12 @@ public final class HealthServer {
             observer.run();
             call.response().end("ok\n");
         });
+        return this;
+    }
+
+    /** Tells load balancers whether this cluster holds a lock of that server. Call it before {@link #listen}. */
+    public HealthServer serveHere(ApiServer api) {
+        api.here().addToPublic(routes);
         return this;
     }
 

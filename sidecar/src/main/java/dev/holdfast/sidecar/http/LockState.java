@@ -1,5 +1,6 @@
 package dev.holdfast.sidecar.http;
 
+import dev.holdfast.contract.Sharing;
 import dev.holdfast.redlock.Acquisition.Holder;
 import dev.holdfast.redlock.NodeStatus;
 import dev.holdfast.redlock.election.Election;
@@ -12,6 +13,7 @@ import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /** The states of locks as JSON, computed at the time of the call. */
 final class LockState {
@@ -34,13 +36,15 @@ final class LockState {
      */
     static JsonObject of(Election election, Leadership leadership) {
         JsonObject json = new JsonObject().put("lock", election.lock()).put("mode", "Leader");
+        election.cluster().ifPresent(own -> json.put("cluster", own));
+        boolean isShared = election.cluster().isPresent();
         switch (leadership) {
             case Leadership.Leading leading -> {
                 json.put("state", "Leading")
                         .put("held", true)
                         .put("fencingToken", leading.fencingToken())
                         .put("validForMs", leading.validFor().toMillis())
-                        .put("holder", holder(election.holder(), leading.since()));
+                        .put("holder", named(election.holder(), isShared).put("since", text(leading.since())));
                 if (election.holders() > 1 || leading.slot() > 0) {
                     json.put("slot", leading.slot());
                 }
@@ -48,10 +52,10 @@ final class LockState {
                     json.put("handingOver", true);
                 }
             }
-            case Leadership.Starting _ -> notHeld(json, "Starting", Optional.empty());
-            case Leadership.Stopping _ -> notHeld(json, "Stopping", Optional.empty());
-            case Leadership.Following(var holder) -> notHeld(json, "Following", holder);
-            case Leadership.NoQuorum(var holder) -> notHeld(json, "NoQuorum", holder);
+            case Leadership.Starting _ -> notHeld(json, "Starting", null);
+            case Leadership.Stopping _ -> notHeld(json, "Stopping", null);
+            case Leadership.Following(var holder) -> notHeld(json, "Following", holder(holder, isShared));
+            case Leadership.NoQuorum(var holder) -> notHeld(json, "NoQuorum", holder(holder, isShared));
         }
         return json.put("quorum", quorum(election.nodes(), election.quorum()));
     }
@@ -60,16 +64,17 @@ final class LockState {
     static JsonObject of(Mutex mutex) {
         boolean hasQuorum = voting(mutex.nodes()) >= mutex.quorum();
         String state = mutex.isStopping() ? "Stopping" : hasQuorum ? "Serving" : "NoQuorum";
-        return notHeld(new JsonObject().put("lock", mutex.lock()).put("mode", "Mutex"), state, Optional.empty())
-                .put("quorum", quorum(mutex.nodes(), mutex.quorum()));
+        JsonObject json = new JsonObject().put("lock", mutex.lock()).put("mode", "Mutex");
+        mutex.cluster().ifPresent(own -> json.put("cluster", own));
+        return notHeld(json, state, null).put("quorum", quorum(mutex.nodes(), mutex.quorum()));
     }
 
-    private static JsonObject notHeld(JsonObject json, String state, Optional<Holder> holder) {
+    private static JsonObject notHeld(JsonObject json, String state, @Nullable JsonObject holder) {
         return json.put("state", state)
                 .put("held", false)
                 .putNull("fencingToken")
                 .put("validForMs", 0)
-                .put("holder", holder.map(LockState::holder).orElse(null));
+                .put("holder", holder);
     }
 
     private static JsonObject quorum(List<NodeStatus> nodes, int needed) {
@@ -92,16 +97,25 @@ final class LockState {
      * is good enough for people. After a host with a fast clock has acquired the lock, later tokens are ahead of the
      * wall time. If a token is a minute ahead or more, {@code since} is null.
      */
-    static JsonObject holder(Holder holder) {
+    static JsonObject holder(Holder holder, boolean isShared) {
         Instant since = Instant.EPOCH.plus(holder.token(), ChronoUnit.MICROS);
-        return holder.token() > 0 && since.isBefore(WALL_CLOCK.instant().plus(CLOCKS_DIFFER))
-                ? holder(holder.pod(), since)
-                : new JsonObject().put("pod", holder.pod()).putNull("since");
+        boolean isKnown =
+                holder.token() > 0 && since.isBefore(WALL_CLOCK.instant().plus(CLOCKS_DIFFER));
+        return named(holder.pod(), isShared).put("since", isKnown ? text(since) : null);
     }
 
-    private static JsonObject holder(String pod, Instant since) {
-        return new JsonObject()
-                .put("pod", pod)
-                .put("since", since.truncatedTo(ChronoUnit.MILLIS).toString());
+    static @Nullable JsonObject holder(Optional<Holder> holder, boolean isShared) {
+        return holder.map(one -> holder(one, isShared)).orElse(null);
+    }
+
+    /** Splits a name on the nodes only for a shared lock, because the name of a pod may have dots. */
+    private static JsonObject named(String name, boolean isShared) {
+        return isShared
+                ? new JsonObject().put("pod", Sharing.podOf(name)).put("cluster", Sharing.clusterOf(name))
+                : new JsonObject().put("pod", name);
+    }
+
+    private static String text(Instant since) {
+        return since.truncatedTo(ChronoUnit.MILLIS).toString();
     }
 }

@@ -1,5 +1,6 @@
 package dev.holdfast.sidecar.http;
 
+import dev.holdfast.contract.Sharing;
 import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.Acquisition.Holder;
 import dev.holdfast.redlock.Contender;
@@ -67,11 +68,14 @@ final class MutexRoutes {
             Inspection shown = slots.stream()
                     .min(Comparator.comparing(MutexRoutes::freeAfter))
                     .orElseThrow();
-            JsonObject json = state(shown).put("lock", mutex.lock()).put("key", key.text());
+            boolean isShared = mutex.cluster().isPresent();
+            JsonObject json = state(shown, isShared).put("lock", mutex.lock()).put("key", key.text());
             if (slots.size() > 1) {
                 json.put(
                         "slots",
-                        new JsonArray(slots.stream().map(MutexRoutes::state).toList()));
+                        new JsonArray(slots.stream()
+                                .map(slot -> state(slot, isShared))
+                                .toList()));
             }
             call.answer(200, json);
         });
@@ -85,11 +89,11 @@ final class MutexRoutes {
         };
     }
 
-    private static JsonObject state(Inspection slot) {
+    private static JsonObject state(Inspection slot, boolean isShared) {
         Optional<Holder> holder = slot instanceof Inspection.HeldBy(var pod) ? Optional.of(pod) : Optional.empty();
         return new JsonObject()
                 .put("held", holder.isPresent())
-                .put("holder", holder.map(LockState::holder).orElse(null))
+                .put("holder", LockState.holder(holder, isShared))
                 .put(
                         "fencingToken",
                         holder.map(Holder::token).filter(token -> token > 0).orElse(null))
@@ -147,7 +151,7 @@ final class MutexRoutes {
                 terms,
                 id.map(known -> new Caller(Caller.Kind.REQUEST, known.text())).orElse(Caller.PLAIN),
                 lease -> answer(call, 201, lease, mutex, asked),
-                refused -> call.refuse(refusal(refused)));
+                refused -> call.refuse(refusal(refused, mutex)));
         id.ifPresent(known -> requests.remember(known, terms, outcome, mutex::now));
     }
 
@@ -164,7 +168,7 @@ final class MutexRoutes {
                     case Outcome.Acquired(var lease)
                     when !lease.givenBack().isDone() -> answer(call, 200, lease, mutex, asked);
                     case Outcome.Refused _, Outcome.Full _, Outcome.Stopping _ ->
-                        call.refuse(refusal(known.orElseThrow()));
+                        call.refuse(refusal(known.orElseThrow(), mutex));
                     case null, default -> {
                         // The earlier caller hung up while it waited, or without reading the answer.
                         requests.forget(id, earlier);
@@ -211,7 +215,7 @@ final class MutexRoutes {
                     terms,
                     Caller.STREAM,
                     lease -> LeaseRoutes.hold(call, lease),
-                    refused -> call.refuse(refusal(refused)));
+                    refused -> call.refuse(refusal(refused, mutex)));
         }
     }
 
@@ -247,12 +251,14 @@ final class MutexRoutes {
     }
 
     /** Explains why the key was not acquired. */
-    static Problem refusal(Outcome refused) {
+    static Problem refusal(Outcome refused, Mutex mutex) {
+        boolean isShared = mutex.cluster().isPresent();
         return switch (refused) {
             case Outcome.Refused(Acquisition.HeldByAnother(var holder, var retryAfter)) ->
                 conflict(
-                        "the key is held in pod " + holder.pod() + "; try again later, or say how long to wait",
-                        Optional.of(LockState.holder(holder)),
+                        "the key is held in pod " + inWords(holder, isShared)
+                                + "; try again later, or say how long to wait",
+                        Optional.of(LockState.holder(holder, isShared)),
                         retryAfter);
             case Outcome.Refused(Acquisition.Contended(var retryAfter)) ->
                 conflict("other callers contend for the key; try again, or set wait", Optional.empty(), retryAfter);
@@ -272,6 +278,11 @@ final class MutexRoutes {
             case Outcome.Refused(Acquisition.Acquired _), Outcome.Acquired _ ->
                 throw new IllegalStateException("not refused");
         };
+    }
+
+    private static String inWords(Holder holder, boolean isShared) {
+        String name = holder.pod();
+        return isShared ? Sharing.podOf(name) + " of cluster " + Sharing.clusterOf(name) : name;
     }
 
     private static Problem lost() {

@@ -1,5 +1,6 @@
 package dev.holdfast.sidecar.metrics;
 
+import dev.holdfast.contract.Sharing;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.ElectionEvent;
 import dev.holdfast.redlock.election.Leadership;
@@ -25,6 +26,14 @@ final class ElectionMetrics {
                 "Whether this pod holds the lock now: 1 or 0",
                 callback -> elections.forEach(election ->
                         callback.call(election.leadership() instanceof Leadership.Leading ? 1 : 0, election.lock())),
+                "lock");
+        // Only shared locks have this series, so that alerts can tell them from equal names in several clusters.
+        registry.gauge(
+                "holdfast_lock_held_elsewhere",
+                "Whether this pod follows a holder in another cluster: 1 or 0",
+                callback -> elections.forEach(election -> election.cluster()
+                        .ifPresent(own ->
+                                callback.call(isElsewhere(election.leadership(), own) ? 1 : 0, election.lock()))),
                 "lock");
         registry.gauge(
                 "holdfast_lock_holders",
@@ -71,6 +80,13 @@ final class ElectionMetrics {
             String reason = event instanceof ElectionEvent.Lost lost ? name(lost.reason()) : NO_REASON;
             transitions.labelValues(lock, name(event), reason).inc();
         });
+    }
+
+    /** Without a quorum, the last holder that this pod saw may be long gone. */
+    private static boolean isElsewhere(Leadership leadership, String own) {
+        return leadership instanceof Leadership.Following(var holder)
+                && holder.filter(one -> !Sharing.clusterOf(one.pod()).equals(own))
+                        .isPresent();
     }
 
     private static double validFor(Leadership leadership) {

@@ -7,10 +7,12 @@ import io.prometheus.metrics.core.metrics.GaugeWithCallback;
 import io.prometheus.metrics.core.metrics.Histogram;
 import io.prometheus.metrics.expositionformats.PrometheusTextFormatWriter;
 import io.prometheus.metrics.model.registry.PrometheusRegistry;
+import io.prometheus.metrics.model.snapshots.Labels;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
+import java.util.Optional;
 import java.util.function.Consumer;
 
 /**
@@ -21,15 +23,27 @@ final class Registry {
 
     private final PrometheusRegistry registry = new PrometheusRegistry();
     private final PrometheusTextFormatWriter writer = PrometheusTextFormatWriter.create();
+    private final Labels common;
+
+    /** @param cluster the label {@code cluster} of every series; empty: they have none */
+    Registry(Optional<String> cluster) {
+        this.common = cluster.map(name -> Labels.of("cluster", name)).orElse(Labels.EMPTY);
+    }
 
     Gauge gauge(String name, String help, String... labels) {
-        return Gauge.builder().name(name).help(help).labelNames(labels).register(registry);
+        return Gauge.builder()
+                .name(name)
+                .help(help)
+                .constLabels(common)
+                .labelNames(labels)
+                .register(registry);
     }
 
     void gauge(String name, String help, Consumer<GaugeWithCallback.Callback> callback, String... labels) {
         GaugeWithCallback.builder()
                 .name(name)
                 .help(help)
+                .constLabels(common)
                 .labelNames(labels)
                 .callback(callback)
                 .register(registry);
@@ -39,6 +53,7 @@ final class Registry {
         return Counter.builder()
                 .name(name)
                 .help(help)
+                .constLabels(common)
                 .labelNames(labels)
                 .withoutExemplars()
                 .register(registry);
@@ -48,6 +63,7 @@ final class Registry {
         CounterWithCallback.builder()
                 .name(name)
                 .help(help)
+                .constLabels(common)
                 .labelNames(labels)
                 .callback(callback)
                 .register(registry);
@@ -58,6 +74,7 @@ final class Registry {
         return Histogram.builder()
                 .name(name)
                 .help(help)
+                .constLabels(common)
                 .labelNames(labels)
                 .classicOnly()
                 .classicUpperBounds(bounds)

@@ -8,6 +8,7 @@ import dev.holdfast.sidecar.mutex.KeyLease;
 import dev.holdfast.sidecar.mutex.KeyLease.Ending;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.LongSupplier;
 
@@ -19,13 +20,21 @@ public final class SidecarMetrics {
             NodeStatus.State.QUARANTINED, "Quarantined",
             NodeStatus.State.UNREACHABLE, "Unreachable");
 
-    private final Registry registry = new Registry();
-    private final LeaseMetrics leases = new LeaseMetrics(registry);
-    private final ElectionMetrics elections = new ElectionMetrics(registry);
+    private final Registry registry;
+    private final LeaseMetrics leases;
+    private final ElectionMetrics elections;
     private final Map<String, Redlock> nodeSets = new ConcurrentHashMap<>();
 
     /** Creates the metrics, without any locks or nodes. */
     public SidecarMetrics() {
+        this(Optional.empty());
+    }
+
+    /** @param cluster this pod's, if it has a shared lock. It tells the pod from its namesakes in other clusters */
+    public SidecarMetrics(Optional<String> cluster) {
+        this.registry = new Registry(cluster);
+        this.leases = new LeaseMetrics(registry);
+        this.elections = new ElectionMetrics(registry);
         Runtime runtime = Runtime.getRuntime();
         registry.gauge(
                 "jvm_memory_used_bytes",

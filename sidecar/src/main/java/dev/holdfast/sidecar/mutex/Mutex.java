@@ -96,6 +96,11 @@ public final class Mutex {
         return redlock.nodeStatus();
     }
 
+    /** The cluster of this process; empty unless clusters share the lock. */
+    public Optional<String> cluster() {
+        return redlock.cluster();
+    }
+
     /** How many nodes must vote. */
     public int quorum() {
         return redlock.quorum();

@@ -1,0 +1,116 @@
+package dev.holdfast.sidecar.http;
+
+import dev.holdfast.redlock.Acquisition.Holder;
+import dev.holdfast.redlock.Redlock.Inspection;
+import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.election.Leadership;
+import io.vertx.core.http.HttpHeaders;
+import io.vertx.core.json.JsonObject;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Whether a pod of this cluster holds a lock, for cron jobs and load balancers. The answer promises nothing, so it
+ * delays no hand-over.
+ */
+final class HereRoutes {
+
+    private static final String PATH = "/v1/locks/:lock/here";
+
+    /** Leaves most connections of the health port to the kubelet, and all its places for waiting calls. */
+    private static final int MOST_PUBLIC = 100;
+
+    private final Locks locks;
+    private final Map<String, Inspections> inspections = new HashMap<>();
+
+    /** Only the health port's event loop uses it. */
+    private int waitingInPublic;
+
+    HereRoutes(Locks locks) {
+        this.locks = locks;
+        locks.leaders().forEach((name, lock) -> inspections.put(name, new Inspections(lock.election()::inspect)));
+    }
+
+    void addTo(Routes routes) {
+        routes.get(PATH, locks.leader((call, lock) -> {
+            Input.ofQuery(call);
+            if (!answerAsHolder(call, lock.election(), false) && call.mayWait()) {
+                inspect(call, lock.election(), false);
+            }
+        }));
+    }
+
+    /** For a port that the whole network can call. It ignores the query, to which load balancers may add their own. */
+    void addToPublic(Routes routes) {
+        routes.get(PATH, locks.leader((call, lock) -> {
+            if (!answerAsHolder(call, lock.election(), true) && mayWaitInPublic(call)) {
+                inspect(call, lock.election(), true);
+            }
+        }));
+    }
+
+    private boolean mayWaitInPublic(Call call) {
+        if (waitingInPublic >= MOST_PUBLIC) {
+            call.refuse(new Problem(
+                    429, "Too Many Requests", "at most " + MOST_PUBLIC + " calls wait for the nodes; ask less often"));
+            return false;
+        }
+        waitingInPublic++;
+        call.atEnd(() -> waitingInPublic--);
+        return true;
+    }
+
+    /** False if this pod does not lead. Then the call has no answer yet. */
+    private static boolean answerAsHolder(Call call, Election election, boolean isPublic) {
+        Leadership leadership = election.leadership();
+        if (leadership instanceof Leadership.Leading) {
+            answer(call, election, true, LockState.of(election, leadership).getJsonObject("holder"), isPublic);
+            return true;
+        }
+        return false;
+    }
+
+    /** Asks the nodes, because a follower that is cut off still knows the holder that it saw last. */
+    private void inspect(Call call, Election election, boolean isPublic) {
+        Objects.requireNonNull(inspections.get(election.lock())).await(call, found -> {
+            if (answerAsHolder(call, election, isPublic)) {
+                return;
+            }
+            JsonObject holder =
+                    LockState.holder(holder(election, found), election.cluster().isPresent());
+            answer(call, election, !(found instanceof Inspection.Unknown), holder, isPublic);
+        });
+    }
+
+    private static Optional<Holder> holder(Election election, Inspection found) {
+        if (found instanceof Inspection.Unknown) {
+            return Optional.empty();
+        }
+        // This pod does not lead, so a record with its name is left over.
+        if (found instanceof Inspection.HeldBy(var holder) && !holder.pod().equals(election.holder())) {
+            return Optional.of(holder);
+        }
+        // An inspection reads the first slot only. The election watches all, and has a quorum as the inspection shows.
+        return election.holders() > 1 && election.leadership() instanceof Leadership.Following(var ofAnySlot)
+                ? ofAnySlot.filter(holder -> !holder.pod().equals(election.holder()))
+                : Optional.empty();
+    }
+
+    private static void answer(
+            Call call, Election election, boolean isKnown, @Nullable JsonObject holder, boolean isPublic) {
+        boolean isHere = holder != null
+                && Optional.ofNullable(holder.getString("cluster")).equals(election.cluster());
+        if (holder != null && isPublic) {
+            // The time of the acquisition is most of the fencing token, and no stranger needs the name of a pod.
+            holder.fieldNames().retainAll(Set.of("cluster"));
+        }
+        JsonObject json = new JsonObject().put("lock", election.lock()).put("here", isHere);
+        election.cluster().ifPresent(own -> json.put("cluster", own));
+        call.response().putHeader(HttpHeaders.CACHE_CONTROL, "no-store");
+        call.answer(isHere ? 200 : isKnown ? 423 : 503, json.put("holder", holder));
+    }
+}
