@@ -103,10 +103,15 @@ func (f *fake) on(pattern string, answers ...any) *fake {
 	return f
 }
 
+// install makes this the kubectl of the next commands.
+func (f *fake) install() {
+	withKubectl(f.T, `echo "$*" >>`+f.folder+"/calls\ncase \"$*\" in\n"+f.cases+"esac\n")
+}
+
 // expect compares all that a command prints. The text begins with a line break.
 func (f *fake) expect(line string, wantCode int, want string) {
 	f.Helper()
-	withKubectl(f.T, `echo "$*" >>`+f.folder+"/calls\ncase \"$*\" in\n"+f.cases+"esac\n")
+	f.install()
 	var out strings.Builder
 	if code := run(context.Background(), strings.Fields(line), &out, &out); code != wantCode || "\n"+out.String() != want {
 		f.Errorf("%s gives %d and:\n%s\nwant %d and:%s", line, code, out.String(), wantCode, want)

@@ -3,6 +3,7 @@ package check
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"holdfast.dev/kubectl-holdfast/internal/cluster"
 	"holdfast.dev/kubectl-holdfast/internal/rules"
@@ -46,6 +47,15 @@ func problemsOf(set cluster.NodeSet) (findings []finding) {
 	case votes.Status != "True":
 		add(fault, votes.Message)
 	}
+	// Ready may have said it.
+	if why := rules.Disagreement(&set); why != "" && (len(findings) == 0 || !strings.Contains(findings[0].text, why)) {
+		add(fault, why)
+	}
+	if external := set.Spec.External; len(external.Clusters) > 0 && !external.Durable {
+		findings = append(findings, finding{remark, "nodes",
+			set.String() + ": it is not durable, so while a cluster is lost, one restart of another node can stop all its locks",
+			"Make a new set with external.durable: true; see docs/clusters.md"})
+	}
 	for _, kind := range []string{"NodesSpread", "UpToDate", "CapacitySufficient"} {
 		switch condition := set.Condition(kind); {
 		case condition.Status != "False":
@@ -65,8 +75,10 @@ func locks(s *survey.Survey) (findings []finding) {
 		switch assessment := s.Assess(lock); {
 		case assessment.Group == rules.NeedsYou:
 			findings = append(findings, finding{fault, "locks", name + ": " + assessment.Why, assessment.Next})
-		case lock.IsPaused():
+		case lock.IsPaused() || len(lock.PausedBy()) > 0:
 			findings = append(findings, finding{remark, "locks", name + ": " + assessment.Why, assessment.Next})
+		case rules.NoStandby(lock) != "":
+			findings = append(findings, withoutStandby(name, lock))
 		case s.PodsErr != nil && assessment.Group == rules.Idle:
 			findings = append(findings, finding{unchecked, "locks", name + ": whether a pod should hold it", ""})
 		default:
@@ -79,6 +91,15 @@ func locks(s *survey.Survey) (findings []finding) {
 		findings = append(findings, finding{fine, "locks", fmt.Sprintf("%d in use, %d idle", counts[rules.Fine], counts[rules.Idle]), ""})
 	}
 	return findings
+}
+
+// withoutStandby is no fault if no cluster has a candidate, as between the runs of a Job.
+func withoutStandby(name string, lock cluster.Lock) finding {
+	mark := remark
+	if slices.ContainsFunc(lock.Status.Clusters, func(share cluster.Share) bool { return share.Candidates > 0 }) {
+		mark = fault
+	}
+	return finding{mark, "locks", name + ": " + rules.NoStandby(lock), "Run kubectl holdfast status " + lock.String() + " in that cluster"}
 }
 
 // pods has one finding for the pods of a workload that have the same fault.

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"encoding/json"
 	"strings"
 	"time"
 
@@ -130,6 +131,16 @@ func (a API) SetSuspend(lock Lock, suspend bool) (Lock, error) {
 	err := a.Client.Run(nil, &stored, "patch", locks, lock.Metadata.Name, "--namespace="+lock.Metadata.Namespace,
 		"--type=merge", "--patch="+patch, "--output=json")
 	return stored, err
+}
+
+// RequestCluster asks the operators to move a lock to the cluster that is the first word of the request.
+func (a API) RequestCluster(lock Lock, request string) error {
+	patch, err := json.Marshal(Object{"metadata": Object{"annotations": Object{HandOverAnnotation: request}}})
+	if err != nil {
+		return err
+	}
+	return a.Client.Run(nil, nil, "patch", locks, lock.Metadata.Name, "--namespace="+lock.Metadata.Namespace,
+		"--type=merge", "--patch="+string(patch))
 }
 
 // KnowsSuspend reports whether the definition of locks has spec.suspend. Every user may ask that.

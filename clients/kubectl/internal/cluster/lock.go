@@ -25,12 +25,19 @@ type Lock struct {
 		Holder                  *Turn
 		Holders, History        []Turn
 		Candidates, Transitions int
+		// Cluster is the name of this cluster, if clusters share the lock.
+		Cluster  string
+		Clusters []Share
+		HandOver struct{ Request string }
 	}
 }
 
 // Turn is the time in which a pod holds a lock with one token.
 type Turn struct {
+	// Pod is pod.cluster for a pod of another cluster.
 	Pod string `json:"pod"`
+	// Cluster is empty unless clusters share the lock.
+	Cluster string `json:"cluster,omitempty"`
 	// Slot is nil if the lock has one holder.
 	Slot         *int      `json:"slot,omitempty"`
 	FencingToken int64     `json:"fencingToken"`
@@ -60,18 +67,22 @@ func (l Lock) Condition(kind string) Condition {
 	return find(l.Status.Conditions, kind)
 }
 
-// Holders returns the present turns, by slot. The oldest operator writes only status.holder.
+// Holders returns the present turns in all clusters, by slot. The oldest operator writes only status.holder.
 func (l Lock) Holders() []Turn {
+	if turn, isElsewhere := l.Elsewhere(); isElsewhere {
+		return []Turn{turn}
+	}
 	if len(l.Status.Holders) == 0 && l.Status.Holder != nil {
 		return []Turn{*l.Status.Holder}
 	}
 	return l.Status.Holders
 }
 
-// TurnOf returns the present turn of a pod, if the status names it as a holder.
+// TurnOf returns the present turn of a pod of this cluster, if the status names it as a holder.
 func (l Lock) TurnOf(pod string) (Turn, bool) {
+	_, isElsewhere := l.Elsewhere()
 	for _, turn := range l.Holders() {
-		if turn.Pod == pod {
+		if turn.Pod == pod && !isElsewhere {
 			return turn, true
 		}
 	}

@@ -3,7 +3,13 @@ package cluster
 // NodeSet has the fields of a RedisNodeSet that the plugin reads.
 type NodeSet struct {
 	Metadata Metadata
-	Status   struct {
+	Spec     struct {
+		External struct {
+			Clusters []string
+			Durable  bool
+		}
+	}
+	Status struct {
 		Conditions []Condition
 		Nodes      []Node
 	}

@@ -25,6 +25,10 @@ func printDetails(out io.Writer, api cluster.API, s *survey.Survey, lock cluster
 	}
 	fmt.Fprintln(out)
 	text.Table(out, "  ", facts(situation))
+	if lock.IsShared() {
+		fmt.Fprintln(out)
+		printClusters(out, situation, assessment.Why)
+	}
 	if len(assessment.Pods) > 0 {
 		fmt.Fprintln(out)
 		text.Table(out, "  ", podRows(situation, assessment))
@@ -38,7 +42,7 @@ func printDetails(out io.Writer, api cluster.API, s *survey.Survey, lock cluster
 		text.Linef(out, "  Earlier turns are missing: %v", err)
 	} else if len(turns) > 0 {
 		fmt.Fprintln(out)
-		text.Table(out, "  ", turnRows(turns[max(0, len(turns)-lastTurns):], s.Now))
+		text.Table(out, "  ", turnRows(lock, turns[max(0, len(turns)-lastTurns):], s.Now))
 	}
 }
 
@@ -46,12 +50,14 @@ func headline(s *survey.Survey, lock cluster.Lock) string {
 	switch by, since := heldBy(s, lock); {
 	case lock.IsMutex():
 		return fmt.Sprintf("each key has its own holder; see kubectl holdfast keys %v", lock)
+	case lock.IsBlind():
+		return "no pod of this cluster holds it"
 	case since == "":
 		return "nobody holds it"
 	case len(lock.Holders()) > 1 || len(lock.Holders()) == 1 && lock.Spec.Holders > 1:
 		return by + " are held"
 	default:
-		return by + " holds it, for " + since
+		return by + " holds it" + inCluster(lock) + ", for " + since
 	}
 }
 
@@ -80,7 +86,11 @@ func facts(situation rules.Situation) [][]string {
 	if holders := lock.Holders(); len(holders) == 1 {
 		rows = append(rows, []string{"token", strconv.FormatInt(holders[0].FencingToken, 10)})
 	}
-	if !lock.IsMutex() {
+	switch {
+	case lock.IsMutex():
+	case lock.IsShared():
+		rows = append(rows, []string{"acquired", rules.Count(lock.Status.Transitions, "time") + " in this cluster"})
+	default:
 		rows = append(rows, []string{"acquired", rules.Count(lock.Status.Transitions, "time")})
 	}
 	return rows

@@ -65,10 +65,14 @@ func (c *History) Run(_ context.Context, client *kubectl.Client, arguments []str
 		text.Linef(out, "%s: no pod has held it yet", lock.Metadata.Name)
 		return nil
 	}
-	text.Linef(out, "%s: %d of %s", lock.Metadata.Name, len(turns), rules.Count(max(len(turns), lock.Status.Transitions), "turn"))
+	if lock.IsShared() { // The status counts only the turns of this cluster.
+		text.Linef(out, "%s: %s, as cluster %s saw them", lock.Metadata.Name, rules.Count(len(turns), "turn"), lock.Status.Cluster)
+	} else {
+		text.Linef(out, "%s: %d of %s", lock.Metadata.Name, len(turns), rules.Count(max(len(turns), lock.Status.Transitions), "turn"))
+	}
 	if len(turns) > 0 {
 		fmt.Fprintln(out)
-		text.Table(out, "  ", turnRows(turns, s.Now))
+		text.Table(out, "  ", turnRows(lock, turns, s.Now))
 	}
 	if !rules.HasHistory(lock) {
 		fmt.Fprintln(out)
@@ -88,8 +92,11 @@ func turnsOf(api cluster.API, lock cluster.Lock) ([]rules.Turn, error) {
 	return rules.Turns(lock, events), err
 }
 
-func turnRows(turns []rules.Turn, now time.Time) [][]string {
-	rows := [][]string{{"FROM (" + now.Format("MST") + ")", "", "HOLDER", "HELD IT", "NOBODY BEFORE", "TOKEN", "ENDED"}}
+func turnRows(lock cluster.Lock, turns []rules.Turn, now time.Time) [][]string {
+	rows := [][]string{{"FROM (" + now.Format("MST") + ")", "", "HOLDER", "", "HELD IT", "NOBODY BEFORE", "TOKEN", "ENDED"}}
+	if lock.IsShared() {
+		rows[0][3] = "CLUSTER"
+	}
 	for i := len(turns) - 1; i >= 0; i-- {
 		turn := turns[i]
 		from, slot, held, ended := "", "", "until now", turn.Ended
@@ -105,7 +112,7 @@ func turnRows(turns []rules.Turn, now time.Time) [][]string {
 		if turn.Message != "" {
 			ended += ": " + turn.Message
 		}
-		rows = append(rows, []string{from, slot, turn.Pod, held, gap(turn), strconv.FormatInt(turn.FencingToken, 10), ended})
+		rows = append(rows, []string{from, slot, turn.Pod, clusterName(lock, turn.Cluster), held, gap(turn), strconv.FormatInt(turn.FencingToken, 10), ended})
 	}
 	return rows
 }

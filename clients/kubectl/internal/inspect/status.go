@@ -92,6 +92,9 @@ type entry struct {
 	Mode      string         `json:"mode"`
 	Paused    bool           `json:"paused"`
 	Holders   []cluster.Turn `json:"holders"`
+	// Cluster and Clusters are empty unless clusters share the lock.
+	Cluster  string          `json:"cluster,omitempty"`
+	Clusters []cluster.Share `json:"clusters,omitempty"`
 	rules.Assessment
 	lock cluster.Lock
 }
@@ -106,7 +109,8 @@ func entries(s *survey.Survey, locks []cluster.Lock) []entry {
 	all := []entry{}
 	for _, lock := range locks {
 		holders := append([]cluster.Turn{}, lock.Holders()...)
-		all = append(all, entry{lock.Metadata.Namespace, lock.Metadata.Name, lock.Spec.Mode, lock.IsPaused(), holders, s.Assess(lock), lock})
+		all = append(all, entry{lock.Metadata.Namespace, lock.Metadata.Name, lock.Spec.Mode, lock.IsPaused(), holders,
+			lock.Status.Cluster, lock.Status.Clusters, s.Assess(lock), lock})
 	}
 	slices.SortStableFunc(all, func(a, b entry) int { return slices.Index(groups, a.Group) - slices.Index(groups, b.Group) })
 	return all
@@ -124,7 +128,7 @@ func printOverview(out io.Writer, s *survey.Survey, all []entry) {
 		text.Linef(out, "There are no locks in %s. See kubectl holdfast status -A", s.Where())
 		return
 	}
-	rows := [][]string{{"", "LOCK", "HELD BY", "FOR", "STANDBY", "WHY"}}
+	rows := [][]string{{"", "LOCK", "HELD BY", "", "FOR", "STANDBY", "WHY"}}
 	sick := 0
 	for _, each := range all {
 		by, since := heldBy(s, each.lock)
@@ -132,7 +136,10 @@ func printOverview(out io.Writer, s *survey.Survey, all []entry) {
 		if s.PodsErr != nil {
 			standby = "?"
 		}
-		rows = append(rows, []string{marks[each.Group], s.Name(each.lock.Metadata), by, since, standby, each.Why})
+		if each.lock.IsShared() {
+			rows[0][3] = "IN CLUSTER"
+		}
+		rows = append(rows, []string{marks[each.Group], s.Name(each.lock.Metadata), by, holdersCluster(each.lock), since, standby, each.Why})
 		if each.Group == rules.NeedsYou {
 			sick++
 		}
@@ -160,10 +167,12 @@ func heldBy(s *survey.Survey, lock cluster.Lock) (by, since string) {
 	switch {
 	case lock.IsMutex():
 		return "(keys)", ""
+	case lock.IsBlind():
+		return "unknown", ""
 	case len(holders) == 0 && held.Type == "":
 		return "nobody", ""
 	case len(holders) == 0:
-		return "nobody", rules.Ago(held.LastTransitionTime, s.Now)
+		return "nobody", rules.Ago(lock.FreeSince(), s.Now)
 	case len(holders) == 1 && lock.Spec.Holders <= 1:
 		return holders[0].Pod, rules.Ago(holders[0].Since, s.Now)
 	}

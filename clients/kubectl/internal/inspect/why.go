@@ -195,8 +195,10 @@ func (e explainer) lines(lock cluster.Lock, verdict rules.Verdict) []string {
 	switch holders := lock.Holders(); {
 	case verdict.State == rules.Holds:
 		why = "holds it " + why
+	case len(lock.PausedBy()) > 0:
+		why += "; it has spec.suspend in " + rules.Clusters(lock.PausedBy())
 	case len(holders) == 1:
-		why += "; " + holders[0].Pod + " holds it"
+		why += "; " + holders[0].Pod + " holds it" + inCluster(lock)
 	case len(holders) > 1:
 		why += fmt.Sprintf("; %d pods hold it", len(holders))
 	}
@@ -208,6 +210,12 @@ func (e explainer) lines(lock cluster.Lock, verdict rules.Verdict) []string {
 	if verdict.CanTakeOver && len(lock.Holders()) == 0 || lock.Condition("Ready").Status != "True" {
 		if whole := e.Assess(lock); whole.Group == rules.NeedsYou {
 			lines = append(lines, "!! "+lock.Metadata.Name+" itself: "+whole.Why, "   "+whole.Next)
+		}
+	} else if lock.IsShared() {
+		for _, trouble := range []string{rules.NoStandby(lock), rules.Disagreement(e.Situation(lock).NodeSet)} {
+			if trouble != "" {
+				lines = append(lines, "-- "+lock.Metadata.Name+" itself: "+trouble)
+			}
 		}
 	}
 	return lines

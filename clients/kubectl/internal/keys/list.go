@@ -93,6 +93,10 @@ func (c *List) Run(ctx context.Context, client *kubectl.Client, arguments []stri
 	}
 	text.Linef(out, "%s: %s held; %d of %s answered", lock.Metadata.Name, rules.Count(len(leases), "key"), len(pods)-len(silent), rules.Count(len(pods), "pod"))
 	printLeases(out, leases, c.Clock.Now())
+	if lock.IsShared() {
+		fmt.Fprintln(out)
+		text.Linef(out, "These are the keys of cluster %s. For a key in any cluster, see kubectl holdfast key %v KEY", lock.Status.Cluster, lock)
+	}
 	if len(silent) > 0 {
 		return fmt.Errorf("the keys of %s are missing", rules.Count(len(silent), "pod"))
 	}

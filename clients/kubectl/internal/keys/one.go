@@ -46,8 +46,8 @@ func (*One) Declare(*flag.FlagSet) {}
 type slot struct {
 	Held   bool
 	Holder *struct {
-		Pod   string
-		Since time.Time
+		Pod, Cluster string
+		Since        time.Time
 	}
 	FencingToken, KeptForMs int64
 }
@@ -85,17 +85,17 @@ func (c *One) Run(ctx context.Context, client *kubectl.Client, arguments []strin
 			continue
 		}
 		if len(state.Slots) == 0 {
-			text.Linef(out, "%s: %s", show(key), state.describe(c.Clock.Now()))
+			text.Linef(out, "%s: %s", show(key), state.describe(lock, c.Clock.Now()))
 		}
 		for i, each := range state.Slots {
-			text.Linef(out, "%s, slot %d: %s", show(key), i, each.describe(c.Clock.Now()))
+			text.Linef(out, "%s, slot %d: %s", show(key), i, each.describe(lock, c.Clock.Now()))
 		}
 		return nil
 	}
 	return fmt.Errorf("no sidecar has answered; see kubectl holdfast status %v\n%s", lock, strings.Join(failures, "\n"))
 }
 
-func (s slot) describe(now time.Time) string {
+func (s slot) describe(lock cluster.Lock, now time.Time) string {
 	switch {
 	case !s.Held && s.KeptForMs > 0:
 		return "nobody holds it, and nobody can for " + rules.Span(time.Duration(s.KeptForMs)*time.Millisecond) + ", because it was released with keepFor"
@@ -104,7 +104,13 @@ func (s slot) describe(now time.Time) string {
 	case s.Holder == nil:
 		return "a pod holds it, but the nodes do not agree which"
 	}
-	sentence := s.Holder.Pod + " holds it, for " + rules.Ago(s.Holder.Since, now)
+	sentence := s.Holder.Pod + " holds it"
+	if name := s.Holder.Cluster; name != "" && name == lock.Status.Cluster {
+		sentence += " in cluster " + name + " (this one)"
+	} else if name != "" {
+		sentence = s.Holder.Pod + "." + name + " holds it in cluster " + name
+	}
+	sentence += ", for " + rules.Ago(s.Holder.Since, now)
 	if s.FencingToken > 0 {
 		sentence += fmt.Sprintf(", with token %d", s.FencingToken)
 	}

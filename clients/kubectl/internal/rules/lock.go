@@ -38,7 +38,7 @@ type Assessment struct {
 	Why string `json:"why,omitempty"`
 	// Next is the command that helps, if there is one.
 	Next string `json:"next,omitempty"`
-	// Standby counts the pods that can take over, or acquire keys.
+	// Standby counts the pods that can take over, or acquire keys, in all clusters.
 	Standby int `json:"standby"`
 	// Pods are sorted by state, then by name.
 	Pods []Verdict `json:"pods"`
@@ -63,7 +63,7 @@ func Assess(situation Situation, now time.Time) Assessment {
 	living := filter(verdicts, func(v Verdict) bool { return v.State != Off && v.State != Ended })
 	result := assessed{situation, now, living}.assessment()
 	result.Pods = verdicts
-	result.Standby = len(filter(verdicts, isStandby))
+	result.Standby = len(filter(verdicts, isStandby)) + standbyElsewhere(situation.Lock)
 	return result
 }
 
@@ -71,6 +71,9 @@ func (a assessed) assessment() Assessment {
 	ready, suspended := a.Lock.Condition("Ready"), a.Lock.Condition("Suspended")
 	isNew := a.now.Sub(a.Lock.Metadata.CreationTimestamp) < timeToStart
 	switch {
+	case a.Lock.IsPaused() && len(a.Lock.PausedBy()) > 0:
+		return Assessment{Group: Idle, Why: "paused for " + Ago(suspended.LastTransitionTime, a.now) + ", and also by " + Clusters(a.Lock.PausedBy()),
+			Next: a.plugin("resume " + a.Lock.Metadata.Name)}
 	case a.Lock.IsPaused():
 		return Assessment{Group: Idle, Why: "paused for " + Ago(suspended.LastTransitionTime, a.now), Next: a.plugin("resume " + a.Lock.Metadata.Name)}
 	case a.Lock.Spec.Suspend && suspended.Status == "False":
@@ -81,12 +84,12 @@ func (a assessed) assessment() Assessment {
 		return Assessment{Group: Idle, Why: "the operator has not seen it yet"}
 	case ready.Type == "":
 		return Assessment{Group: NeedsYou, Why: "the operator has not seen it", Next: a.plugin("check")}
-	case ready.Reason == "NodeSetStarting" && isNew:
-		return Assessment{Group: Idle, Why: ready.Message}
-	case ready.Status != "True" && a.NodeSet != nil && (ready.Reason == "NoQuorum" || ready.Reason == "NodeSetStarting"):
-		return Assessment{Group: NeedsYou, Why: ready.Message, Next: DescribeNodeSet(*a.NodeSet)}
 	case ready.Status != "True":
-		return Assessment{Group: NeedsYou, Why: ready.Message, Next: a.describe()}
+		return a.notReady(ready, isNew)
+	case len(a.Lock.PausedBy()) > 0:
+		return a.pausedElsewhere()
+	case a.Lock.IsBlind() && !a.Lock.IsMutex():
+		return a.blind()
 	case a.PodsUnknown && len(a.Lock.Holders()) > 0:
 		return Assessment{Group: Fine, Why: "its pods are unknown"}
 	case a.PodsUnknown:
@@ -100,7 +103,7 @@ func (a assessed) assessment() Assessment {
 }
 
 func (a assessed) mutex() Assessment {
-	if len(a.in(Ready)) > 0 {
+	if len(a.in(Ready)) > 0 || len(a.living) == 0 && len(a.Lock.OtherCandidates()) > 0 {
 		return a.fine()
 	}
 	return a.withoutCandidate()
@@ -112,8 +115,9 @@ func (a assessed) held() Assessment {
 			return Assessment{Group: NeedsYou, Why: holder.Pod + " holds it " + holder.Why, Next: holder.Next}
 		}
 	}
+	_, isElsewhere := a.Lock.Elsewhere()
 	for _, turn := range a.Lock.Holders() {
-		if !slices.ContainsFunc(a.Pods, func(pod cluster.Pod) bool { return pod.Metadata.Name == turn.Pod }) {
+		if !isElsewhere && !slices.ContainsFunc(a.Pods, func(pod cluster.Pod) bool { return pod.Metadata.Name == turn.Pod }) {
 			return Assessment{Group: NeedsYou, Why: "its status names " + turn.Pod + ", but that pod is gone", Next: a.plugin("check")}
 		}
 	}
@@ -124,12 +128,22 @@ func (a assessed) held() Assessment {
 	case a.Lock.Spec.Holders > 1 && free > 0:
 		why, next := a.commonest(broken)
 		return Assessment{Group: NeedsYou, Why: Count(free, "slot") + " without a holder; " + why, Next: next}
+	case isElsewhere:
+		return Assessment{Group: Fine, Why: "no pod of this cluster can take over: " + broken[0].Why, Next: broken[0].Next}
+	case a.Lock.IsShared():
+		return Assessment{Group: Fine, Why: "no other pod of this cluster can take over: " + broken[0].Why, Next: broken[0].Next}
 	}
 	return Assessment{Group: Fine, Why: "no other pod can take over: " + broken[0].Why, Next: broken[0].Next}
 }
 
-// fine mentions a node that does not vote, because the next failure may stop the lock.
+// fine mentions a cluster or a node that is missing, because the next failure may stop the lock.
 func (a assessed) fine() Assessment {
+	if why := NoStandby(a.Lock); why != "" {
+		return Assessment{Group: Fine, Why: why, Next: a.describe()}
+	}
+	if why := Disagreement(a.NodeSet); why != "" {
+		return Assessment{Group: Fine, Why: why, Next: DescribeNodeSet(*a.NodeSet)}
+	}
 	if a.NodeSet != nil {
 		if all := a.NodeSet.Condition("AllNodesVoting"); all.Status == "False" {
 			return Assessment{Group: Fine, Why: all.Message, Next: DescribeNodeSet(*a.NodeSet)}
@@ -139,16 +153,21 @@ func (a assessed) fine() Assessment {
 }
 
 func (a assessed) free() Assessment {
-	if !slices.ContainsFunc(a.living, isStandby) {
-		return a.withoutCandidate()
-	}
 	// The lease of a holder that has vanished must expire first.
 	delay, _ := time.ParseDuration(a.Lock.Spec.LockDelay)
 	patience := a.Lock.Lease() + delay + timeToShow
+	isLong := a.now.Sub(a.Lock.FreeSince()) >= patience
+	switch {
+	case slices.ContainsFunc(a.living, isStandby):
+	case len(a.Lock.OtherCandidates()) > 0:
+		return a.wantedElsewhere(isLong)
+	default:
+		return a.withoutCandidate()
+	}
 	isOverdue := func(pod cluster.Pod) bool {
 		return Judge(a.Lock, pod, a.now).CanTakeOver && a.now.Sub(pod.Report(a.Lock.Metadata.Name).LastTransitionTime) >= patience
 	}
-	if a.now.Sub(a.Lock.Condition("Held").LastTransitionTime) < patience || !slices.ContainsFunc(a.Pods, isOverdue) {
+	if !isLong || !slices.ContainsFunc(a.Pods, isOverdue) {
 		return Assessment{Group: Idle, Why: "a pod is about to acquire it"}
 	}
 	first := filter(a.living, isStandby)[0].Pod

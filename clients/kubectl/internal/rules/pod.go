@@ -123,14 +123,18 @@ func (j judged) reported() Verdict {
 		return Verdict{State: Starts, Why: "its sidecar has not reported yet"}
 	case report.Type == "":
 		return cannot("its sidecar does not report, and may not reach the API server", logs)
+	case report.Reason == "Superseded" || j.lock.Supersedes(j.pod.Token(j.lock.Metadata.Name)):
+		return cannot("another pod has taken the lock, and its sidecar has not reported since", logs)
 	case report.Status == "True" && j.now.Sub(report.LastTransitionTime) < timeToShow:
 		return j.holds(report.LastTransitionTime)
 	case report.Status == "True":
 		return Verdict{State: Holds, NeedsPerson: true, Next: "kubectl holdfast check -n " + j.pod.Metadata.Namespace,
 			Why: with("by its own report, which the lock's status does not show", report.Message)}
-	case j.lock.Spec.Suspend && (report.Reason == "Suspended" || report.Reason == "Campaigning"):
+	case (j.lock.Spec.Suspend || len(j.lock.PausedBy()) > 0) && (report.Reason == "Suspended" || report.Reason == "Campaigning"):
 		// An older sidecar campaigns during a pause, and the nodes refuse it.
 		return j.unlessStuck(Verdict{State: Paused, Why: "the lock is paused"})
+	case report.Reason == "Suspended" && j.lock.IsBlind():
+		return Verdict{State: Paused, Why: "another cluster may pause the lock"}
 	case report.Reason == "Suspended":
 		return Verdict{State: Paused, Why: "its sidecar has not seen the end of the pause yet", Next: logs}
 	case report.Reason == "Campaigning" && j.pod.StartsWhenHeld() && !j.pod.ApplicationHasStarted():
@@ -139,8 +143,6 @@ func (j judged) reported() Verdict {
 		return j.unlessStuck(Verdict{State: Ready, Why: "can take over", CanTakeOver: true})
 	case report.Reason == "NoQuorum":
 		return j.notYet(report.Message, logs)
-	case report.Reason == "Superseded":
-		return cannot("another pod has taken the lock, and its sidecar has not reported since", logs)
 	case report.Reason == "NotHeld" && report.Message == "stopping":
 		return Verdict{State: Ended, Why: "its sidecar stops"}
 	case report.Reason == "NotHeld" && strings.Contains(report.Message, "an earlier lock"):

@@ -35,11 +35,12 @@ func Turns(lock cluster.Lock, events []cluster.ObjectEvent) []Turn {
 	turns := []Turn{}
 	last := map[int]int{}
 	for i, next := range known {
+		next.Cluster = lock.ClusterOf(next)
 		turn := Turn{Turn: next}
 		if index, exists := last[next.SlotNumber()]; exists && turns[index].Until == nil {
 			// Nobody saw that turn end. Its pod may have vanished long before the next one began.
 			turns[index].Until = &known[i].Since
-		} else if exists {
+		} else if exists && !endsUnseen(lock, turns[index].Turn, next) {
 			gap := max(0, int64(next.Since.Sub(*turns[index].Until)/time.Second))
 			turn.GapSeconds, turn.AfterPause = &gap, turns[index].Ended == "Suspended"
 		}

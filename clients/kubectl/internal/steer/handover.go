@@ -20,22 +20,24 @@ type HandOver struct {
 	Clock survey.Clock
 	patience
 	consent
-	from string
+	from, toCluster string
 }
 
 // Name returns the word that selects the command.
 func (*HandOver) Name() string { return "hand-over" }
 
 // Summary returns the command's line in the list of commands.
-func (*HandOver) Summary() string { return "moves a lock to another pod" }
+func (*HandOver) Summary() string { return "moves a lock to another pod or cluster" }
 
 // Help describes the command and its options.
 func (*HandOver) Help() string {
-	return `usage: kubectl holdfast hand-over LOCK [POD] [-n NAMESPACE] [OPTION]...
+	return `usage: kubectl holdfast hand-over LOCK [POD | --to-cluster NAME] [-n NAMESPACE] [OPTION]...
 
 Asks the holder to hand the lock over to POD, and returns when that pod holds it. Without POD, it chooses a pod that can
 take over, on another machine if there is one. You need the right to patch pods.
 
+  --to-cluster NAME   moves a lock that clusters share to any pod of that cluster. It works from each cluster, and
+                      needs the operators and the right to patch DistributedLocks
   --from POD          the holder that hands over; needed if several pods hold the lock
   --timeout DURATION  how long to wait (default 2m)
   --accept unguarded  also take the lock from a WhenHeld application that runs on without it
@@ -47,27 +49,45 @@ func (c *HandOver) Declare(flags *flag.FlagSet) {
 	c.patience.declare(flags)
 	c.consent.declare(flags)
 	flags.StringVar(&c.from, "from", "", "")
+	flags.Func("to-cluster", "", func(name string) error {
+		// An empty variable in a script must not start a hand-over to any pod.
+		if c.toCluster = name; name == "" {
+			return errors.New("write the name of a cluster")
+		}
+		return nil
+	})
 }
 
 // Run moves the lock. It reads the pods and not the lock's status, because a hand-over needs no operator.
 func (c *HandOver) Run(ctx context.Context, client *kubectl.Client, arguments []string, out io.Writer) error {
 	if err := survey.Operands(arguments, "hand-over LOCK [POD]"); err != nil {
 		return err
+	} else if c.toCluster != "" && (len(arguments) > 1 || c.from != "") {
+		return errors.New("with --to-cluster, any pod of that cluster takes the lock from its holder; leave out POD and --from")
 	}
 	api := cluster.API{Client: client}
 	s, lock, err := survey.ReadLock(api, c.Clock, arguments[0], survey.LabelledPods)
 	if err != nil {
 		return err
-	} else if err := s.NeedPods(); err != nil {
+	} else if err := s.NeedPods(); err != nil && c.toCluster == "" {
 		return err
 	}
 	name, wanted, pods := lock.Metadata.Name, append(arguments, "")[1], s.Situation(lock).Pods
 	holders := holdersAmong(pods, lock)
+	elsewhere, isElsewhere := lock.Elsewhere()
 	switch {
 	case lock.IsMutex():
 		return fmt.Errorf("%s has mode Mutex, and only applications release its keys; see kubectl holdfast keys %v", name, lock)
 	case lock.Spec.Suspend:
 		return fmt.Errorf("%s is paused; first run kubectl holdfast resume %v", name, lock)
+	case len(lock.PausedBy()) > 0:
+		return pausedElsewhere(lock)
+	case c.toCluster != "":
+		return c.moveToCluster(ctx, api, s, lock, out)
+	case len(holders) == 0 && isElsewhere:
+		return heldElsewhere(lock, elsewhere)
+	case len(holders) == 0 && lock.IsBlind():
+		return fmt.Errorf("no pod of this cluster holds %s; see kubectl holdfast status %v", name, lock)
 	case len(holders) == 0:
 		return fmt.Errorf("nobody holds %s; see kubectl holdfast status %v", name, lock)
 	case slices.Contains(names(holders), wanted):
@@ -94,7 +114,7 @@ func (c *HandOver) Run(ctx context.Context, client *kubectl.Client, arguments []
 	}
 	defer removeRequest(out, api, holder, name)
 	text.Linef(out, "%s hands %s over to %s. It keeps the lock until its last promise to the application ends.", holder.Metadata.Name, name, next)
-	var taker cluster.Pod
+	var taker tenure
 	err = c.until(ctx, c.Clock, func() (err error) {
 		taker, err = newHolder(api, lock, holder, holders, next)
 		return err
@@ -102,9 +122,9 @@ func (c *HandOver) Run(ctx context.Context, client *kubectl.Client, arguments []
 	if err != nil {
 		return fmt.Errorf("%w\nThe hand-over may still happen. See kubectl holdfast status %v", err, lock)
 	}
-	text.Linef(out, "%s holds %s with token %s, after %s.", taker.Metadata.Name, name, taker.Token(name), rules.Ago(began, c.Clock.Now()))
+	text.Linef(out, "%s holds %s with token %s, after %s.", text.Line(taker.pod), name, taker.token, rules.Ago(began, c.Clock.Now()))
 	c.awaitStatus(ctx, api, lock, holder)
-	if took := taker.Metadata.Name; took != next && (wanted != "" || took == holder.Metadata.Name) {
+	if took := taker.pod; took != next && (wanted != "" || took == holder.Metadata.Name) {
 		return fmt.Errorf("%s did not acquire the lock in time; run the command again, or see kubectl holdfast why %s/%[1]s", next, lock.Metadata.Namespace)
 	}
 	return nil
@@ -141,11 +161,16 @@ func successor(s *survey.Survey, lock cluster.Lock, holder cluster.Pod, wanted s
 	all := s.Situation(lock).Pods
 	able := slices.DeleteFunc(slices.Clone(all), func(pod cluster.Pod) bool { return !rules.Judge(lock, pod, s.Now).CanTakeOver })
 	index := slices.Index(names(all), wanted)
+	other, isOther := namedElsewhere(lock, wanted)
 	switch {
 	case slices.Contains(names(able), wanted):
 		return wanted, nil
 	case index >= 0:
 		return "", fmt.Errorf("%s cannot take %s over: %s", wanted, lock.Metadata.Name, text.Line(rules.Judge(lock, all[index], s.Now).Why))
+	case isOther:
+		return "", fmt.Errorf("%s is no pod of this cluster; run %s", wanted, toCluster(lock, other))
+	case len(able) == 0 && len(lock.OtherCandidates()) > 0:
+		return "", fmt.Errorf("no other pod of this cluster can take %s over; run %s", lock.Metadata.Name, toCluster(lock, lock.OtherCandidates()[0]))
 	case len(able) == 0:
 		return "", fmt.Errorf("no other pod can take %s over; see kubectl holdfast status %v", lock.Metadata.Name, lock)
 	case wanted != "":
@@ -163,12 +188,15 @@ func successor(s *survey.Survey, lock cluster.Lock, holder cluster.Pod, wanted s
 	return slices.MinFunc(able, func(a, b cluster.Pod) int { return flaws(a) - flaws(b) }).Metadata.Name, nil
 }
 
+// A tenure is a pod of any cluster with its token.
+type tenure struct{ pod, token string }
+
 // newHolder returns the pod with a token that none had before. Another slot may change hands at the same time, so the
 // successor counts first.
-func newHolder(api cluster.API, lock cluster.Lock, holder cluster.Pod, before []cluster.Pod, successor string) (cluster.Pod, error) {
+func newHolder(api cluster.API, lock cluster.Lock, holder cluster.Pod, before []cluster.Pod, successor string) (tenure, error) {
 	pods, err := api.Pods(cluster.Scope{Namespace: lock.Metadata.Namespace}, "")
 	if err != nil {
-		return cluster.Pod{}, err
+		return tenure{}, err
 	}
 	name, now := lock.Metadata.Name, holdersAmong(pods, lock)
 	isAmong := func(pods []cluster.Pod, pod cluster.Pod) bool {
@@ -176,13 +204,21 @@ func newHolder(api cluster.API, lock cluster.Lock, holder cluster.Pod, before []
 			return other.Metadata.Name == pod.Metadata.Name && other.Token(name) == pod.Token(name)
 		})
 	}
+	if lock.IsShared() {
+		// A pod of another cluster may be faster than the successor, and only the status shows that.
+		status, _ := api.RereadLock(lock)
+		if turn, _ := status.Elsewhere(); status.Supersedes(holder.Token(name)) {
+			return tenure{turn.Pod, fmt.Sprint(turn.FencingToken)}, nil
+		}
+	}
 	if isAmong(now, holder) {
-		return cluster.Pod{}, fmt.Errorf("%s still holds %s", holder.Metadata.Name, name)
+		return tenure{}, fmt.Errorf("%s still holds %s", holder.Metadata.Name, name)
 	}
 	if now = slices.DeleteFunc(now, func(pod cluster.Pod) bool { return isAmong(before, pod) }); len(now) == 0 {
-		return cluster.Pod{}, fmt.Errorf("%s has released %s, but no pod has acquired it", holder.Metadata.Name, name)
+		return tenure{}, fmt.Errorf("%s has released %s, but no pod has acquired it", holder.Metadata.Name, name)
 	}
-	return now[max(0, slices.Index(names(now), successor))], nil
+	taker := now[max(0, slices.Index(names(now), successor))]
+	return tenure{taker.Metadata.Name, taker.Token(name)}, nil
 }
 
 func removeRequest(out io.Writer, api cluster.API, holder cluster.Pod, lock string) {
@@ -193,7 +229,10 @@ func removeRequest(out io.Writer, api cluster.API, holder cluster.Pod, lock stri
 }
 
 func holdersAmong(pods []cluster.Pod, lock cluster.Lock) []cluster.Pod {
-	return slices.DeleteFunc(slices.Clone(pods), func(pod cluster.Pod) bool { return pod.Token(lock.Metadata.Name) == "" })
+	return slices.DeleteFunc(slices.Clone(pods), func(pod cluster.Pod) bool {
+		token := pod.Token(lock.Metadata.Name)
+		return token == "" || lock.Supersedes(token)
+	})
 }
 
 func names(pods []cluster.Pod) []string {

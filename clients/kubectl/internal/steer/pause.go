@@ -38,7 +38,7 @@ func (*Pause) Help() string {
 	return `usage: kubectl holdfast pause LOCK [-n NAMESPACE] [--timeout DURATION]
 
 Sets spec.suspend of a lock, and returns when no pod holds it or can take it. Only the exit code 0 promises that.
-You need the right to patch DistributedLocks.
+If clusters share the lock, it pauses in all of them. You need the right to patch DistributedLocks.
 
   --timeout DURATION  how long to wait (default 2m)
 `
@@ -65,6 +65,9 @@ func (c *Pause) Run(ctx context.Context, client *kubectl.Client, arguments []str
 		return err
 	} else if !stored.Spec.Suspend {
 		return fmt.Errorf("%s is NOT paused: the cluster's definition of locks has no spec.suspend; upgrade Holdfast with its CRDs", lock.Metadata.Name)
+	}
+	if lock.IsShared() {
+		text.Linef(out, "Clusters share %s, so this pauses it in all of them. Resume it in this one, %s.", lock.Metadata.Name, lock.Status.Cluster)
 	}
 	if holders := holderNames(stored); holders != "" {
 		text.Linef(out, "Waiting for %s to release %s.", holders, lock.Metadata.Name)
@@ -131,7 +134,8 @@ func (*Resume) Help() string {
 	return `usage: kubectl holdfast resume LOCK [-n NAMESPACE] [--timeout DURATION]
 
 Removes spec.suspend of a lock, and returns when a pod holds it. If the lock has no pods, it returns when the operator
-has ended the pause. You need the right to patch DistributedLocks.
+has ended the pause. If clusters share the lock, it resumes in all of them, and fails while another one pauses it.
+You need the right to patch DistributedLocks.
 
   --timeout DURATION  how long to wait (default 2m)
 `
@@ -152,13 +156,22 @@ func (c *Resume) Run(ctx context.Context, client *kubectl.Client, arguments []st
 	}
 	name := lock.Metadata.Name
 	if !lock.Spec.Suspend && lock.Condition("Suspended").Type == "" {
+		if err := pausedElsewhere(lock); err != nil {
+			return err
+		} else if lock.IsBlind() {
+			return fmt.Errorf("this cluster does not pause %s, and too few nodes answer to say whether another does; see kubectl holdfast status %v", name, lock)
+		}
 		text.Linef(out, "%s is not paused.", name)
 		return nil
 	}
 	if _, err := setSuspend(api, s, lock, false); err != nil {
 		return err
 	}
-	text.Linef(out, "Waiting for a pod to acquire %s.", name)
+	if lock.IsShared() {
+		text.Linef(out, "Waiting for a pod of any cluster to acquire %s.", name)
+	} else {
+		text.Linef(out, "Waiting for a pod to acquire %s.", name)
+	}
 	began := c.Clock.Now()
 	var now cluster.Lock
 	err = c.until(ctx, c.Clock, func() (err error) {
@@ -169,11 +182,15 @@ func (c *Resume) Run(ctx context.Context, client *kubectl.Client, arguments []st
 			return final{errors.New("somebody has set spec.suspend again; if a tool applies the lock from Git, remove it there")}
 		case now.Condition("Ready").ObservedGeneration < now.Metadata.Generation:
 			return errors.New("the operator has not seen the request")
+		case len(now.PausedBy()) > 0:
+			return final{fmt.Errorf("this cluster's pause is over, but %w", pausedElsewhere(now))}
 		case len(now.Holders()) > 0:
 			return nil
 		case now.Condition("Suspended").Type != "":
 			return errors.New("the operator has not ended the pause: " + text.Line(now.Condition("Suspended").Message))
-		case now.Status.Candidates > 0:
+		case now.IsBlind():
+			return errors.New("the operator does not read a quorum of the nodes")
+		case now.Status.Candidates > 0 || len(now.OtherCandidates()) > 0:
 			return errors.New("the pause is over, but no pod has acquired the lock")
 		}
 		return nil

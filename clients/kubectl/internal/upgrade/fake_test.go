@@ -28,12 +28,15 @@ type fake struct {
 	before func(call string) error
 	// afterPatch is the answer to a patch that has arrived.
 	afterPatch error
+	locks      []cluster.Lock
+	// isOutrun lets a pod of another cluster take each lock that is handed over.
+	isOutrun bool
 }
 
 func newFake(all ...cluster.Pod) *fake {
 	return &fake{
 		now: start, pods: all, kubelet: map[string][]change{}, checks: map[string]cluster.Pod{},
-		before: func(string) error { return nil },
+		before: func(string) error { return nil }, locks: locks(),
 	}
 }
 
@@ -59,6 +62,16 @@ func (f *fake) call(format string, arguments ...any) error {
 	}
 	f.calls = append(f.calls, call)
 	return nil
+}
+
+// share makes this the cluster dub, which shares all locks with fra.
+func (f *fake) share(holder *cluster.Turn) *fake {
+	for i := range f.locks {
+		status := &f.locks[i].Status
+		status.Cluster, status.Holder = "dub", holder
+		status.Clusters = []cluster.Share{{Name: "fra", Candidates: 2}, {Name: "dub", Candidates: len(f.pods)}}
+	}
+	return f
 }
 
 func (f *fake) find(name string) *cluster.Pod {
@@ -89,8 +102,12 @@ func (f *fake) Pods(cluster.Scope, string) ([]cluster.Pod, error) {
 	return slices.Clone(f.pods), nil
 }
 
-func (f *fake) Locks(cluster.Scope) ([]cluster.Lock, error) { return locks(), nil }
-func (f *fake) Kubelets() (map[string]string, error)        { return nil, nil }
+func (f *fake) Locks(cluster.Scope) ([]cluster.Lock, error) {
+	defer f.locked()()
+	return slices.Clone(f.locks), nil
+}
+
+func (f *fake) Kubelets() (map[string]string, error) { return nil, nil }
 
 func (f *fake) Reread(p cluster.Pod) (cluster.Pod, error) {
 	defer f.locked()()
@@ -184,6 +201,9 @@ func (f *fake) RequestHandOver(holder cluster.Pod, lock, successor string) error
 	f.kubelet[holder.Metadata.Name] = []change{
 		reports(lock, "Campaigning", ""),
 		func(*cluster.Pod) { reports(lock, "Held", holder.Token(lock)+"1")(f.find(successor)) },
+	}
+	if f.isOutrun {
+		f.kubelet[holder.Metadata.Name][1] = func(*cluster.Pod) { f.share(&cluster.Turn{Pod: "a-1", Cluster: "fra", FencingToken: 8}) }
 	}
 	return f.call("hand %s from %s to %s", lock, holder.Metadata.Name, successor)
 }

@@ -209,6 +209,9 @@ func (r rules) decideForRunning(m *member, members []*member, locks []cluster.Lo
 		case m.StartsWhenHeld():
 			s.loses = append(s.loses, name)
 			risk(unguarded, fmt.Sprintf("its application runs on without %s, because %s", name, obstacle))
+		case len(lock.OtherCandidates()) > 0:
+			s.loses = append(s.loses, name)
+			risk(gap, fmt.Sprintf("%s moves to another cluster, because %s and no pod of this one can take over", name, obstacle))
 		default:
 			s.loses = append(s.loses, name)
 			risk(gap, fmt.Sprintf("%s has no holder for some seconds, because %s and no pod can take over", name, obstacle))

@@ -267,7 +267,7 @@ func (u *upgrade) handOver(ctx context.Context, s step, before []cluster.Pod) er
 		for _, each := range s.handOvers {
 			old, now := tokens(before, each.lock), tokens(pods, each.lock)
 			hasNew := slices.ContainsFunc(now, func(token string) bool { return !slices.Contains(old, token) })
-			if !hasNew || slices.Contains(now, s.pod.Token(each.lock)) {
+			if slices.Contains(now, s.pod.Token(each.lock)) || !hasNew && !u.hasLeftCluster(s.pod, each.lock) {
 				return fmt.Errorf("%s has no new holder", each.lock)
 			}
 		}
@@ -277,6 +277,16 @@ func (u *upgrade) handOver(ctx context.Context, s step, before []cluster.Pod) er
 		return fmt.Errorf("%v keeps its sidecar: %w\nSee kubectl -n %s describe distributedlocks", s.pod, err, s.pod.Metadata.Namespace)
 	}
 	return nil
+}
+
+// hasLeftCluster reports whether a pod of another cluster was faster than the successor.
+func (u *upgrade) hasLeftCluster(holder cluster.Pod, name string) bool {
+	key := holder.Metadata.Namespace + "/" + name
+	if !slices.ContainsFunc(u.locks, func(lock cluster.Lock) bool { return lock.String() == key && lock.IsShared() }) {
+		return false
+	}
+	locks, _ := u.api.Locks(cluster.Scope{Namespace: holder.Metadata.Namespace}) // The caller asks again.
+	return slices.ContainsFunc(locks, func(lock cluster.Lock) bool { return lock.String() == key && lock.Supersedes(holder.Token(name)) })
 }
 
 func (u *upgrade) removeRequest(pod cluster.Pod, lock string) {

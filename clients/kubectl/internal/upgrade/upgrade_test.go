@@ -53,6 +53,26 @@ func TestEachPodRecoversBeforeTheNextAndASecondRunDoesNothing(t *testing.T) {
 	}
 }
 
+func TestClusterWithoutTheHolderNeedsNoHandOver(t *testing.T) {
+	f := newFake(pod("a-1", "service"), pod("a-2", "service")).share(&cluster.Turn{Pod: "a-1", Cluster: "fra", FencingToken: 8})
+	f.mustUpgrade(t, options{})
+	assertLines(t, f.calls, "patch a-1 v2", "patch a-2 v2")
+}
+
+func TestHandOverIsDoneIfAnotherClusterTakesTheLock(t *testing.T) {
+	f := newFake(pod("a-1", "service", holds("service")), pod("a-2", "service")).share(nil)
+	f.isOutrun = true
+	f.mustUpgrade(t, options{})
+	assertLines(t, f.calls, "patch a-2 v2", "hand service from a-1 to a-2", "remove the request", "patch a-1 v2")
+}
+
+func TestOnlyPodOfAClusterIsSkippedIfItsLockWouldLeave(t *testing.T) {
+	out, _ := newFake(pod("a-1", "short", holds("short"))).share(nil).upgrade(background, options{})
+	if !strings.Contains(out, "skipped shop/a-1: short moves to another cluster") {
+		t.Error(out)
+	}
+}
+
 func TestFollowerBehindAGateNeedNotBecomeReady(t *testing.T) {
 	f := newFake(pod("a-1", "gate", holds("gate")), pod("a-2", "gate", gated))
 	f.mustUpgrade(t, options{})

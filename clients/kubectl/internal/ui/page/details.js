@@ -2,13 +2,14 @@
 
 /** @import { Child } from "./dom.js" */
 /** @import { Entry } from "./entries.js" */
-/** @import { Pod } from "./objects.js" */
+/** @import { Lock, Pod, Share } from "./objects.js" */
 /** @import { State, Verdict } from "./pod-rules.js" */
 /** @import { View } from "./row.js" */
 /** @import { TurnWithGap } from "./turns.js" */
 import { h } from "./dom.js";
 import { endedBadly, SHORTEST_GAP_SECONDS, vacancyBefore } from "./lanes.js";
-import { condition, holders, isMutex, localUrl, time } from "./objects.js";
+import { condition, elsewhere, holders, isMutex, localUrl, time } from "./objects.js";
+import { disagreement, here, isSuspended, noStandby, role, shares } from "./sharing.js";
 import { count, moment, span, withDetail } from "./words.js";
 
 /** @type {Record<State, string>} */
@@ -23,6 +24,7 @@ export function details(entry, view) {
     "section",
     {},
     next && !entry.pods.some(localUrl) && h("p", { key: "next" }, h("code", {}, next), copyButton("Copy", next, view)),
+    here(lock) !== undefined && clusters(entry, view),
     pods(entry, view),
     entry.turns.length > 0 && turns(entry, view.now),
     h("div", { key: "facts" }, votes(entry), h("p", { class: "soft" }, facts(entry))),
@@ -45,6 +47,44 @@ const table = (name, headings, rows) =>
     ),
     h("tbody", {}, rows),
   );
+
+/** @param {Entry} entry @param {View} view */
+function clusters({ lock, nodeSet, assessment }, view) {
+  const rows = shares(lock).map((share) => {
+    const command = handOverToCluster(lock, share);
+    return h(
+      "tr",
+      { key: share.name },
+      h("td", { class: "mono" }, share.name, share.name === here(lock) && h("span", { class: "soft" }, " (this one)")),
+      h("td", {}, `${share.candidates ?? 0}`),
+      h("td", { class: share.candidates ? undefined : "bad" }, role(lock, share)),
+      h("td", {}, command && copyButton("Copy hand-over", command, view)),
+    );
+  });
+  const move = condition(lock, "HandedOver");
+  return h(
+    "div",
+    { key: "clusters" },
+    rows.length > 0
+      ? table("clusters", ["Cluster", "Candidates", "State", h("span", { class: "spoken" }, "Command")], rows)
+      : h("p", { class: "soft" }, `This is cluster ${here(lock)}. The others are unknown, because too few nodes answer.`),
+    [noStandby(lock), disagreement(nodeSet)].map((why) => why && !assessment.why?.includes(why) && h("p", { class: "bad" }, why)),
+    move.status === "False" && h("p", { class: "soft" }, withDetail("Hand-over", move.message)),
+  );
+}
+
+/** @param {Lock} lock @param {Share} share */
+function handOverToCluster(lock, share) {
+  const { name, namespace } = lock.metadata;
+  const [holder] = holders(lock);
+  const canMove = holder && holder.cluster !== share.name && share.candidates && !isSuspended(lock);
+  return canMove && areWords(name, namespace, share.name)
+    ? `kubectl holdfast hand-over ${name} --to-cluster ${share.name} -n ${namespace}`
+    : undefined;
+}
+
+/** A command goes into a shell, and whoever may change a pod or a status has written its words. @param {string[]} words */
+const areWords = (...words) => words.every((word) => /^[\w.:/-]*$/.test(word));
 
 /** @param {Entry} entry @param {View} view */
 function pods(entry, view) {
@@ -85,13 +125,12 @@ function handOver({ lock }, pod, verdict) {
   const { name, namespace } = lock.metadata;
   const [holder, ...others] = holders(lock);
   const url = localUrl(pod);
-  // The command goes into a shell, and whoever may change a pod or a status has written these words.
-  if (![name, namespace, verdict.pod, holder?.pod ?? "", url ?? ""].every((word) => /^[\w.:/-]*$/.test(word))) return undefined;
+  if (!areWords(name, namespace, verdict.pod, holder?.pod ?? "", url ?? "")) return undefined;
   if (url)
     return verdict.state === "holds" && /^http:\/\/127\.0\.0\.1:\d+$/.test(url)
       ? `curl -X POST ${url}/v1/locks/${name}/resign`
       : undefined;
-  if (!holder || others.length > 0 || !verdict.canTakeOver) return undefined;
+  if (!holder || elsewhere(lock) || others.length > 0 || !verdict.canTakeOver) return undefined;
   return `kubectl -n ${namespace} annotate --overwrite pod ${holder.pod} resign.holdfast.dev/${name}="${Number(holder.fencingToken)} ${verdict.pod}"`;
 }
 
@@ -173,5 +212,6 @@ function facts({ lock }) {
   const { leaseDuration, lockDelay = "0s" } = lock.spec;
   const delay = /[1-9]/.test(lockDelay) ? `, plus a delay of ${lockDelay}` : "";
   const lease = `After a crash, the lease expires within ${leaseDuration}${delay}.`;
-  return isMutex(lock) ? lease : `${lease} Acquired ${count(lock.status?.transitions ?? 0, "time")}.`;
+  const acquired = `Acquired ${count(lock.status?.transitions ?? 0, "time")}${here(lock) ? " in this cluster" : ""}.`;
+  return isMutex(lock) ? lease : `${lease} ${acquired}`;
 }

@@ -5,6 +5,7 @@
 /** @import { TurnWithGap } from "./turns.js" */
 import { isLiving } from "./lock-rules.js";
 import { condition, isPaused, time } from "./objects.js";
+import { here, isBlind, pausedBy, shares } from "./sharing.js";
 import { slotOf } from "./turns.js";
 
 /**
@@ -51,10 +52,30 @@ export function lanes(past, now) {
   });
 }
 
+/**
+ * Has one lane for each cluster of a shared lock. A time without a holder is the same stretch in all of them.
+ * @param {Past} past @param {number} now @returns {{cluster?: string, stretches: Stretch[]}[]}
+ */
+export function lanesByCluster(past, now) {
+  const all = lanes(past, now);
+  if (!here(past.lock)) return all.map((stretches) => ({ stretches }));
+  const names = new Set([
+    ...shares(past.lock).map(({ name }) => name),
+    here(past.lock),
+    ...past.turns.map((turn) => turn.cluster),
+  ]);
+  return [...names]
+    .sort()
+    .map((cluster) => ({ cluster, stretches: all.flat().filter(({ turn }) => !turn || turn.cluster === cluster) }));
+}
+
 /** @param {Past} past @param {TurnWithGap | undefined} last @param {number} now @returns {Stretch[]} */
 function vacancyUntilNow({ lock, assessment }, last, now) {
   const from = time(last?.until ?? condition(lock, "Held").lastTransitionTime ?? lock.metadata.creationTimestamp);
   const isWanted = assessment.group === "needs-you" || assessment.standby > 0;
+  if (isBlind(lock)) return [];
+  // Nothing records when another cluster began its pause.
+  if (pausedBy(lock).length > 0) return [{ kind: "paused", from, until: now }];
   if (last?.ended === "Suspended") {
     // Nothing records the end of a pause. So only the present instant is known to be a gap.
     /** @type {Stretch} */

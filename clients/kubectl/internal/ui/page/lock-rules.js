@@ -2,8 +2,19 @@
 
 /** @import { Lock, NodeSet, Pod } from "./objects.js" */
 /** @import { Reason, State, Verdict } from "./pod-rules.js" */
-import { condition, holders, isMutex, isPaused, report, SIDECAR, time } from "./objects.js";
+import { condition, elsewhere, holders, isMutex, isPaused, report, SIDECAR, time } from "./objects.js";
 import { judge, TIME_TO_SHOW, TIME_TO_START } from "./pod-rules.js";
+import {
+  clusters,
+  disagreement,
+  freeSince,
+  here,
+  isBlind,
+  noStandby,
+  otherCandidates,
+  pausedBy,
+  standbyElsewhere,
+} from "./sharing.js";
 import { ago, compare, count, millisOf, withDetail } from "./words.js";
 
 /**
@@ -35,8 +46,8 @@ export function assess(situation, now) {
     .sort((one, other) => ORDER.indexOf(one.state) - ORDER.indexOf(other.state) || compare(one.pod, other.pod));
   const assessed = { ...situation, pods, living: verdicts.filter(isLiving), now };
   return {
-    ...(pause(assessed) ?? notReady(assessed) ?? ready(assessed)),
-    standby: verdicts.filter(isStandby).length,
+    ...(pause(assessed) ?? notReady(assessed) ?? otherClusters(assessed) ?? ready(assessed)),
+    standby: verdicts.filter(isStandby).length + standbyElsewhere(situation.lock),
     pods: verdicts,
   };
 }
@@ -45,10 +56,11 @@ export function assess(situation, now) {
 function pause({ lock, now }) {
   const { status, message, lastTransitionTime } = condition(lock, "Suspended");
   if (!lock.spec.suspend) return undefined;
+  const also = pausedBy(lock).length > 0 ? `, and also by ${clusters(pausedBy(lock))}` : "";
   if (isPaused(lock))
     return {
       group: "idle",
-      why: `paused for ${ago(lastTransitionTime, now)}`,
+      why: `paused for ${ago(lastTransitionTime, now)}${also}`,
       next: plugin(lock, `resume ${lock.metadata.name}`),
     };
   if (status === "False") return { group: "needs-you", why: withDetail("not paused yet", message), next: describe(lock) };
@@ -57,21 +69,41 @@ function pause({ lock, now }) {
 
 /** @param {Assessed} assessed @returns {Outcome | undefined} */
 function notReady({ lock, nodeSet, now }) {
-  const { type, status, reason, message: why } = condition(lock, "Ready");
+  const { type, status, reason = "", message = "" } = condition(lock, "Ready");
   const isNew = now - time(lock.metadata.creationTimestamp) < TIME_TO_START;
   if (!type && isNew) return { group: "idle", why: "the operator has not seen it yet" };
   if (!type) return { group: "needs-you", why: "the operator has not seen it", next: plugin(lock, "check") };
-  if (reason === "NodeSetStarting" && isNew) return { group: "idle", why };
   if (status === "True") return undefined;
-  const isAboutNodes = reason === "NoQuorum" || reason === "NodeSetStarting";
+  const isAboutNodes = ["NoQuorum", "NodeSetStarting", "ClusterNameMissing", "ClusterNameTaken"].includes(reason);
+  // A shared set does not start until its clusters agree.
+  const cause = disagreement(nodeSet) ?? "";
+  const why = isAboutNodes && !message.includes(cause) ? `${message}; ${cause}` : message;
+  if (reason === "NodeSetStarting" && isNew) return { group: "idle", why };
   return { group: "needs-you", why, next: nodeSet && isAboutNodes ? describeNodeSet(nodeSet) : describe(lock) };
+}
+
+/** Is about a lock that another cluster pauses, or may hold unseen. @param {Assessed} assessed @returns {Outcome | undefined} */
+function otherClusters({ lock, now }) {
+  const [holder] = holders(lock);
+  if (pausedBy(lock).length > 0) {
+    const by = clusters(pausedBy(lock));
+    return holder
+      ? { group: "needs-you", why: `not paused yet by ${by}: ${holder.pod} still holds it`, next: describe(lock) }
+      : { group: "idle", why: `paused by ${by}; resume it there` };
+  }
+  if (!isBlind(lock) || isMutex(lock)) return undefined;
+  const why = "the operator does not read a quorum of the nodes, so a pod of another cluster may hold it";
+  const isNew = now - time(condition(lock, "StandbyReady").lastTransitionTime) < TIME_TO_START;
+  return isNew ? { group: "idle", why } : { group: "needs-you", why, next: plugin(lock, "check") };
 }
 
 /** @param {Assessed} assessed @returns {Outcome} */
 function ready(assessed) {
   const { lock } = assessed;
   if (assessed.podsUnknown) return { group: holders(lock).length > 0 ? "fine" : "idle", why: "its pods are unknown" };
-  if (isMutex(lock)) return inState(assessed, "ready").length > 0 ? fine(assessed) : withoutCandidate(assessed);
+  const isOnlyElsewhere = assessed.living.length === 0 && otherCandidates(lock).length > 0;
+  if (isMutex(lock))
+    return inState(assessed, "ready").length > 0 || isOnlyElsewhere ? fine(assessed) : withoutCandidate(assessed);
   return holders(lock).length > 0 || inState(assessed, "holds").length > 0 ? held(assessed) : free(assessed);
 }
 
@@ -81,7 +113,8 @@ function held(assessed) {
   const sick = inState(assessed, "holds").find((holder) => holder.needsPerson);
   if (sick) return { group: "needs-you", why: `${sick.pod} holds it ${sick.why}`, next: sick.next };
   const gone = holders(lock).find((turn) => !pods.some((pod) => pod.metadata.name === turn.pod));
-  if (gone) return { group: "needs-you", why: `its status names ${gone.pod}, but that pod is gone`, next: plugin(lock, "check") };
+  if (gone && !elsewhere(lock))
+    return { group: "needs-you", why: `its status names ${gone.pod}, but that pod is gone`, next: plugin(lock, "check") };
   const broken = inState(assessed, "cannot");
   if (broken.length === 0 || living.some(isStandby)) return fine(assessed);
   const slots = lock.spec.holders ?? 1;
@@ -90,11 +123,17 @@ function held(assessed) {
     const { why, next } = commonest(assessed, broken);
     return { group: "needs-you", why: `${count(empty, "slot")} without a holder; ${why}`, next };
   }
-  return { group: "fine", why: `no other pod can take over: ${broken[0].why}`, next: broken[0].next };
+  const none = `no ${elsewhere(lock) ? "" : "other "}pod${here(lock) ? " of this cluster" : ""}`;
+  return { group: "fine", why: `${none} can take over: ${broken[0].why}`, next: broken[0].next };
 }
 
-/** Mentions a node that does not vote, because the next failure may stop the lock. @param {Assessed} assessed @returns {Outcome} */
-function fine({ nodeSet }) {
+/**
+ * Mentions a cluster or a node that is missing, because the next failure may stop the lock.
+ * @param {Assessed} assessed @returns {Outcome}
+ */
+function fine({ lock, nodeSet }) {
+  if (noStandby(lock)) return { group: "fine", why: noStandby(lock), next: describe(lock) };
+  if (nodeSet && disagreement(nodeSet)) return { group: "fine", why: disagreement(nodeSet), next: describeNodeSet(nodeSet) };
   const all = nodeSet && condition(nodeSet, "AllNodesVoting");
   return nodeSet && all?.status === "False"
     ? { group: "fine", why: all.message, next: describeNodeSet(nodeSet) }
@@ -105,19 +144,27 @@ function fine({ nodeSet }) {
 function free(assessed) {
   const { lock, pods, living, now } = assessed;
   const first = living.find(isStandby);
-  if (!first) return withoutCandidate(assessed);
   // The lease of a holder that has vanished must expire first.
   const patience = millisOf(lock.spec.leaseDuration) + millisOf(lock.spec.lockDelay) + TIME_TO_SHOW;
+  const isLong = now - freeSince(lock) >= patience;
+  if (!first) return otherCandidates(lock).length > 0 ? wantedElsewhere(lock, isLong) : withoutCandidate(assessed);
   const isOverdue = pods.some(
     (pod) => judge(lock, pod, now).canTakeOver && now - time(report(pod, lock).lastTransitionTime) >= patience,
   );
-  if (now - time(condition(lock, "Held").lastTransitionTime) < patience || !isOverdue)
-    return { group: "idle", why: "a pod is about to acquire it" };
+  if (!isLong || !isOverdue) return { group: "idle", why: "a pod is about to acquire it" };
   return {
     group: "needs-you",
     why: "pods campaign, but none acquires it",
     next: `kubectl -n ${lock.metadata.namespace} logs ${first.pod} -c ${SIDECAR}`,
   };
+}
+
+/** Is about a free lock whose only candidates are in other clusters. @param {Lock} lock @param {boolean} isOverdue @returns {Outcome} */
+function wantedElsewhere(lock, isOverdue) {
+  const where = clusters(otherCandidates(lock));
+  return isOverdue
+    ? { group: "needs-you", why: `pods of ${where} campaign, but none acquires it; look there`, next: describe(lock) }
+    : { group: "idle", why: `a pod of ${where} is about to acquire it` };
 }
 
 /** The lock of a Job has no pods for most of the day. @param {Assessed} assessed @returns {Outcome} */

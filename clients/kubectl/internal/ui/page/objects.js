@@ -26,7 +26,8 @@
 
 /**
  * @typedef {object} Turn The time in which a pod holds a lock with one token.
- * @property {string} pod
+ * @property {string} pod pod.cluster for a pod of another cluster
+ * @property {string} [cluster] absent unless clusters share the lock
  * @property {number} [slot] absent if the lock has one holder
  * @property {number} fencingToken
  * @property {string} [since]
@@ -48,7 +49,8 @@
 
 /**
  * @typedef {{conditions?: Condition[], holder?: Turn, holders?: Turn[], history?: Turn[], transitions?: number}} LockStatus
- * @typedef {{metadata: Metadata, spec: LockSpec, status?: LockStatus}} Lock
+ * @typedef {{name: string, candidates?: number, suspended?: boolean}} Share The part that one cluster has in a lock.
+ * @typedef {{metadata: Metadata, spec: LockSpec, status?: LockStatus & {cluster?: string, clusters?: Share[]}}} Lock
  */
 
 /**
@@ -88,8 +90,23 @@ export const keyOf = ({ metadata }) => `${metadata.namespace}/${metadata.name}`;
  */
 export const condition = (object, type) => object.status?.conditions?.find((each) => each.type === type) ?? {};
 
-/** The oldest operator writes only status.holder. @param {Lock} lock */
-export const holders = ({ status }) => (status?.holders?.length ? status.holders : status?.holder ? [status.holder] : []);
+/**
+ * The turn of a holder in another cluster. Its pod is pod.cluster, as in the history, because this cluster may have a pod of the
+ * same name.
+ * @param {Lock} lock @returns {Turn | undefined}
+ */
+export function elsewhere({ status }) {
+  const holder = status?.holder;
+  return holder?.cluster && holder.cluster !== status?.cluster
+    ? { ...holder, pod: `${holder.pod}.${holder.cluster}` }
+    : undefined;
+}
+
+/** The present turns in all clusters. The oldest operator writes only status.holder. @param {Lock} lock */
+export function holders(lock) {
+  const { holders: all = [], holder } = lock.status ?? {};
+  return all.length > 0 ? all : holder ? [elsewhere(lock) ?? holder] : [];
+}
 
 /** @param {Lock} lock */
 export const isMutex = (lock) => lock.spec.mode === "Mutex";

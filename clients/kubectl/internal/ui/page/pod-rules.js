@@ -4,6 +4,7 @@
 import {
   applicationStatuses,
   condition,
+  elsewhere,
   holders,
   INJECT_LABEL,
   isMutex,
@@ -13,6 +14,7 @@ import {
   sidecarStatus,
   time,
 } from "./objects.js";
+import { isBlind, isSuspended } from "./sharing.js";
 import { ago, withDetail } from "./words.js";
 
 /**
@@ -37,7 +39,8 @@ function find(judged) {
   if (pod.status?.phase === "Succeeded" || pod.status?.phase === "Failed") return { state: "ended", why: "the pod has ended" };
   // A sidecar may acquire a lock before the kubelet shows that it runs.
   const turn = holders(lock).find((each) => each.pod === pod.metadata.name);
-  if (turn && condition(pod, `holdfast.dev/${lock.metadata.name}`).status === "True") return holds(judged, turn.since);
+  if (turn && !elsewhere(lock) && condition(pod, `holdfast.dev/${lock.metadata.name}`).status === "True")
+    return holds(judged, turn.since);
   if (pod.metadata.deletionTimestamp) return { state: "ended", why: "the pod is being deleted" };
   return (
     leftOut(judged) ??
@@ -91,19 +94,21 @@ function reported(judged) {
       ? { state: "starts", why: "its sidecar has not reported yet" }
       : cannot({ why: "its sidecar does not report, and may not reach the API server", next });
   }
+  const token = status === "True" ? /fencing token (\d+)/.exec(message)?.[1] : undefined;
+  if (reason === "Superseded" || Number(token) < (elsewhere(lock)?.fencingToken ?? 0))
+    return cannot({ why: "another pod has taken the lock, and its sidecar has not reported since", next });
   if (status === "True") {
     if (now - time(lastTransitionTime) < TIME_TO_SHOW) return holds(judged, lastTransitionTime);
     const why = withDetail("by its own report, which the lock's status does not show", message);
     return { state: "holds", why, next: `kubectl holdfast check -n ${pod.metadata.namespace}`, needsPerson: true };
   }
   // An older sidecar campaigns during a pause, and the nodes refuse it.
-  if (lock.spec.suspend && (reason === "Suspended" || reason === "Campaigning"))
+  if (isSuspended(lock) && (reason === "Suspended" || reason === "Campaigning"))
     return unlessStuck(pod, { state: "paused", why: "the lock is paused" });
+  if (reason === "Suspended" && isBlind(lock)) return { state: "paused", why: "another cluster may pause the lock" };
   if (reason === "Suspended") return { state: "paused", why: "its sidecar has not seen the end of the pause yet", next };
   if (reason === "Campaigning") return unlessStuck(pod, campaigns(pod));
   if (reason === "NoQuorum") return notYet(judged, message, next);
-  if (reason === "Superseded")
-    return cannot({ why: "another pod has taken the lock, and its sidecar has not reported since", next });
   if (reason === "NotHeld" && message === "stopping") return { state: "ended", why: "its sidecar stops" };
   if (reason === "NotHeld" && message.includes("an earlier lock"))
     return { state: "waits", why: "it waits for an earlier lock of its list" };

@@ -6,6 +6,7 @@ import { details, SIGNS } from "./details.js";
 import { h } from "./dom.js";
 import { isLiving } from "./lock-rules.js";
 import { condition, holders, isMutex, isPaused, time } from "./objects.js";
+import { freeSince, isBlind, pausedBy } from "./sharing.js";
 import { timeline } from "./timeline.js";
 import { span } from "./words.js";
 
@@ -62,15 +63,16 @@ export function row(entry, view) {
 function heldBy({ lock }) {
   const slots = lock.spec.holders ?? 1;
   if (isMutex(lock)) return "(keys)";
-  if (holders(lock).length === 0) return isPaused(lock) ? "paused" : "nobody";
+  if (isBlind(lock) && !isPaused(lock)) return "unknown";
+  if (holders(lock).length === 0) return isPaused(lock) || pausedBy(lock).length > 0 ? "paused" : "nobody";
   return slots > 1 ? `${holders(lock).length} of ${slots} slots` : holders(lock)[0].pod;
 }
 
 /** @param {Entry} entry @param {number} now */
 function sinceChange({ lock }, now) {
   const starts = holders(lock).map((turn) => time(turn.since));
-  const since =
-    starts.length > 0 ? Math.max(...starts) : time(condition(lock, isPaused(lock) ? "Suspended" : "Held").lastTransitionTime);
+  const vacant = isPaused(lock) ? time(condition(lock, "Suspended").lastTransitionTime) : freeSince(lock);
+  const since = starts.length > 0 ? Math.max(...starts) : vacant;
   return isMutex(lock) || !Number.isFinite(since) ? "" : span(now - since);
 }
 

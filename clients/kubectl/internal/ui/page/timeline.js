@@ -3,7 +3,8 @@
 /** @import { Scale } from "./choices.js" */
 /** @import { Past, Stretch } from "./lanes.js" */
 import { h } from "./dom.js";
-import { lanes } from "./lanes.js";
+import { lanesByCluster } from "./lanes.js";
+import { here } from "./sharing.js";
 import { count, moment, span } from "./words.js";
 
 const TONES = 4;
@@ -12,7 +13,10 @@ const TONES = 4;
 export function timeline(past, scale, now) {
   /** From the right edge, in steps that are smaller than a pixel. @param {number} at */
   const percent = (at) => Math.round(1000 * Math.min(1, Math.max(0, (now - at) / scale.millis))) / 10;
-  const shown = lanes(past, now).map((lane) => lane.filter(({ kind, until }) => kind !== "unused" && now - until < scale.millis));
+  const shown = lanesByCluster(past, now).map(({ cluster, stretches }) => ({
+    cluster,
+    stretches: stretches.filter(({ kind, until }) => kind !== "unused" && now - until < scale.millis),
+  }));
   const pods = [...new Set(past.turns.map((turn) => turn.pod))];
 
   /** @param {Stretch} stretch */
@@ -23,17 +27,26 @@ export function timeline(past, scale, now) {
       width: `${Math.max(0, percent(from) - percent(until)).toFixed(1)}%`,
       "--tone": turn ? `var(--tone-${pods.indexOf(turn.pod) % TONES})` : "",
     };
-    const label = turn ? shortName(turn.pod) : kind === "paused" && "paused";
+    const label = turn
+      ? shortName(turn.cluster === here(past.lock) ? turn.pod : turn.pod.replace(/\.[^.]*$/, ""))
+      : kind === "paused" && "paused";
     return h("i", { class: kind, style, title: title(stretch) }, label && h("span", {}, label));
   };
 
   /** @param {Stretch["kind"]} kind */
-  const number = (kind) => shown.flat().filter((stretch) => stretch.kind === kind).length;
+  const number = (kind) => new Set(shown.flatMap(({ stretches }) => stretches.filter((each) => each.kind === kind))).size;
   const spoken = `last ${scale.name}: ${count(number("held"), "turn")}, ${count(number("gap"), "gap")}`;
   return h(
     "span",
     { class: "lanes", role: "img", "aria-label": spoken },
-    shown.map((lane) => h("span", { class: "lane" }, lane.map(piece))),
+    shown.map(({ cluster, stretches }) =>
+      h(
+        "span",
+        { class: cluster ? "lane of-cluster" : "lane" },
+        stretches.map(piece),
+        cluster && h("b", {}, cluster === here(past.lock) ? `${cluster} (this one)` : cluster),
+      ),
+    ),
   );
 }
 

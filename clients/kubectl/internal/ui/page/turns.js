@@ -2,6 +2,7 @@
 
 /** @import { Lock, LockEvent, Turn } from "./objects.js" */
 import { condition, holders, time } from "./objects.js";
+import { clusterOf, endsUnseen } from "./sharing.js";
 
 /**
  * A turn with the gap before it. `gapSeconds` is absent if the gap is not known. `afterPause` is whether it was wanted.
@@ -31,12 +32,12 @@ export function turns(lock, events) {
   const last = new Map();
   return (hasHistory(lock) ? (lock.status?.history ?? []) : fromEvents(lock, events)).map((known) => {
     /** @type {TurnWithGap} */
-    const turn = { ...known };
+    const turn = { ...known, cluster: clusterOf(lock, known) };
     const before = last.get(slotOf(turn));
-    if (before?.until) {
+    if (before?.until && !endsUnseen(lock, before, turn)) {
       turn.gapSeconds = Math.max(0, Math.floor((time(turn.since) - time(before.until)) / 1000));
       turn.afterPause = before.ended === "Suspended";
-    } else if (before) {
+    } else if (before && !before.until) {
       // Nobody saw that turn end. Its pod may have vanished long before the next one began.
       before.until = turn.since;
     }

@@ -82,6 +82,26 @@ export function lockWithPods(key, { turns = [], pods = turns.map(([pod]) => pod)
   ];
 }
 
+/**
+ * A lock that the clusters fra and dub share, as dub sees it. A pod of fra is written pod.fra.
+ * @param {string} key @param {Story} story @param {Partial<import("../page/objects.js").Share>} [fra] @returns {Json[]}
+ */
+export function sharedLock(key, story, fra = {}) {
+  const [lock, ...pods] = lockWithPods(key, { ...story, spec: { nodeSet: "eu", ...story.spec } });
+  for (const each of lock.status.history) {
+    if (each.until && each.pod.endsWith(".fra")) each.message = "the lock's history in that cluster says why";
+  }
+  const [turn] = lock.status.holders;
+  const [pod, cluster = "dub"] = turn?.pod.split(".") ?? [];
+  const holder = turn && { ...turn, pod, cluster };
+  const clusters = [
+    { name: "fra", candidates: 2, ...fra },
+    { name: "dub", candidates: pods.length },
+  ];
+  Object.assign(lock.status, { cluster: "dub", clusters, holder, holders: holder?.cluster === "dub" ? [holder] : [] });
+  return [lock, ...pods];
+}
+
 /** @param {string} key @param {string} reason @param {string} message @param {number} minutes */
 export const event = (key, reason, message, minutes) => ({
   ...object("Event", `${key}.${reason}.${minutes}`),

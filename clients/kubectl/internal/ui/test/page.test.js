@@ -5,7 +5,17 @@ import assert from "node:assert/strict";
 import { after, afterEach, before, beforeEach, test } from "node:test";
 import { Browser, eventually } from "./browser.js";
 import { FakeApi } from "./fake-api.js";
-import { event, FIRST_TOKEN, lockWithPods, manyLocks, nodeSet, operatorLease, pausedFor, threeLocks } from "./made-up.js";
+import {
+  event,
+  FIRST_TOKEN,
+  lockWithPods,
+  manyLocks,
+  nodeSet,
+  operatorLease,
+  pausedFor,
+  sharedLock,
+  threeLocks,
+} from "./made-up.js";
 
 /** @type {Browser} */
 let browser;
@@ -49,6 +59,34 @@ test("locks that need a person come first, and each pod says why", async () => {
   await tab.shows(".fine .turns td:nth-child(4)", ["still holds", "released", "vanished", "handed over"]);
   assert.deepEqual(await tab.each(".mark", "it.ariaLabel"), ["needs you", "fine", "idle"]);
   assert.ok(!api.requests.includes("list events"), "locks with a history need no Events");
+});
+
+test("a lock that another cluster holds is fine, has a lane for each cluster, and marks no namesake", async () => {
+  const pods = ["pay-0", "pay-1"];
+  await open(
+    sharedLock("shop/pay", {
+      turns: [
+        ["pay-1", 50, 31, "HandedOver"],
+        ["pay-0.fra", 30],
+      ],
+      pods,
+    }),
+  );
+
+  await tab.shows(".fine .by", ["pay-0.fra"]);
+  await tab.shows(".pods-of-lock td:nth-child(3)", ["can take over", "can take over"]);
+  await tab.shows(".clusters td:not(:last-child)", ["fra", "2", "holds it", "dub (this one)", "2", "can take over"]);
+  assert.deepEqual(await tab.each(".lane", "[...it.children].map((each) => each.textContent)"), [
+    ["pay-1", "dub (this one)"],
+    ["pay-0", "fra"],
+  ]);
+  assert.deepEqual(await tab.each("section button", "it.title"), ["kubectl holdfast hand-over pay --to-cluster dub -n shop"]);
+
+  api.put(sharedLock("shop/pay", { turns: [["pay-0.fra", 30, 5, "Unknown"]], pods }, { suspended: true }));
+
+  await tab.shows(".idle .by", ["paused"]);
+  await tab.shows(".clusters td:nth-child(3)", ["pauses it", "paused"]);
+  assert.deepEqual(await stretches(), ["paused", "held", "paused"]);
 });
 
 test("a new holder shows without a reload, after a red gap of the right size", async () => {

@@ -9,7 +9,7 @@ import { lanes } from "../page/lanes.js";
 import { assess } from "../page/lock-rules.js";
 import { turns } from "../page/turns.js";
 import { millisOf, span } from "../page/words.js";
-import { lockWithPods, minutesAgo, pausedFor } from "./made-up.js";
+import { lockWithPods, minutesAgo, pausedFor, sharedLock } from "./made-up.js";
 
 const examples = JSON.parse(readFileSync(new URL("../../../testdata/examples.json", import.meta.url), "utf8"));
 
@@ -92,6 +92,20 @@ test("a lock is vacant until now in the way that its state says", () => {
     ),
     ["held", "held"],
   );
+});
+
+test("a time in which another cluster may have held the lock is no gap", () => {
+  const objects = sharedLock("a/b", {
+    turns: [
+      ["x.fra", 50, 45, "Unknown"],
+      ["x", 40, 35, "Released"],
+      ["y.fra", 30, 25, "Unknown"],
+    ],
+    pods: ["x"],
+  });
+  assert.deepEqual(kinds(objects), ["held held held gap"]);
+  objects[0].status.clusters = undefined;
+  assert.deepEqual(kinds(objects), ["held held held"]);
 });
 
 test("stretches never overlap, and every time of two seconds without a holder has one", () => {

@@ -1,0 +1,205 @@
+package main
+
+import (
+	"encoding/json"
+	"maps"
+	"testing"
+)
+
+// The examples are as the cluster dub sees them. Both clusters have a pod pay-a.
+const (
+	passive     = "held in another cluster, by a namesake"
+	active      = "held in this cluster"
+	pausedByFra = "another cluster pauses it"
+	toDub       = "dub 2027-01-01T12:00:00.000Z"
+	toFra       = "fra 2027-01-01T12:00:00.000Z"
+)
+
+func TestStatusShowsAllClusters(t *testing.T) {
+	f := newFake(t, passive)
+	f.expect("status", 0, `
+1 lock in namespace shop: all fine
+
+    LOCK  HELD BY    IN CLUSTER  FOR     STANDBY  WHY
+ok  pay   pay-a.fra  fra         10 min  3
+`)
+	f.expect("status pay", 0, `
+pay: pay-a.fra holds it in cluster fra, for 10 min
+
+  nodes          RedisNodeSet eu
+  after a crash  free within 10s
+  token          1798800000000005
+  acquired       0 times in this cluster
+
+  CLUSTER         CANDIDATES  STATE
+  fra             2           holds it
+  dub (this one)  2           can take over
+
+  POD    MACHINE  STATE  WHY
+  pay-a  node1    ready  can take over
+  pay-b  node1    ready  can take over
+
+  FROM (UTC)       HOLDER     CLUSTER  HELD IT    NOBODY BEFORE  TOKEN             ENDED
+  Jan  1 11:50:00  pay-a.fra  fra      until now  ?              1798800000000005
+`)
+	f.expect("why pay-a", 0, `
+pay-a
+  ok pay: can take over; pay-a.fra holds it in cluster fra
+`)
+	assertRun(t, "history pay", 0, "pay: 1 turn, as cluster dub saw them")
+	assertRun(t, "status -o json", 0, `"pod": "pay-a.fra",`)
+	newFake(t, pausedByFra).expect("why pay-a", 0, `
+pay-a
+  -- pay: the lock is paused; it has spec.suspend in cluster fra
+`)
+	assertRun(t, "status pay", 0, "  fra             2           pauses it\n")
+	newFake(t, "the other clusters are unknown").install()
+	assertRun(t, "status pay", 0, "pay: no pod of this cluster holds it\n")
+}
+
+func TestWhatEndangersASharedLockIsNamed(t *testing.T) {
+	const disagreement = "cluster fra reaches another server at redis.ams:6379"
+	set := edited(nodeSet(object{"type": "ClustersAgree", "status": "False", "message": disagreement}),
+		`"holdfast-system"`, `"shop"`, `"cluster"`, `"eu"`, `"status":{`, `"spec":{"external":{"clusters":["fra","dub"]}},"status":{`)
+	f := asAdministrator(newFake(t, "a cluster has no candidate")).on("get redisnodesets*", set)
+	f.install()
+	assertRun(t, "check", 1, "!!  nodes     shop/eu: "+disagreement)
+	assertRun(t, "check", 1, "!!  locks     pay: cluster fra has no candidate")
+	assertRun(t, "check", 1, "--  nodes     shop/eu: it is not durable")
+	assertRun(t, "status pay", 0, "  !! "+disagreement)
+	assertRun(t, "why pay-a", 0, "  -- pay itself: cluster fra has no candidate")
+
+	sound := edited(set, `"False"`, `"True"`, `"clusters"`, `"durable":true,"clusters"`)
+	asAdministrator(newFake(t, passive)).on("get redisnodesets*", sound).install()
+	assertRun(t, "check", 0, "ok  nodes     all nodes vote in shop/eu\nok  locks     1 in use")
+	asAdministrator(newFake(t, "not Ready: NodeSetNotNamed")).install()
+	assertRun(t, "check", 1, "!!  locks     pay: clusters share")
+}
+
+// moving returns a lock with an annotation, and the operator's answer to a request.
+func moving(t *testing.T, name, annotation, request, reason string) object {
+	lock, _ := example(t, name)
+	status := lock["status"].(object)
+	done := object{"type": "HandedOver", "status": "False", "reason": reason, "message": "the operator says " + reason}
+	if reason == "HandedOver" {
+		done["status"] = "True"
+	}
+	maps.Copy(status, object{"handOver": object{"request": request}, "conditions": append(status["conditions"].([]any), done)})
+	lock["metadata"].(object)["annotations"] = object{"holdfast.dev/hand-over": annotation}
+	return lock
+}
+
+func annotate(request string) string {
+	value, _ := json.Marshal(request)
+	return `patch distributedlocks.holdfast.dev pay --namespace=shop --type=merge --patch={"metadata":{"annotations":{"holdfast.dev/hand-over":` + string(value) + "}}}"
+}
+
+func TestHandOverToAClusterWaitsForTheAnswerToItsOwnRequest(t *testing.T) {
+	f := newFake(t, passive).on("patch*", object{}).on("get pods*", forbidden).on(rereadLock,
+		moving(t, passive, toDub, "fra earlier", "HandedOver"), moving(t, passive, toDub, toDub, "HandOverRequested"), moving(t, active, toDub, toDub, "HandedOver"))
+	f.expect("hand-over pay --to-cluster dub", 0, `
+pay-a.fra hands pay over to cluster dub. It keeps the lock until its last promise to the application ends.
+pay-a holds pay in cluster dub with token 1798800000000005, after 1 s.
+`)
+	f.expectCalls("patch", annotate(toDub))
+}
+
+func TestHandOverToAClusterFails(t *testing.T) {
+	for want, answer := range map[string]object{
+		"error: the operator says HandOverFailed\n":    moving(t, passive, toDub, toDub, "HandOverFailed"),
+		"error: the operator says UnknownCluster\n":    moving(t, passive, toDub, toDub, "UnknownCluster"),
+		"error: the operator says NotAcrossClusters\n": moving(t, passive, toDub, toDub, "NotAcrossClusters"),
+		"error: somebody has changed the annotation":   moving(t, passive, "fra", "fra", "HandedOver"),
+		"error: after 1s: the operator has not seen":   moving(t, passive, toDub, "dub earlier", "HandOverFailed"),
+		"error: after 1s: the operator says NoStandby\nThe hand-over may still happen. To withdraw the request, run " +
+			"kubectl -n shop annotate dlock pay holdfast.dev/hand-over-\n": moving(t, passive, toDub, toDub, "NoStandby"),
+	} {
+		newFake(t, passive).on("patch*", object{}).on(rereadLock, answer).install()
+		assertRun(t, "hand-over pay --to-cluster dub --timeout 1s", 1, want)
+	}
+}
+
+func TestUnguardedHolderIsAskedOnlyWithConsent(t *testing.T) {
+	_, pods := example(t, active)
+	pods = edited(pods, `[{"name":"holdfast"}]`, `[{"name":"holdfast","env":[{"name":"HOLDFAST_START","value":"WhenHeld"}]}]`)
+	f := newFake(t, active).on("get pods*", items(pods...)).on("patch*", object{}).on(rereadLock, moving(t, passive, toFra, toFra, "HandedOver"))
+	f.install()
+	assertRun(t, "hand-over pay --to-cluster fra", 1, "add --accept unguarded")
+	assertRun(t, "hand-over pay --to-cluster fra --accept unguarded", 0, "pay-a.fra holds pay in cluster fra")
+	f.expectCalls("patch", annotate(toFra), request("pay-a", `"1798800000000005 .fra"`), request("pay-a", "null"))
+}
+
+func TestRefusalsAcrossClustersChangeNothing(t *testing.T) {
+	for _, each := range []struct {
+		example, line string
+		code          int
+		want          string
+	}{
+		{passive, "hand-over pay pay-a", 1, "To move it here, run kubectl holdfast hand-over shop/pay --to-cluster dub\n"},
+		{"the namesake of a holder elsewhere has an old report", "hand-over pay", 1, "pay-a.fra holds pay in cluster fra, and this is cluster dub"},
+		{passive, "hand-over pay --to-cluster fra", 0, "pay-a.fra holds pay in cluster fra already."},
+		{passive, "hand-over pay --to-cluster dbu", 1, `pay has no cluster "dbu"; did you mean dub?`},
+		{passive, "hand-over pay --to-cluster dub --accept unguarded", 1, "with the --context of cluster fra"},
+		{active, "hand-over pay pay-b.fra", 1, "run kubectl holdfast hand-over shop/pay --to-cluster fra"},
+		{"only another cluster can take over", "hand-over pay", 1, "run kubectl holdfast hand-over shop/pay --to-cluster fra"},
+		{"a cluster has no candidate", "hand-over pay --to-cluster fra", 1, "no pod of cluster fra can take pay over"},
+		{"only another cluster has candidates", "hand-over pay --to-cluster fra", 1, "nobody holds pay"},
+		{"the other clusters are unknown", "hand-over pay --to-cluster fra", 1, "does not read a quorum"},
+		{"the other clusters are unknown", "resume pay", 1, "too few nodes answer"},
+		{healthy, "hand-over pay --to-cluster fra", 1, "no clusters share pay"},
+		{pausedByFra, "hand-over pay --to-cluster dub", 1, "pay is paused by cluster fra"},
+		{pausedByFra, "resume pay", 1, "pay is paused by cluster fra; run kubectl holdfast resume shop/pay there"},
+	} {
+		f := newFake(t, each.example)
+		f.install()
+		assertRun(t, each.line, each.code, each.want)
+		f.expectCalls("patch")
+	}
+}
+
+func TestHandOverRecognizesAHolderInAnotherCluster(t *testing.T) {
+	_, before := example(t, active)
+	lock, after := example(t, passive)
+	f := newFake(t, active).on("patch*", object{}).on(rereadLock, edited(lock, "1798800000000005", "1798800000000009"))
+	f.on("get pods*", items(before...), items(after...)).expect("hand-over pay", 0, `
+pay-a hands pay over to pay-b. It keeps the lock until its last promise to the application ends.
+pay-a.fra holds pay with token 1798800000000009, after 0 s.
+`)
+	f.on("get pods*", items(before...), items(after...)).install()
+	assertRun(t, "hand-over pay pay-b", 1, "pay-b did not acquire the lock in time")
+}
+
+func TestPauseAndResumeActOnAllClusters(t *testing.T) {
+	const both = "two clusters pause it"
+	asked := edited(seen(t, passive), `"nodeSet":"eu"`, `"nodeSet":"eu","suspend":true`)
+	newFake(t, passive).on("patch*", asked).on(rereadLock, asked, seen(t, both)).expect("pause pay", 0, `
+Clusters share pay, so this pauses it in all of them. Resume it in this one, dub.
+Waiting for pay-a.fra to release pay.
+pay is paused: no pod holds it or can take it. To end that, run kubectl holdfast resume shop/pay
+`)
+	f := newFake(t, both).on("patch*", object{})
+	f.on(rereadLock, seen(t, pausedByFra)).expect("resume pay", 1, `
+Waiting for a pod of any cluster to acquire pay.
+error: this cluster's pause is over, but pay is paused by cluster fra; run kubectl holdfast resume shop/pay there
+See kubectl holdfast status shop/pay
+`)
+	f.on(rereadLock, seen(t, "the other clusters are unknown"), seen(t, "only another cluster has candidates"), seen(t, passive)).expect("resume pay", 0, `
+Waiting for a pod of any cluster to acquire pay.
+pay is resumed, and held by pay-a.fra after 1 s.
+`)
+}
+
+func TestKeysSayInWhichClusterTheyAreHeld(t *testing.T) {
+	lock, _ := example(t, "Mutex with pods only in another cluster")
+	_, pods := example(t, "Mutex")
+	held := func(cluster string) string {
+		return `{"held":true,"holder":{"pod":"pay-a","cluster":"` + cluster + `","since":"2027-01-01T11:57:00Z"}}`
+	}
+	f := newFake(t, "Mutex").on("get distributedlocks*", items(lock)).on("get pods*", items(pods[0]))
+	f.on("port-forward*", sidecar(t, "/v1/locks/pay/keys/k", 200, `{"slots":[`+held("fra")+","+held("dub")+"]}")).expect("key pay k", 0, `
+k, slot 0: pay-a.fra holds it in cluster fra, for 3 min
+k, slot 1: pay-a holds it in cluster dub (this one), for 3 min
+`)
+	f.on("port-forward*", sidecar(t, "/v1/leases?lock=pay", 200, `{"leases":[]}`)).install()
+	assertRun(t, "keys pay", 0, "These are the keys of cluster dub.")
+}

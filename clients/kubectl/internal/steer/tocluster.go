@@ -1,0 +1,128 @@
+package steer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"holdfast.dev/kubectl-holdfast/internal/cluster"
+	"holdfast.dev/kubectl-holdfast/internal/kubectl"
+	"holdfast.dev/kubectl-holdfast/internal/rules"
+	"holdfast.dev/kubectl-holdfast/internal/survey"
+	"holdfast.dev/kubectl-holdfast/internal/text"
+)
+
+// requestTime has milliseconds, because the operator carries out each text only once.
+const requestTime = "2006-01-02T15:04:05.000Z"
+
+// moveToCluster lets the operators do the work, because only they reach across clusters.
+func (c *HandOver) moveToCluster(ctx context.Context, api cluster.API, s *survey.Survey, lock cluster.Lock, out io.Writer) error {
+	name, began := lock.Metadata.Name, c.Clock.Now()
+	if holders := lock.Holders(); lock.IsShared() && len(holders) > 0 && holders[0].Cluster == c.toCluster {
+		text.Linef(out, "%s holds %s in cluster %s already.", holders[0].Pod, name, c.toCluster)
+		return nil
+	}
+	local := holdersAmong(s.Situation(lock).Pods, lock)
+	if err := c.allowsMove(lock, local); err != nil {
+		return err
+	}
+
+	request := c.toCluster + " " + began.UTC().Format(requestTime)
+	if err := api.RequestCluster(lock, request); kubectl.LacksRight(err) {
+		return fmt.Errorf("you may not patch DistributedLocks in %s, which --to-cluster needs; ask for that right", s.Where())
+	} else if err != nil {
+		return fmt.Errorf("%s cannot be asked to move: %w", name, err)
+	}
+	withdraw := fmt.Sprintf("To withdraw the request, run kubectl -n %s annotate dlock %s %s-", lock.Metadata.Namespace, name, cluster.HandOverAnnotation)
+	if c.isUnguardedAccepted {
+		// The operator never asks a pod whose application would run on.
+		if err := api.RequestHandOver(local[0], name, "."+c.toCluster); err != nil {
+			return fmt.Errorf("%s cannot be asked to hand over: %w\n%s", local[0].Metadata.Name, err, withdraw)
+		}
+		defer removeRequest(out, api, local[0], name)
+	}
+	text.Linef(out, "%s hands %s over to cluster %s. It keeps the lock until its last promise to the application ends.", holderNames(lock), name, c.toCluster)
+	var now cluster.Lock
+	err := c.until(ctx, c.Clock, func() (err error) {
+		if now, err = reread(api, lock); err != nil {
+			return err
+		}
+		return missingForMove(now, request)
+	})
+	switch holders := now.Holders(); {
+	case errors.As(err, &final{}):
+		return fmt.Errorf("%w\nSee kubectl holdfast status %v", err, lock)
+	case err != nil:
+		return fmt.Errorf("%w\nThe hand-over may still happen. %s", err, withdraw)
+	case len(holders) > 0 && holders[0].Cluster == c.toCluster:
+		text.Linef(out, "%s holds %s in cluster %s with token %d, after %s.", holders[0].Pod, name, c.toCluster, holders[0].FencingToken, rules.Ago(began, c.Clock.Now()))
+	default: // The nodes show a new holder of this cluster before its pod does.
+		text.Linef(out, "%s came to cluster %s, after %s.", name, c.toCluster, rules.Ago(began, c.Clock.Now()))
+	}
+	return nil
+}
+
+// allowsMove also refuses a request that would wait, and move the lock when nobody expects it any more.
+func (c *HandOver) allowsMove(lock cluster.Lock, local []cluster.Pod) error {
+	name, clusters := lock.Metadata.Name, lock.ClusterNames()
+	switch index := slices.Index(clusters, c.toCluster); {
+	case !lock.IsShared():
+		return fmt.Errorf("no clusters share %s; that needs a RedisNodeSet with external.clusters, and clusterName in the chart; see docs/clusters.md", name)
+	case len(clusters) == 0:
+		return fmt.Errorf("the operator does not read a quorum of the nodes of %s; see kubectl holdfast status %v", name, lock)
+	case index < 0:
+		return fmt.Errorf("%s has no cluster %q%s", name, c.toCluster, text.Line(text.Hint(c.toCluster, clusters)))
+	case len(lock.Holders()) == 0:
+		return fmt.Errorf("nobody holds %s; see kubectl holdfast status %v", name, lock)
+	case lock.Status.Clusters[index].Candidates == 0:
+		return fmt.Errorf("no pod of cluster %s can take %s over; see kubectl holdfast status %v there", c.toCluster, name, lock)
+	case len(local) > 0:
+		return c.allowsLoss(local[0])
+	case c.isUnguardedAccepted:
+		return fmt.Errorf("--accept unguarded needs the holder's pod; run the command with the --context of cluster %s", text.Line(lock.Holders()[0].Cluster))
+	}
+	return nil
+}
+
+// missingForMove ignores the condition until it is about this request. An earlier one may have left it True.
+func missingForMove(lock cluster.Lock, request string) error {
+	switch done := lock.Condition("HandedOver"); {
+	case lock.Status.HandOver.Request == request && done.Status == "True":
+		return nil
+	case lock.Metadata.Annotations[cluster.HandOverAnnotation] != request:
+		return final{errors.New("somebody has changed the annotation " + cluster.HandOverAnnotation + "; if a tool applies the lock from Git, set it there")}
+	case lock.Status.HandOver.Request != request:
+		return errors.New("the operator has not seen the request; see kubectl holdfast check")
+	case slices.Contains([]string{"HandOverFailed", "UnknownCluster", "NotAcrossClusters"}, done.Reason):
+		return final{errors.New(text.Line(done.Message))}
+	default:
+		return errors.New(text.Line(done.Message))
+	}
+}
+
+// heldElsewhere says what to run in a cluster without the holder.
+func heldElsewhere(lock cluster.Lock, holder cluster.Turn) error {
+	return fmt.Errorf("%s holds %s in cluster %s, and this is cluster %s\nTo move it here, run %s\nTo move it within %[3]s, run the command with the --context of that cluster",
+		text.Line(holder.Pod), lock.Metadata.Name, text.Line(holder.Cluster), text.Line(lock.Status.Cluster), toCluster(lock, lock.Status.Cluster))
+}
+
+// namedElsewhere returns the other cluster that a person has named in place of a pod, or as in pod.cluster.
+func namedElsewhere(lock cluster.Lock, wanted string) (string, bool) {
+	name := wanted[strings.LastIndex(wanted, ".")+1:]
+	return name, name != lock.Status.Cluster && slices.Contains(lock.ClusterNames(), name)
+}
+
+func toCluster(lock cluster.Lock, name string) string {
+	return fmt.Sprintf("kubectl holdfast hand-over %v --to-cluster %s", lock, text.Line(name))
+}
+
+// pausedElsewhere is nil unless another cluster pauses the lock.
+func pausedElsewhere(lock cluster.Lock) error {
+	if by := lock.PausedBy(); len(by) > 0 {
+		return fmt.Errorf("%s is paused by %s; run kubectl holdfast resume %v there", lock.Metadata.Name, text.Line(rules.Clusters(by)), lock)
+	}
+	return nil
+}
