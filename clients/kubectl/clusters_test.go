@@ -76,6 +76,20 @@ func TestWhatEndangersASharedLockIsNamed(t *testing.T) {
 	assertRun(t, "check", 1, "!!  locks     pay: clusters share")
 }
 
+func TestCheckOfNodesThatOperatorsRun(t *testing.T) {
+	set := edited(nodeSet(object{"type": "LocalNodeReady", "status": "True", "message": "node dub does not answer"}), `"status":{`,
+		`"spec":{"storage":{},"external":{"clusters":["fra","dub"],"nodes":{"ams":{"run":true},"dub":{"run":true},"fra":{"run":true}}}},"status":{`)
+	f := asAdministrator(newFake(t, passive))
+	f.on("get redisnodesets*", set).install()
+	assertRun(t, "check", 0, "ok  nodes     all nodes vote")
+	for _, change := range [][]string{{`"ams":{"run":true}`, `"ams":{}`}, {`"storage":{}`, `"storage":null`}} {
+		f.on("get redisnodesets*", edited(set, change...)).install()
+		assertRun(t, "check", 0, "it is not durable")
+	}
+	f.on("get redisnodesets*", edited(set, `"True","type":"LocalNodeReady"`, `"False","type":"LocalNodeReady"`)).install()
+	assertRun(t, "check", 1, ": node dub does not answer")
+}
+
 // moving returns a lock with an annotation, and the operator's answer to a request.
 func moving(t *testing.T, name, annotation, request, reason string) object {
 	lock, _ := example(t, name)

@@ -47,14 +47,17 @@ func problemsOf(set cluster.NodeSet) (findings []finding) {
 	case votes.Status != "True":
 		add(fault, votes.Message)
 	}
+	if local := set.Condition("LocalNodeReady"); local.Status == "False" {
+		add(fault, local.Message)
+	}
 	// Ready may have said it.
 	if why := rules.Disagreement(&set); why != "" && (len(findings) == 0 || !strings.Contains(findings[0].text, why)) {
 		add(fault, why)
 	}
-	if external := set.Spec.External; len(external.Clusters) > 0 && !external.Durable {
+	if len(set.Spec.External.Clusters) > 0 && !set.IsDurable() {
 		findings = append(findings, finding{remark, "nodes",
 			set.String() + ": it is not durable, so while a cluster is lost, one restart of another node can stop all its locks",
-			"Make a new set with external.durable: true; see docs/clusters.md"})
+			"Make a new set with external.durable: true, or with storage if operators run all nodes; see docs/clusters.md"})
 	}
 	for _, kind := range []string{"NodesSpread", "UpToDate", "CapacitySufficient"} {
 		switch condition := set.Condition(kind); {

@@ -4,9 +4,11 @@ package cluster
 type NodeSet struct {
 	Metadata Metadata
 	Spec     struct {
+		Storage  *struct{}
 		External struct {
 			Clusters []string
 			Durable  bool
+			Nodes    map[string]struct{ Run bool }
 		}
 	}
 	Status struct {
@@ -26,6 +28,16 @@ func (s NodeSet) String() string {
 // Condition is empty if the set has none of this type.
 func (s NodeSet) Condition(kind string) Condition {
 	return find(s.Status.Conditions, kind)
+}
+
+// IsDurable reports whether each node keeps its memory through a restart. Storage counts for nodes that operators run.
+func (s NodeSet) IsDurable() bool {
+	external := s.Spec.External
+	runsAll := len(external.Nodes) > 0
+	for _, node := range external.Nodes {
+		runsAll = runsAll && node.Run
+	}
+	return external.Durable || s.Spec.Storage != nil && runsAll
 }
 
 // Serves reports whether the lock votes on the nodes of this set.
