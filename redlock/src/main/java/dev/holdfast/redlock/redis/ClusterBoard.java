@@ -6,8 +6,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import dev.holdfast.redlock.redis.LockCensus.Stored;
 import dev.holdfast.redlock.redis.SharedNodes.Outcome;
 import java.time.Duration;
-import java.util.Collections;
-import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -30,15 +28,34 @@ public final class ClusterBoard {
 
     private static final int SERVER_ID = 12;
 
+    /** So many of the longest ids fit into one reply. */
+    private static final String MOST_WAITERS = "1500";
+
+    /** Writes a report unless another one was written since it was read. Answers the text that the node has now. */
+    private static final String COMPARE_AND_SET = """
+            local text=redis.call('MGET',KEYS[1])[1] or ''
+            if text~=ARGV[1] then return text end
+            redis.call('SET',KEYS[1],ARGV[2])
+            return ARGV[2]""";
+
     private final String identity;
 
     // From the last exchange.
+    private List<NodeSet.Endpoint> addresses = List.of();
     private List<String> servers = List.of();
-    private boolean mayClaim;
+    private NameClaim claim;
 
-    /** @param identity of this cluster; letters, digits and '-' */
+    /**
+     * @param identity of this cluster
+     * @throws IllegalArgumentException unless it has 1 to 64 letters, digits, '_' and '-'
+     */
     public ClusterBoard(String identity) {
+        if (!ClusterReport.IDENTITY.matcher(identity).matches()) {
+            throw new IllegalArgumentException(
+                    "identity \"" + identity + "\" of a cluster: use 1 to 64 letters, digits, '_' and '-'");
+        }
         this.identity = identity;
+        this.claim = NameClaim.of(identity);
     }
 
     /** Whose the name of this cluster is. */
@@ -81,10 +98,18 @@ public final class ClusterBoard {
      * @param replaces the identity whose name this cluster takes over; empty for none
      */
     public Reading exchange(NodeSet set, Map<String, String> notes, Set<String> locks, String replaces) {
+        if (set.clusters().isEmpty()) {
+            throw new IllegalArgumentException("no clusters share node set " + set.name() + "; call sharedBy");
+        }
+        if (!set.nodes().equals(addresses)) { // What other nodes have shown says nothing about these.
+            addresses = set.nodes();
+            claim = NameClaim.of(identity);
+            servers = List.of();
+        }
         ClusterReport report = new ClusterReport(identity, set.maxLease(), servers, notes, Duration.ZERO);
-        boolean claims = mayClaim;
+        NameClaim before = claim;
         List<Optional<Answer>> outcomes = new SharedNodes(set)
-                .onEach((_, connection) -> exchange(set, connection, report, claims, locks)).stream()
+                .onEach((_, connection) -> exchange(set, connection, report, before, locks)).stream()
                         .map(outcome -> outcome instanceof Outcome.Done<Answer>(var answer)
                                 ? Optional.of(answer)
                                 : Optional.<Answer>empty())
@@ -94,21 +119,11 @@ public final class ClusterBoard {
         servers = outcomes.stream()
                 .map(outcome -> outcome.map(answer -> answer.server.id).orElse(ClusterReport.NO_SERVER))
                 .toList();
-        List<String> claimants = answers.stream()
-                .flatMap(answer ->
-                        Stream.ofNullable(answer.reports.get(set.clusters().getFirst())))
-                .map(ClusterReport::identity)
-                .filter(claimant -> claimant.equals(identity) || !claimant.equals(replaces))
-                .toList();
-        // All claimants find the same one: that with the most nodes, and then the least text.
-        String winner = claimants.stream()
-                .min(Comparator.<String>comparingInt(claimant -> -Collections.frequency(claimants, claimant))
-                        .thenComparing(Comparator.naturalOrder()))
-                .orElse(identity);
-        mayClaim = answers.size() >= quorum && winner.equals(identity);
-        Name name = Collections.frequency(claimants, identity) >= quorum
+        claim = before.after(
+                answers.stream().map(answer -> claimant(set, answer.reports)).toList(), outcomes.size(), replaces);
+        Name name = claim.isOwn()
                 ? new Name.Own()
-                : answers.size() < quorum || mayClaim ? new Name.Open() : new Name.Taken(winner);
+                : claim.rival().<Name>map(Name.Taken::new).orElseGet(Name.Open::new);
         return new Reading(
                 name,
                 outcomes.stream().map(outcome -> outcome.map(Answer::server)).toList(),
@@ -116,26 +131,34 @@ public final class ClusterBoard {
                 answers.size() < quorum ? Map.of() : census(locks, answers, quorum));
     }
 
-    private Answer exchange(
-            NodeSet set, NodeConnection connection, ClusterReport report, boolean claims, Set<String> locks) {
+    private static String claimant(NodeSet set, Map<String, ClusterReport> reports) {
+        ClusterReport own = reports.get(set.clusters().getFirst());
+        return own == null ? NameClaim.NOBODY : own.identity();
+    }
+
+    private static Answer exchange(
+            NodeSet set, NodeConnection connection, ClusterReport report, NameClaim claim, Set<String> locks) {
         Map<String, String> info = Handshake.parse(connection.info());
         Reached server = new Reached(
                 info.getOrDefault("run_id", "").substring(0, SERVER_ID),
                 Duration.ofSeconds(Long.parseLong(info.getOrDefault("uptime_in_seconds", "0"))));
         List<?> time = (List<?>) connection.call(new CommandArguments(Command.TIME));
         long now = Long.parseLong(Replies.text(time, 0)) * 1000 + Long.parseLong(Replies.text(time, 1)) / 1000;
-        set.clusters().forEach(cluster -> connection.write(command(Command.GET, set.key("cluster:" + cluster))));
-        List<Object> texts = replies(connection, set.clusters().size());
+        CommandArguments all = new CommandArguments(Command.MGET);
+        set.clusters().forEach(cluster -> all.add(set.key("cluster:" + cluster)));
+        List<?> texts = (List<?>) connection.call(all);
         Map<String, ClusterReport> reports = new HashMap<>();
         for (int i = 0; i < texts.size(); i++) {
             String cluster = set.clusters().get(i);
             ClusterReport.parse(text(texts, i), now).ifPresent(found -> reports.put(cluster, found));
         }
         String own = set.clusters().getFirst();
-        boolean isOwn = reports.containsKey(own) && reports.get(own).identity().equals(identity);
-        if (!report.servers().isEmpty() && (claims || isOwn)) {
-            connection.call(command(Command.SET, set.key("cluster:" + own), report.text(now)));
-            reports.put(own, report);
+        if (!report.servers().isEmpty() && claim.mayWrite(claimant(set, reports))) {
+            Object stored = connection.call(command(Command.EVAL, COMPARE_AND_SET, "1", set.key("cluster:" + own))
+                    .add(texts.getFirst() instanceof byte[] read ? read : new byte[0])
+                    .add(report.text(now)));
+            reports.remove(own);
+            ClusterReport.parse(text(List.of(stored), 0), now).ifPresent(found -> reports.put(own, found));
         }
         return new Answer(server, reports, read(set, connection, List.copyOf(locks), now));
     }
@@ -143,7 +166,15 @@ public final class ClusterBoard {
     private static Map<String, Stored> read(NodeSet set, NodeConnection connection, List<String> locks, long now) {
         for (String lock : locks) {
             connection.write(command(Command.MGET, set.key("lock:" + lock), set.key(BarScript.PAUSING + lock)));
-            connection.write(command(Command.ZRANGE, set.key("wait:" + lock), Long.toString(now), "+inf", "BYSCORE"));
+            connection.write(command(
+                    Command.ZRANGE,
+                    set.key("wait:" + lock),
+                    Long.toString(now),
+                    "+inf",
+                    "BYSCORE",
+                    "LIMIT",
+                    "0",
+                    MOST_WAITERS));
         }
         List<Object> replies = replies(connection, 2 * locks.size());
         Map<String, Stored> stored = new HashMap<>();

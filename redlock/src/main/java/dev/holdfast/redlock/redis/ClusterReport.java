@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -23,6 +24,8 @@ public record ClusterReport(
 
     /** The cluster does not reach this place. */
     public static final String NO_SERVER = "?";
+
+    static final Pattern IDENTITY = Pattern.compile("[\\w-]{1,64}");
 
     private static final int FIELDS = 4;
 
@@ -44,7 +47,7 @@ public record ClusterReport(
     static Optional<ClusterReport> parse(String text, long nodeMillis) {
         List<String> words = List.of(text.split(" ", -1));
         if (words.size() < FIELDS
-                || !words.getFirst().matches("[\\w-]{1,64}")
+                || !IDENTITY.matcher(words.getFirst()).matches()
                 || !words.get(1).matches("\\d{1,15}")
                 || !words.get(2).matches("\\d{1,9}")) {
             return Optional.empty();

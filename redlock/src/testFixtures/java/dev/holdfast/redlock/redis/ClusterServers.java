@@ -1,0 +1,79 @@
+package dev.holdfast.redlock.redis;
+
+import dev.holdfast.redlock.Redlock;
+import dev.holdfast.redlock.redis.NodeSet.Credentials;
+import dev.holdfast.redlock.redis.NodeSet.Endpoint;
+import dev.holdfast.redlock.redis.NodeSet.Security;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.regex.Pattern;
+
+/** Empty real servers that clusters share. Their user has only the rights that the README of the scripts lists. */
+final class ClusterServers implements AutoCloseable {
+
+    static final Duration LEASE = Duration.ofSeconds(2);
+
+    private static final Path README = Path.of("src/main/resources/dev/holdfast/redlock/redis/lua/README.md");
+    private static final Security LOGIN =
+            new Security(() -> Optional.of(new Credentials("holdfast", "secret")), Optional.empty());
+
+    private final List<RedisProcess> servers = new ArrayList<>();
+    private final List<Redlock> clients = new ArrayList<>();
+    private String uid = UUID.randomUUID().toString();
+
+    ClusterServers(Path executable, int count) throws IOException {
+        List<String> options = new ArrayList<>(List.of("--user", "holdfast", "on", ">secret"));
+        options.addAll(documentedRights());
+        for (int server = 0; server < count; server++) {
+            servers.add(new RedisProcess(executable, options.toArray(String[]::new)));
+        }
+    }
+
+    private static List<String> documentedRights() throws IOException {
+        String rights = Pattern.compile("`(resetchannels [^`]+)`")
+                .matcher(Files.readString(README))
+                .results()
+                .findFirst()
+                .orElseThrow()
+                .group(1);
+        return List.of(rights.split("\\s+", -1));
+    }
+
+    RedisProcess server(int index) {
+        return servers.get(index);
+    }
+
+    /** The set on the first three servers, as the first of these clusters has it. */
+    NodeSet set(String... clusters) {
+        return on(List.of(0, 1, 2), clusters);
+    }
+
+    /** The set on these servers. */
+    NodeSet on(List<Integer> indexes, String... clusters) {
+        List<Endpoint> nodes =
+                indexes.stream().map(index -> server(index).endpoint()).toList();
+        return new NodeSet("eu", uid, nodes, LEASE, false, LOGIN).sharedBy(List.of(clusters));
+    }
+
+    /** Begins another set on the same servers. */
+    void nextSet() {
+        uid = UUID.randomUUID().toString();
+    }
+
+    Redlock client(NodeSet set, String pod) {
+        clients.add(set.open(pod));
+        return clients.getLast();
+    }
+
+    @Override
+    public void close() {
+        clients.forEach(Redlock::close);
+        servers.forEach(RedisProcess::close);
+    }
+}
