@@ -325,7 +325,7 @@ public final class Lease implements AutoCloseable {
     /**
      * Releases the lock in favour of one waiter.
      *
-     * @param successor the holder for which the nodes reserve the lock for 300 ms, if it waits for the lock; empty for
+     * @param successor the holder for which the nodes reserve the lock for 300 ms (across clusters, a second), if it waits for the lock; empty for
      *     none
      * @param departure whether the next holder waits for {@code lockDelay}. It also waits if this lease has already run
      *     out

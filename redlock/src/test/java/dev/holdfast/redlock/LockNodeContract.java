@@ -560,6 +560,31 @@ public abstract class LockNodeContract {
     }
 
     @Test
+    void reservationForAClusterIsForItsFirstWaiter() {
+        admit(0);
+        acquire("x@p.fra", 5);
+        rank("1@dub.fra", 60_000);
+        rank("2@p.west-dub", 60_000);
+        rank("4@p.dub", 60_000);
+        rank("3@q.dub", 60_000);
+        releaseTo("x@p.fra", ".dub");
+        assertHolder().isEqualTo("~3@q.dub");
+        assertThat(acquireAs("1@dub.fra", "y@dub.fra", 9)).isInstanceOf(Reply.Held.class);
+        assertThat(acquireAs("3@q.dub", "z@q.dub", 9)).isEqualTo(granted(9));
+    }
+
+    /** The id of a watcher ends with a dot and a counter in base 36. */
+    @Test
+    void releaseReservesNothingForAClusterInWhichNoPodWaits() {
+        admit(0);
+        acquire("x@p.us", 5);
+        rank("1@q.us", 60_000);
+        rank("9.process.eu", 60_000);
+        assertThat(releaseTo("x@p.us", ".eu")).isEqualTo(new Reply.Done());
+        assertHolder().isEqualTo(FREE);
+    }
+
+    @Test
     void releaseReservesNothingForASuccessorThatDoesNotWait() {
         admit(0);
         acquire("x@p", 5);

@@ -11,8 +11,10 @@ final class DifferentialFuzz {
 
     private static final String[] LOCKS = {"l1", "l2", "l3"};
     private static final String[] ATTEMPTS = {"a.1@p", "b.1@p", "c.1@q", "d.1@q"};
-    private static final String[] WAITERS = {"", "1@u", "2@v", "3@w", "4@v"};
-    private static final String[] NAMES = {"", "u", "v", "w"};
+    private static final String[] WAITERS = {
+        "", "1@u", "2@v", "3@w", "4@v", "0.p.dub", "5@u.dub", "6@u.fra", "7@v.dub", "8@u.dub"
+    };
+    private static final String[] NAMES = {"", "u", "v", "w", "u.dub", ".dub", ".dub", ".fra"};
     private static final Departure[] DEPARTURES = Departure.values();
     private static final long[] LEASES = {1000, 2000, 5000};
     private static final long KEPT = 600_000;

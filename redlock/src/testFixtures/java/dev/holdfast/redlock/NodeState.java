@@ -325,7 +325,8 @@ final class NodeState {
                 ? ""
                 : (isCluster ? queue.staysUntil.keySet() : queue.staysUntil.descendingKeySet())
                         .stream()
-                                .filter(waiter -> waiter.endsWith(isCluster ? name : "@" + name))
+                                .filter(waiter ->
+                                        waiter.contains("@") && waiter.endsWith(isCluster ? name : "@" + name))
                                 .findFirst()
                                 .orElse("");
     }

@@ -19,7 +19,7 @@ final class Term {
     private static final String FORM = "term1";
 
     /** Holders have no longer names. */
-    private static final int LONGEST_SUCCESSOR = 253;
+    private static final int LONGEST_SUCCESSOR = 317;
 
     final Lease lease;
     final Instant since;

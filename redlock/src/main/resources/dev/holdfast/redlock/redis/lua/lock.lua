@@ -66,11 +66,11 @@ while ARGV[a] do
         att,seq,ttl,owner,keep,write='-','0','0','-',ARGV[a],true
         if kind=='Z' then
           -- The queue may still have an old place of a holder, so its newest one counts. A holder without a place is no successor.
-          -- A name that begins with a dot is a cluster, and its first waiter counts.
+          -- A name that begins with a dot is a cluster, and its first waiter counts. A watcher's id has no @, and may end like a cluster.
           local cluster=sub(ARGV[a+3],1,1)=='.'
           local name,heir=(cluster and '' or '@')..ARGV[a+3],''
           for _,waiter in ipairs(call('ZRANGE',KEYS[k],0,-1)) do
-            if sub(waiter,-#name)==name and (heir=='' or (waiter<heir)==cluster) then heir=waiter end
+            if sub(waiter,-#name)==name and match(waiter,'@') and (heir=='' or (waiter<heir)==cluster) then heir=waiter end
           end
           if heir~='' then att,seq,ttl='~'..heir,ARGV[a+2],ARGV[a+4] end
         end
