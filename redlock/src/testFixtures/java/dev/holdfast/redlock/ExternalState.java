@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /** What an external node adds to {@link NodeState}, as in external.lua, step for step. Not thread-safe. */
@@ -80,14 +81,25 @@ final class ExternalState {
     }
 
     Sight look(Look look, long now) {
+        boolean hadMarker = !node.generation().isEmpty();
         guard();
+        int recorded = members.places().size();
+        if (!hadMarker
+                && recorded > 0
+                && recorded != look.reached().size()
+                && IntStream.range(0, recorded).noneMatch(place -> isInUse(place, now))) {
+            node.keepNonceIf(_ -> false);
+            members = new Members(List.of());
+        }
         Reply status = node.apply(new Request.Status(replicationId() + look.nonce()), now);
         if (members.places().isEmpty()) {
             members = Members.unrecorded(look.reached().size());
         }
         Set<Integer> inUse = new HashSet<>();
         for (int place = 0; place < members.places().size(); place++) {
-            String reached = look.reached().get(place);
+            String reached = look.reached().size() == members.places().size()
+                    ? look.reached().get(place)
+                    : Look.NOBODY;
             if (reached.equals(members.at(place).generation()) && look.inUseMillis() > 0) {
                 used.put(place, new Use(reached, now + rules.inUseMillis(look.inUseMillis())));
             }

@@ -50,9 +50,18 @@ if step=='status' then
 
 elseif step=='look' then
   -- ARGV: id, nonce, the generation that the caller reaches in each place, ms for which it is in use, signature, clusters
+  local reached,clusters,inUse,signed=split(ARGV[3]),split(ARGV[6]),{},{}
+  -- A list of a wrong length may have reached an empty server first. When no process uses that list, the server begins again.
+  if not marker and #members>0 and #members~=#reached then
+    local isUsed=false
+    for place=1,#members do isUsed=isUsed or isInUse(place) end
+    if not isUsed then
+      call('DEL',KEYS[3],prefix..'members')
+      members={}
+    end
+  end
   local answer=status(KEYS,{ARGV[1],tag..ARGV[2]})
   if answer[1]=='REFUSED' then return {answer} end
-  local reached,clusters,inUse,signed=split(ARGV[3]),split(ARGV[6]),{},{}
   if #members==0 then
     for place=1,#reached do members[place]='0.-' end
     store()
