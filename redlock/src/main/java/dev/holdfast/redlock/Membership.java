@@ -65,12 +65,12 @@ final class Membership {
                 .toList();
     }
 
-    /** The word of a cluster that was not asked before must also last for the whole quarantine. */
+    /** See {@link Redlock#shareWith}. */
     void shareWith(List<String> now) {
-        if (!now.equals(clusters)) {
-            clusters = now;
+        if (!rules.keepsAgreement(clusters, now)) {
             agreement = null;
         }
+        clusters = now;
     }
 
     /**

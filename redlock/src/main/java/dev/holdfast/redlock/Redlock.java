@@ -69,6 +69,9 @@ public final class Redlock implements AutoCloseable {
             Duration longestLease,
             Environment environment,
             RedlockObserver observer) {
+        if (holder.isEmpty()) {
+            throw new IllegalArgumentException("the holder has no name; use the name of its pod or process");
+        }
         String name = holder + '.' + checked(clusters).getFirst();
         return new Redlock(nodes, name, longestLease, environment, observer, SafetyRules.ALL, clusters);
     }
@@ -332,7 +335,7 @@ public final class Redlock implements AutoCloseable {
     }
 
     /**
-     * Changes the clusters that share the nodes. A set that is about to start begins its quarantine again.
+     * Changes the clusters that share the nodes. If one is added, a set that is about to start begins its quarantine again.
      *
      * @throws IllegalArgumentException unless the first one is this process's {@link #cluster}
      */

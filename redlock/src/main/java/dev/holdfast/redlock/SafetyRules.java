@@ -1,6 +1,7 @@
 package dev.holdfast.redlock;
 
 import dev.holdfast.redlock.Members.Member;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -182,6 +183,11 @@ class SafetyRules {
     /** A cluster that has not signed may count other servers, and no server of this set would know. */
     boolean isAgreed(int signed, int clusters) {
         return signed == clusters;
+    }
+
+    /** A cluster that was not asked before may have counted other servers until now. So its word must last too. */
+    boolean keepsAgreement(List<String> asked, List<String> clusters) {
+        return asked.containsAll(clusters);
     }
 
     /** After its address has moved, a process may ask the old server for one longest lease, and count it for another. */

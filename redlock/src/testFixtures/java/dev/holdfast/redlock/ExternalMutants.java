@@ -35,6 +35,12 @@ final class ExternalMutants {
                             }
                         })
                         .after(Mistake.LISTS_DIFFER),
+                ofClient("a cluster that is added must agree for the whole quarantine", s -> new SimRules(s) {
+                    @Override
+                    boolean keepsAgreement(List<String> asked, List<String> clusters) {
+                        return true;
+                    }
+                }),
                 ofClient("a set starts after two quarantines", s -> new SimRules(s) {
                     @Override
                     long quarantineToStart(long longestLease) {

@@ -3,6 +3,7 @@ package dev.holdfast.redlock;
 import dev.holdfast.redlock.ExternalNode.Change;
 import dev.holdfast.redlock.FakeExternalNodes.Client;
 import dev.holdfast.redlock.Members.Member;
+import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -18,6 +19,7 @@ final class ExternalSchedules {
             "the quarantine of a new server begins with its records", ExternalSchedules::recordsArriveLate,
             "a server that another voter does not record does not count", ExternalSchedules::turnsBeginAgain,
             "a set starts after two quarantines", ExternalSchedules::holderCannotLookWhileAllNamesMove,
+            "a cluster that is added must agree for the whole quarantine", ExternalSchedules::clusterIsAddedLate,
             "a server counts only after a recent look", ExternalSchedules::holderCannotLookWhileAllNamesMove,
             "a vote comes from the server of the look", ExternalSchedules::onlyLooksFollowTheNames,
             "a server is admitted with the records that were watched", it -> it.oldAdmissionMeetsNewTurn(false),
@@ -89,6 +91,18 @@ final class ExternalSchedules {
         nodes.pass(0.05);
         old.connects = false;
         nodes.client("new", nodes.emptyServer(), nodes.emptyServer(), nodes.emptyServer());
+        nodes.pass(3);
+    }
+
+    /** Just before fra starts on new servers, it adds dub. Only then the names of dub move, and its holder cannot look. */
+    private void clusterIsAddedLate() {
+        NodeState[] moved = {nodes.emptyServer(), nodes.emptyServer(), nodes.emptyServer()};
+        Client old = nodes.client("old.dub", List.of("dub", "fra"), a, b, c);
+        Client first = nodes.client("new.fra", List.of("fra"), moved);
+        nodes.pass(1.9);
+        first.shareWith("fra", "dub");
+        old.connects = false;
+        nodes.client("new.dub", List.of("dub", "fra"), moved);
         nodes.pass(3);
     }
 

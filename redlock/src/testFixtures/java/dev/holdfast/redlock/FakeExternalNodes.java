@@ -49,7 +49,12 @@ final class FakeExternalNodes {
 
     /** A process with this list of servers. Its first requests leave with the next {@link #pass}. */
     Client client(String name, NodeState... list) {
-        clients.add(new Client(name, list));
+        return client(name, Membership.ONE_CLUSTER, list);
+    }
+
+    /** A process of the first of these clusters. */
+    Client client(String name, List<String> clusters, NodeState... list) {
+        clients.add(new Client(name, clusters, list));
         return clients.getLast();
     }
 
@@ -83,11 +88,13 @@ final class FakeExternalNodes {
         BiPredicate<NodeState, Change> delays = (_, _) -> false;
 
         private final String name;
+        private final List<String> clusters;
         private final Redlock redlock;
         private final List<Delayed> delayed = new ArrayList<>();
         private Optional<Lease> lease = Optional.empty();
 
-        private Client(String name, NodeState... list) {
+        private Client(String name, List<String> clusters, NodeState... list) {
+            this.clusters = clusters;
             this.name = name;
             this.looksAt = list.clone();
             this.votesAt = list.clone();
@@ -103,7 +110,7 @@ final class FakeExternalNodes {
             List<LockNode> nodes = IntStream.range(0, looksAt.length)
                     .<LockNode>mapToObj(place -> new Node(this, place))
                     .toList();
-            return new Redlock(nodes, holder, LEASE, environment, RedlockObserver.NONE, rules, Membership.ONE_CLUSTER);
+            return new Redlock(nodes, holder, LEASE, environment, RedlockObserver.NONE, rules, clusters);
         }
 
         private void campaign() {
@@ -127,6 +134,10 @@ final class FakeExternalNodes {
 
         boolean holds() {
             return lease.filter(Lease::isHeld).isPresent();
+        }
+
+        void shareWith(String... now) {
+            redlock.shareWith(List.of(now));
         }
 
         /** Ends the process. Its delayed changes may still arrive. */
