@@ -17,12 +17,16 @@ record Plugin(Path folder, Kubectl kubectl) {
 
     /** Builds the plugin into a folder. Its calls go to this namespace. */
     static Plugin build(Path folder, Installation installation, Kube kube) {
+        return build(
+                folder,
+                Kubectl.find(installation.kubeconfig(), kube.namespace()).orElseThrow());
+    }
+
+    static Plugin build(Path folder, Kubectl kubectl) {
         String source = Project.ROOT.resolve("clients/kubectl").toString();
         ProgramRun.of("env", "CGO_ENABLED=0", "go", "build", "-C", source, "-buildvcs=false", "-o", folder + "/")
                 .orThrow();
-        return new Plugin(
-                folder,
-                Kubectl.find(installation.kubeconfig(), kube.namespace()).orElseThrow());
+        return new Plugin(folder, kubectl);
     }
 
     /** Lets kubectl find the plugin on the {@code PATH}, as it does for a user. */

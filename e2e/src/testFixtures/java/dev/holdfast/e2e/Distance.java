@@ -1,0 +1,105 @@
+package dev.holdfast.e2e;
+
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.Set;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.LinkedBlockingQueue;
+
+/**
+ * A load balancer on this computer for one port of a machine. It delays what comes from other machines, in both directions,
+ * because the kernel may lack netem. A machine that does not answer leaves its callers in silence.
+ */
+final class Distance implements AutoCloseable {
+
+    /** This computer at the switch of {@code e2e/cluster}. */
+    static final String HOST = "10.251.0.254";
+
+    private static final int CONNECT_MILLIS = 5000;
+
+    private final ServerSocket listener;
+    private final InetSocketAddress target;
+    private final Duration oneWay;
+    private final Set<Socket> open = ConcurrentHashMap.newKeySet();
+
+    /** No bytes are the end. */
+    private record Piece(long due, ByteBuffer bytes) {}
+
+    /** Listens on the port of the target. */
+    Distance(InetSocketAddress target, Duration oneWay) throws IOException {
+        this.listener = new ServerSocket(target.getPort(), 200, InetAddress.ofLiteral(HOST));
+        this.target = target;
+        this.oneWay = oneWay;
+        Thread.startVirtualThread(this::accept);
+    }
+
+    private void accept() {
+        try {
+            while (true) {
+                Socket caller = listener.accept();
+                Thread.startVirtualThread(() -> serve(caller));
+            }
+        } catch (IOException _) {
+            // Closed.
+        }
+    }
+
+    private void serve(Socket caller) {
+        open.add(caller);
+        try (caller;
+                Socket server = new Socket()) {
+            server.connect(target, CONNECT_MILLIS);
+            server.setTcpNoDelay(true);
+            caller.setTcpNoDelay(true);
+            long delay = caller.getInetAddress().equals(target.getAddress()) ? 0 : oneWay.toNanos();
+            Thread.startVirtualThread(() -> carry(server, caller, delay));
+            carry(caller, server, delay);
+        } catch (IOException _) {
+            // The caller sees its connection end.
+        } finally {
+            open.remove(caller);
+        }
+    }
+
+    /** Reads ahead, so that the delays of several pieces do not add up. */
+    private static void carry(Socket from, Socket to, long delay) {
+        BlockingQueue<Piece> underWay = new LinkedBlockingQueue<>();
+        Thread.startVirtualThread(() -> read(from, underWay, delay));
+        try (to) {
+            for (Piece next = underWay.take(); next.bytes.hasRemaining(); next = underWay.take()) {
+                Thread.sleep(Duration.ofNanos(next.due - System.nanoTime()));
+                to.getOutputStream().write(next.bytes.array());
+            }
+        } catch (IOException | InterruptedException _) {
+            // The other direction ends when it finds the socket closed.
+        }
+    }
+
+    private static void read(Socket from, BlockingQueue<Piece> underWay, long delay) {
+        byte[] buffer = new byte[16 << 10];
+        try {
+            for (int count; (count = from.getInputStream().read(buffer)) > 0; ) {
+                underWay.add(new Piece(System.nanoTime() + delay, ByteBuffer.wrap(Arrays.copyOf(buffer, count))));
+            }
+        } catch (IOException _) {
+            // As at the end of the stream.
+        } finally {
+            underWay.add(new Piece(0, ByteBuffer.allocate(0)));
+        }
+    }
+
+    @Override
+    public void close() throws IOException {
+        listener.close();
+        for (Socket socket : open) {
+            socket.close();
+        }
+    }
+}

@@ -1,0 +1,117 @@
+package dev.holdfast.e2e;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
+import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+
+/** A cluster of one machine with a name and its own operator, far from the others. It needs {@code e2e/cluster}. */
+final class Region implements AutoCloseable {
+
+    static final Duration ONE_WAY = Duration.ofMillis(40);
+
+    private static final Path SCRIPTS = Project.ROOT.resolve("e2e/cluster");
+    private static final Pattern KUBECONFIG = Pattern.compile("(?m)^export KUBECONFIG=(.+)$");
+
+    final String name;
+    final Kube kube;
+
+    private final int machine;
+    private final Path kubeconfig;
+    private final Distance balancer;
+
+    /** Starts the cluster. */
+    Region(String name, int machine) throws IOException {
+        this.name = name;
+        this.machine = machine;
+        Matcher started = KUBECONFIG.matcher(script("start", "1"));
+        this.kubeconfig = Path.of(started.results().findAny().orElseThrow().group(1));
+        this.kube = Kube.of(kubeconfig, "default");
+        this.balancer = new Distance(new InetSocketAddress("10.251.0." + machine, port()), ONE_WAY);
+    }
+
+    private int port() {
+        return 30_300 + machine;
+    }
+
+    /** Where all clusters reach the node of this one. */
+    String address() {
+        return Distance.HOST + ':' + port();
+    }
+
+    /** Installs the chart, and provides a volume for the cluster's node. */
+    void install() throws IOException {
+        script(
+                "load",
+                Project.imageTar("operator").toString(),
+                Project.imageTar("sidecar").toString());
+        Path volume = Files.createDirectories(files().resolve("node"));
+        Files.setPosixFilePermissions(volume, PosixFilePermissions.fromString("rwxrwxrwx"));
+        kube.apply("""
+                apiVersion: v1
+                kind: PersistentVolume
+                metadata: {name: node}
+                spec: {capacity: {storage: 1Gi}, accessModes: [ReadWriteOnce], hostPath: {path: %s/node}}
+                """.formatted(NodeShell.FOLDER));
+        ProgramRun.of(
+                        "helm",
+                        "install",
+                        "holdfast",
+                        Project.CHART.toString(),
+                        "--kubeconfig=" + kubeconfig,
+                        "--namespace=" + Installation.OPERATOR_NAMESPACE,
+                        "--create-namespace",
+                        "--wait",
+                        "--set=clusterName=" + name + ",operator.replicas=1,clusterNodeSet.enabled=false")
+                .orThrow();
+    }
+
+    /** The machine's {@link NodeShell#FOLDER} on this computer, which stays readable when the machine is lost. */
+    private Path files() {
+        return kubeconfig.resolveSibling(".." + NodeShell.FOLDER).normalize();
+    }
+
+    /** The lines of worker.sh, with this cluster's name after each pod. A pod may be in the middle of its last line. */
+    Stream<String> steps() {
+        Path folder = files().resolve("steps");
+        List<Path> logs = Files.isDirectory(folder) ? Project.files(folder, ".*") : List.of();
+        return logs.stream()
+                .map(Project::read)
+                .flatMap(text -> text.substring(0, text.lastIndexOf('\n') + 1).lines())
+                .map(line -> line + '.' + name);
+    }
+
+    Kubectl kubectl() {
+        return Kubectl.find(kubeconfig, kube.namespace()).orElseThrow();
+    }
+
+    JsonNode status(String kind, String resource) {
+        return kube.resource("holdfast.dev/v1alpha1", kind, resource).path("status");
+    }
+
+    /** @param action as for {@code e2e/cluster/machine} */
+    void machine(String action) {
+        script("machine", action, Integer.toString(machine));
+    }
+
+    private String script(String script, String... arguments) {
+        Stream<String> program =
+                Stream.of("env", "CLUSTER=" + machine, SCRIPTS.resolve(script).toString());
+        return ProgramRun.of(Stream.concat(program, Stream.of(arguments)).toArray(String[]::new))
+                .orThrow();
+    }
+
+    @Override
+    public void close() throws IOException {
+        balancer.close();
+        kube.close();
+        script("stop");
+    }
+}
