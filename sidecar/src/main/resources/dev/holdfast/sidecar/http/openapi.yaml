@@ -107,6 +107,41 @@ paths:
           content:
             application/json:
               schema: {$ref: "#/components/schemas/LockState"}
+  /v1/locks/{lock}/here:
+    parameters:
+      - $ref: "#/components/parameters/Lock"
+    get:
+      operationId: isHere
+      tags: [locks]
+      summary: Whether a pod of this cluster holds the lock, as a status code
+      description: |
+        For cron jobs and load balancers, if clusters share the lock. If they do not, any holder is here. The answer promises nothing,
+        so do not guard work with it. A pod that does not hold the lock asks the nodes, which takes half a second if one is silent.
+        A holder that has crashed counts until another pod takes the lock.
+
+        The health port, 4041, serves this path too, on every address of the pod. There `holder` has only the field `cluster`, a query
+        is ignored, and 100 calls may wait at once.
+      x-curl: -f
+      responses:
+        "200":
+          description: A pod of this cluster holds the lock.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Here"}
+        "400": {$ref: "#/components/responses/Mistake"}
+        "403": {$ref: "#/components/responses/ForeignHost"}
+        "404": {$ref: "#/components/responses/UnknownLock"}
+        "423":
+          description: A pod of another cluster holds the lock, or no pod does.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Here"}
+        "429": {$ref: "#/components/responses/TooManyWaiting"}
+        "503":
+          description: This pod does not hold the lock, and too few nodes vote.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Here"}
   /v1/locks/{lock}/events:
     parameters:
       - $ref: "#/components/parameters/Lock"
@@ -728,6 +763,9 @@ components:
       properties:
         lock: {type: string}
         mode: {type: string, enum: [Leader, Mutex]}
+        cluster:
+          type: string
+          description: The cluster of this pod. Absent unless clusters share the lock.
         state:
           type: string
           enum: [Starting, Leading, Following, NoQuorum, Stopping, Serving]
@@ -758,6 +796,23 @@ components:
           type: integer
           minimum: 0
           description: Only with `until`. How long this call has waited. Your deadline is your clock reading before the call, plus `waitedMs`, plus `validForMs`.
+    Here:
+      type: object
+      additionalProperties: false
+      required: [lock, here, holder]
+      properties:
+        lock: {type: string}
+        here:
+          type: boolean
+          description: Whether a pod of this cluster holds the lock.
+        cluster:
+          type: string
+          description: The cluster of this pod. Absent unless clusters share the lock.
+        holder:
+          oneOf:
+            - $ref: "#/components/schemas/Holder"
+            - type: "null"
+          description: null if no pod holds the lock, or if too few nodes vote.
     Slot:
       type: integer
       minimum: 0
@@ -770,6 +825,9 @@ components:
       required: [pod, since]
       properties:
         pod: {type: string}
+        cluster:
+          type: string
+          description: The cluster of that pod. Absent unless clusters share the lock. Pods of two clusters may have the same name.
         since:
           type: [string, "null"]
           format: date-time
@@ -913,7 +971,7 @@ components:
       properties:
         name:
           type: string
-          description: The holder's pod. Empty if no holder is known.
+          description: The holder's pod, or `<pod>.<cluster>` if it runs in another cluster. Empty if no holder is known.
         last_update:
           type: string
           format: date-time

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.contract.LockFile;
 import dev.holdfast.contract.LockMode;
+import dev.holdfast.contract.Sharing;
 import java.lang.reflect.RecordComponent;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -48,6 +49,8 @@ class SettingsReachTheSidecarTest {
     @Test
     void eachSettingChangesTheConfiguration() throws Exception {
         Map<String, Record> changed = changes(ONE, OTHER);
+        // Only external nodes can be shared, so the test below changes that.
+        assertThat(changed.remove("nodeSet.sharing")).isEqualTo(ONE);
         // Only people read the namespace. This also shows that an unused setting would be found.
         assertThat(used((LockFile) Objects.requireNonNull(changed.remove("namespace"))))
                 .isEqualTo(used(ONE));
@@ -56,6 +59,30 @@ class SettingsReachTheSidecarTest {
         changed.forEach((setting, file) -> assertThat(used((LockFile) file))
                 .as("use %s in LockConfig", setting)
                 .isNotEqualTo(used(ONE)));
+    }
+
+    @Test
+    void eachPartOfSharingChangesTheConfiguration() throws Exception {
+        Sharing one = new Sharing("fra", List.of("dub", "fra"));
+        LockConfig config = LockConfig.of(Path.of("/etc/holdfast"), shared(Optional.of(one)));
+        assertThat(config.nodeSet().clusters()).containsExactly("fra", "dub");
+        assertThat(LockConfig.of(Path.of("/etc/holdfast"), shared(Optional.empty()))
+                        .sharing())
+                .isEmpty();
+
+        Map<String, Record> changed = changes(one, new Sharing("dub", List.of("ams", "dub", "fra")));
+        assertThat(changed).containsKeys("cluster", "clusters");
+        changed.forEach((setting, sharing) -> assertThat(used(shared(Optional.of((Sharing) sharing))))
+                .as("use %s in LockConfig", setting)
+                .isNotEqualTo(used(shared(Optional.of(one)))));
+    }
+
+    private static LockFile shared(Optional<Sharing> sharing) {
+        Duration lease = Duration.ofSeconds(10);
+        LockFile.Nodes nodes =
+                new LockFile.Nodes("eu", "uid", lease, false, false, false, List.of("a:6379"), true, sharing);
+        return new LockFile(
+                "payments", "", LockMode.Leader, 1, lease, lease, Optional.empty(), Optional.empty(), nodes, false);
     }
 
     /** Without the addresses of lambdas, which always differ. */

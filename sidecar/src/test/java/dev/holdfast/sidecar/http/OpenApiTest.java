@@ -73,12 +73,14 @@ class OpenApiTest {
         get(200, LOCK, "/v1/locks/teams?until=held", pods.portOfA);
         get(200, LOCK + "/held", "/v1/locks/payments/held", pods.portOfA);
         get(423, LOCK + "/held", "/v1/locks/payments/held", pods.portOfB);
+        get(200, LOCK + "/here", "/v1/locks/payments/here", pods.portOfA);
+        get(200, LOCK + "/here", "/v1/locks/payments/here", pods.portOfB);
         get(200, "/", "/", pods.portOfB);
         get(200, "/openapi.yaml", "/openapi.yaml", pods.portOfA);
-        for (String path : List.of("/v1/locks", LOCK, LOCK + "/held", LOCK + "/events", "/", "/sse")) {
+        for (String path : List.of("/v1/locks", LOCK, LOCK + "/held", LOCK + "/here", LOCK + "/events", "/", "/sse")) {
             get(400, path, path.replace("{lock}", "payments") + "?x=1", pods.portOfA);
         }
-        for (String path : List.of(LOCK, LOCK + "/held", LOCK + "/events", "/", "/sse")) {
+        for (String path : List.of(LOCK, LOCK + "/held", LOCK + "/here", LOCK + "/events", "/", "/sse")) {
             get(404, path, path.replace("{lock}", "payments"), portWithoutLocks);
         }
         resign(400, pods.portOfA, "payments", "{\"x\":1}");
@@ -93,7 +95,8 @@ class OpenApiTest {
         stream();
         resign(202, pods.portOfA, "payments", "{\"standDown\":\"20s\"}");
         long token = new JsonObject(pods.get(pods.portOfA, "/v1/locks/payments").body()).getLong("fencingToken");
-        resign(200, pods.portOfA, "payments", "{\"fencingToken\":" + token + "}");
+        resign(200, pods.portOfA, "payments", "{\"fencingToken\":" + token + ",\"standDown\":\"1h\"}");
+        askWhereNoPodHolds();
         loseTheQuorum();
         stopGivingKeys();
         assertThat(answered).isEqualTo(api.answers());
@@ -254,6 +257,8 @@ class OpenApiTest {
         get(429, LOCK, "/v1/locks/payments?until=held", pods.portOfA);
         get(429, LOCK + "/events", "/v1/locks/payments/events", pods.portOfA);
         get(429, "/sse", "/sse", pods.portOfA);
+        // A holder does not wait for the nodes.
+        get(200, LOCK + "/here", "/v1/locks/payments/here", pods.portOfA);
         hold(429, "");
         for (EventReader reader : readers) {
             reader.close();
@@ -280,6 +285,22 @@ class OpenApiTest {
                 .isEqualTo(200);
     }
 
+    private void askWhereNoPodHolds() throws Exception {
+        String here = "/v1/locks/payments/here";
+        pods.awaitHeld(pods.portOfB);
+        long token = new JsonObject(pods.get(pods.portOfB, "/v1/locks/payments").body()).getLong("fencingToken");
+        resign(200, pods.portOfB, "payments", "{\"fencingToken\":" + token + ",\"standDown\":\"1h\"}");
+        get(423, LOCK + "/here", here, pods.portOfB);
+        List<EventReader> readers = new ArrayList<>();
+        for (int i = 0; i < ApiFixture.WAITING; i++) {
+            readers.add(pods.events(pods.portOfB, "/sse"));
+        }
+        get(429, LOCK + "/here", here, pods.portOfB);
+        for (EventReader reader : readers) {
+            reader.close();
+        }
+    }
+
     private void loseTheQuorum() throws Exception {
         String id = pods.take(pods.portOfA, "x", "{\"leaseDuration\":\"2s\"}").getString("leaseId");
         pods.cluster.server(0).kill();
@@ -292,6 +313,7 @@ class OpenApiTest {
             Thread.sleep(10);
         }
         get(503, LOCK + "/held", "/v1/locks/payments/held", pods.portOfA);
+        get(503, LOCK + "/here", "/v1/locks/payments/here", pods.portOfA);
         get(200, LOCK, "/v1/locks/orders", pods.portOfA);
         acquire(503, "");
         hold(503, "?wait=0s");

@@ -5,7 +5,10 @@ import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.Redlock;
+import dev.holdfast.redlock.RedlockObserver;
+import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.redlock.redis.RedisCluster;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -50,6 +53,25 @@ class MetricsTableTest {
                     Scraped.of(metrics.scrape()).value("holdfast_lock_renewals_total", "outcome", "renewed") > 0);
             metrics.add("orders"); // A Mutex lock.
             exported = Scraped.of(metrics.scrape());
+        }
+        exported = withSeriesOfASharedLock(exported);
+    }
+
+    /** The election never starts, because the series that only shared locks have exists from the beginning. */
+    private static Scraped withSeriesOfASharedLock(Scraped own) {
+        String name = "holdfast_lock_held_elsewhere";
+        assertThat(own.samplesOf(name)).isEmpty();
+        NodeSet set = new NodeSet("eu", "eu", cluster.set().nodes(), LEASE, false, NodeSet.Security.none())
+                .sharedBy(List.of("fra"));
+        try (Redlock redlock = set.open("pod-a", new SystemEnvironment(), RedlockObserver.NONE);
+                Election election = new Election(redlock, Lock.named("payments", LEASE))) {
+            SidecarMetrics metrics = new SidecarMetrics();
+            metrics.add(election);
+            Scraped shared = Scraped.of(metrics.scrape());
+            own.types().putAll(shared.types());
+            own.helps().putAll(shared.helps());
+            own.samples().addAll(shared.samplesOf(name));
+            return own;
         }
     }
 
