@@ -1,10 +1,13 @@
 # Alert rules for any Prometheus. The chart's PrometheusRule contains them too. docs/runbook.md says what to do about each
 # alert. Scrape at least once a minute.
+# Only pods with a shared lock have the label cluster. Alerts about a lock count all clusters together. Alerts about pods and
+# nodes keep them apart, because pods have equal names, and one cluster may be cut off.
 groups:
   - name: holdfast-locks
     rules:
       - alert: HoldfastLockWithoutHolder
         # After a crash, a long lease may not have expired yet. Without a quorum, HoldfastNoQuorum or HoldfastPodWithoutQuorum fires instead.
+        # A holder in another cluster counts only if this Prometheus does not see that cluster itself.
         expr: |-
           sum by (namespace, lock) (holdfast_lock_held) == 0
           unless on (namespace, lock)
@@ -13,6 +16,8 @@ groups:
           min by (namespace, lock) (holdfast_lock_state{state="NoQuorum"}) == 1
           unless on (namespace, lock)
           max by (namespace, lock) (holdfast_lock_suspended) == 1
+          unless on (namespace, lock)
+          min by (namespace, lock) (max by (cluster, namespace, lock) (holdfast_lock_held_elsewhere)) == 1
         for: 2m
         labels:
           severity: critical
@@ -53,11 +58,11 @@ groups:
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastleadershipflaps
       - alert: HoldfastLeaseLost
         expr: |-
-          sum by (namespace, lock, pod) (increase(holdfast_lock_transitions_total{event="lost", reason="lost"}[10m])) > 0
+          sum by (cluster, namespace, lock, pod) (increase(holdfast_lock_transitions_total{event="lost", reason="lost"}[10m])) > 0
         labels:
           severity: warning
         annotations:
-          summary: Pod {{ $labels.namespace }}/{{ $labels.pod }} lost lock {{ $labels.lock }} without releasing it
+          summary: Pod {{ $labels.namespace }}/{{ $labels.pod }}{{ with $labels.cluster }} in cluster {{ . }}{{ end }} lost lock {{ $labels.lock }} without releasing it
           description: >-
             Pod {{ $labels.pod }} in namespace {{ $labels.namespace }} held lock {{ $labels.lock }} and could not renew it in time. The pod
             was frozen or had too little CPU, or too few nodes answered. Its last work may overlap with that of the next holder, unless the
@@ -96,34 +101,35 @@ groups:
       - alert: HoldfastNoQuorum
         # Uses the pod that reaches the most nodes.
         expr: |-
-          max by (namespace, node_set) (holdfast_nodes{state="Voting"})
-          < max by (namespace, node_set) (holdfast_nodes_needed)
+          max by (cluster, namespace, node_set) (holdfast_nodes{state="Voting"})
+          < max by (cluster, namespace, node_set) (holdfast_nodes_needed)
         for: 1m
         labels:
           severity: critical
         annotations:
-          summary: Node set {{ $labels.namespace }}/{{ $labels.node_set }} has no quorum
+          summary: Node set {{ $labels.namespace }}/{{ $labels.node_set }} has no quorum{{ with $labels.cluster }} in cluster {{ . }}{{ end }}
           description: >-
             No pod reaches more than {{ $value }} voting nodes of node set {{ $labels.node_set }} in namespace {{ $labels.namespace }},
             which is less than a quorum. No lock on this node set can be acquired or renewed. status.nodes of the RedisNodeSet has the
-            reason for each node. Do not restart nodes that still vote.
+            reason for each node. Do not restart nodes that still vote.{{ with $labels.cluster }} This is the view of cluster {{ . }}.
+            Other clusters that share the node set may still have a quorum.{{ end }}
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastnoquorum
       - alert: HoldfastPodWithoutQuorum
         expr: |-
           (
-            sum by (namespace, node_set, pod) (holdfast_nodes{state="Voting"})
-            < sum by (namespace, node_set, pod) (holdfast_nodes_needed)
+            sum by (cluster, namespace, node_set, pod) (holdfast_nodes{state="Voting"})
+            < sum by (cluster, namespace, node_set, pod) (holdfast_nodes_needed)
           )
-          and on (namespace, node_set)
+          and on (cluster, namespace, node_set)
           (
-            max by (namespace, node_set) (holdfast_nodes{state="Voting"})
-            >= max by (namespace, node_set) (holdfast_nodes_needed)
+            max by (cluster, namespace, node_set) (holdfast_nodes{state="Voting"})
+            >= max by (cluster, namespace, node_set) (holdfast_nodes_needed)
           )
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: Pod {{ $labels.namespace }}/{{ $labels.pod }} reaches no quorum of node set {{ $labels.node_set }}
+          summary: Pod {{ $labels.namespace }}/{{ $labels.pod }}{{ with $labels.cluster }} in cluster {{ . }}{{ end }} reaches no quorum of node set {{ $labels.node_set }}
           description: >-
             Pod {{ $labels.pod }} in namespace {{ $labels.namespace }} reaches only {{ $value }} voting nodes of node set
             {{ $labels.node_set }}, while another pod reaches a quorum. This pod cannot hold locks on the node set. Check the network of
@@ -132,17 +138,17 @@ groups:
       - alert: HoldfastNoSpareNode
         # The first line excludes sets of one node, which never have a spare node.
         expr: |-
-          max by (namespace, node_set, node) (holdfast_node_state{state="Voting"}) == 0
-          and on (namespace, node_set)
+          max by (cluster, namespace, node_set, node) (holdfast_node_state{state="Voting"}) == 0
+          and on (cluster, namespace, node_set)
           (
-            max by (namespace, node_set) (holdfast_nodes{state="Voting"})
-            == max by (namespace, node_set) (holdfast_nodes_needed)
+            max by (cluster, namespace, node_set) (holdfast_nodes{state="Voting"})
+            == max by (cluster, namespace, node_set) (holdfast_nodes_needed)
           )
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: Node {{ $labels.node }} of {{ $labels.namespace }}/{{ $labels.node_set }} does not vote, and no other may fail
+          summary: Node {{ $labels.node }} of {{ $labels.namespace }}/{{ $labels.node_set }} does not vote{{ with $labels.cluster }} in cluster {{ . }}{{ end }}, and no other may fail
           description: >-
             Node {{ $labels.node }} of node set {{ $labels.node_set }} in namespace {{ $labels.namespace }} does not vote, and the other
             nodes are exactly a quorum. Locks keep working, but they stop if another node fails. Repair this node before you drain machines
@@ -151,17 +157,17 @@ groups:
       - alert: HoldfastNodeNotVoting
         # Replacing a node takes less time, even with the longest quarantine.
         expr: |-
-          max by (namespace, node_set, node) (holdfast_node_state{state="Voting"}) == 0
-          and on (namespace, node_set)
+          max by (cluster, namespace, node_set, node) (holdfast_node_state{state="Voting"}) == 0
+          and on (cluster, namespace, node_set)
           (
-            max by (namespace, node_set) (holdfast_nodes{state="Voting"})
-            > max by (namespace, node_set) (holdfast_nodes_needed)
+            max by (cluster, namespace, node_set) (holdfast_nodes{state="Voting"})
+            > max by (cluster, namespace, node_set) (holdfast_nodes_needed)
           )
         for: 15m
         labels:
           severity: warning
         annotations:
-          summary: Node {{ $labels.node }} of {{ $labels.namespace }}/{{ $labels.node_set }} does not vote
+          summary: Node {{ $labels.node }} of {{ $labels.namespace }}/{{ $labels.node_set }} does not vote{{ with $labels.cluster }} in cluster {{ . }}{{ end }}
           description: >-
             Node {{ $labels.node }} of node set {{ $labels.node_set }} in namespace {{ $labels.namespace }} has not voted for 15 minutes.
             Another node may still fail without harm. status.nodes of the RedisNodeSet says whether the node is unreachable or repeatedly
@@ -195,12 +201,12 @@ groups:
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastclockrecovery
       - alert: HoldfastPodConditionsFail
         expr: |-
-          count by (namespace) (increase(holdfast_pod_condition_failures_total[10m]) > 0)
+          count by (cluster, namespace) (increase(holdfast_pod_condition_failures_total[10m]) > 0)
         for: 15m
         labels:
           severity: warning
         annotations:
-          summary: '{{ $value }} pods in namespace {{ $labels.namespace }} cannot show which locks they hold'
+          summary: '{{ $value }} pods in namespace {{ $labels.namespace }}{{ with $labels.cluster }} in cluster {{ . }}{{ end }} cannot show which locks they hold'
           description: >-
             The sidecars of {{ $value }} pods in namespace {{ $labels.namespace }} cannot write the conditions of their pods. Locks keep
             working, but Services, status and Events follow the holder late or not at all. The API server is unreachable, or the

@@ -788,3 +788,204 @@ tests:
     promql_expr_test:
       - expr: 'count_over_time(ALERTS{alertname="HoldfastHeapNearlyFull", alertstate="firing"}[2h])'
         eval_time: 24m
+
+  - name: another cluster holds the lock
+    interval: 15s
+    input_series:
+      - series: 'holdfast_lock_held{cluster="dub", namespace="shop", lock="payments", pod="a"}'
+        values: '0x50'
+      - series: 'holdfast_lock_held_elsewhere{cluster="dub", namespace="shop", lock="payments", pod="a"}'
+        values: '1x50'
+    promql_expr_test:
+      - expr: 'count_over_time(ALERTS{alertname="HoldfastLockWithoutHolder", alertstate="firing"}[2h])'
+        eval_time: 10m
+
+  - name: the other cluster releases the lock, and no pod acquires it
+    interval: 15s
+    input_series:
+      - series: 'holdfast_lock_held{cluster="dub", namespace="shop", lock="payments", pod="a"}'
+        values: '0x50'
+      - series: 'holdfast_lock_held_elsewhere{cluster="dub", namespace="shop", lock="payments", pod="a"}'
+        values: '1x8 0x40'
+    promql_expr_test:
+      - expr: 'ALERTS{alertname="HoldfastLockWithoutHolder", alertstate="firing"}'
+        eval_time: 5m
+        exp_samples:
+          - labels: 'ALERTS{alertname="HoldfastLockWithoutHolder", alertstate="firing", severity="critical", namespace="shop", lock="payments"}'
+            value: 1
+
+  - name: pods of the same name hold the lock in two clusters
+    interval: 15s
+    input_series:
+      - series: 'holdfast_lock_held{cluster="fra", namespace="shop", lock="payments", pod="a"}'
+        values: '1x50'
+      - series: 'holdfast_lock_holders{cluster="fra", namespace="shop", lock="payments", pod="a"}'
+        values: '1x50'
+      - series: 'holdfast_lock_held{cluster="dub", namespace="shop", lock="payments", pod="a"}'
+        values: '1x50'
+      - series: 'holdfast_lock_holders{cluster="dub", namespace="shop", lock="payments", pod="a"}'
+        values: '1x50'
+    promql_expr_test:
+      - expr: 'ALERTS{alertname="HoldfastTooManyHolders", alertstate="firing"}'
+        eval_time: 5m
+        exp_samples:
+          - labels: 'ALERTS{alertname="HoldfastTooManyHolders", alertstate="firing", severity="critical", namespace="shop", lock="payments"}'
+            value: 1
+
+  - name: a pod loses the lock, and its namesake in another cluster does not
+    interval: 15s
+    input_series:
+      - series: 'holdfast_lock_transitions_total{cluster="fra", namespace="shop", lock="payments", pod="a", event="lost", reason="lost"}'
+        values: '0x8 1x40'
+      - series: 'holdfast_lock_transitions_total{cluster="dub", namespace="shop", lock="payments", pod="a", event="lost", reason="lost"}'
+        values: '0x50'
+    promql_expr_test:
+      - expr: 'ALERTS{alertname="HoldfastLeaseLost", alertstate="firing"}'
+        eval_time: 5m
+        exp_samples:
+          - labels: 'ALERTS{alertname="HoldfastLeaseLost", alertstate="firing", severity="warning", namespace="shop", cluster="fra", lock="payments", pod="a"}'
+            value: 1
+
+  - name: one of two clusters is cut off
+    interval: 15s
+    input_series:
+      - series: 'holdfast_nodes{cluster="fra", namespace="shop", node_set="eu", pod="a", state="Voting"}'
+        values: '1x80'
+      - series: 'holdfast_nodes_needed{cluster="fra", namespace="shop", node_set="eu", pod="a"}'
+        values: '2x80'
+      - series: 'holdfast_nodes{cluster="dub", namespace="shop", node_set="eu", pod="a", state="Voting"}'
+        values: '2x80'
+      - series: 'holdfast_nodes_needed{cluster="dub", namespace="shop", node_set="eu", pod="a"}'
+        values: '2x80'
+      - series: 'holdfast_node_state{cluster="fra", namespace="shop", node_set="eu", pod="a", node="0", state="Voting"}'
+        values: '1x80'
+      - series: 'holdfast_node_state{cluster="dub", namespace="shop", node_set="eu", pod="a", node="0", state="Voting"}'
+        values: '0x80'
+    promql_expr_test:
+      - expr: 'ALERTS{alertname="HoldfastNoQuorum", alertstate="firing"}'
+        eval_time: 7m
+        exp_samples:
+          - labels: 'ALERTS{alertname="HoldfastNoQuorum", alertstate="firing", severity="critical", namespace="shop", cluster="fra", node_set="eu"}'
+            value: 1
+
+  - name: the other cluster has no spare node while one is cut off
+    interval: 15s
+    input_series:
+      - series: 'holdfast_nodes{cluster="fra", namespace="shop", node_set="eu", pod="a", state="Voting"}'
+        values: '1x80'
+      - series: 'holdfast_nodes_needed{cluster="fra", namespace="shop", node_set="eu", pod="a"}'
+        values: '2x80'
+      - series: 'holdfast_nodes{cluster="dub", namespace="shop", node_set="eu", pod="a", state="Voting"}'
+        values: '2x80'
+      - series: 'holdfast_nodes_needed{cluster="dub", namespace="shop", node_set="eu", pod="a"}'
+        values: '2x80'
+      - series: 'holdfast_node_state{cluster="fra", namespace="shop", node_set="eu", pod="a", node="0", state="Voting"}'
+        values: '1x80'
+      - series: 'holdfast_node_state{cluster="dub", namespace="shop", node_set="eu", pod="a", node="0", state="Voting"}'
+        values: '0x80'
+    promql_expr_test:
+      - expr: 'ALERTS{alertname="HoldfastNoSpareNode", alertstate="firing"}'
+        eval_time: 7m
+        exp_samples:
+          - labels: 'ALERTS{alertname="HoldfastNoSpareNode", alertstate="firing", severity="warning", namespace="shop", cluster="dub", node_set="eu", node="0"}'
+            value: 1
+
+  - name: a whole cluster is cut off, which is another alert
+    interval: 15s
+    input_series:
+      - series: 'holdfast_nodes{cluster="fra", namespace="shop", node_set="eu", pod="a", state="Voting"}'
+        values: '1x80'
+      - series: 'holdfast_nodes_needed{cluster="fra", namespace="shop", node_set="eu", pod="a"}'
+        values: '2x80'
+      - series: 'holdfast_nodes{cluster="dub", namespace="shop", node_set="eu", pod="a", state="Voting"}'
+        values: '2x80'
+      - series: 'holdfast_nodes_needed{cluster="dub", namespace="shop", node_set="eu", pod="a"}'
+        values: '2x80'
+      - series: 'holdfast_node_state{cluster="fra", namespace="shop", node_set="eu", pod="a", node="0", state="Voting"}'
+        values: '1x80'
+      - series: 'holdfast_node_state{cluster="dub", namespace="shop", node_set="eu", pod="a", node="0", state="Voting"}'
+        values: '0x80'
+    promql_expr_test:
+      - expr: 'count_over_time(ALERTS{alertname="HoldfastPodWithoutQuorum", alertstate="firing"}[2h])'
+        eval_time: 10m
+
+  - name: a pod is cut off, and its namesake in another cluster is not
+    interval: 15s
+    input_series:
+      - series: 'holdfast_nodes{cluster="fra", namespace="shop", node_set="eu", pod="a", state="Voting"}'
+        values: '1x80'
+      - series: 'holdfast_nodes_needed{cluster="fra", namespace="shop", node_set="eu", pod="a"}'
+        values: '2x80'
+      - series: 'holdfast_nodes{cluster="fra", namespace="shop", node_set="eu", pod="b", state="Voting"}'
+        values: '3x80'
+      - series: 'holdfast_nodes_needed{cluster="fra", namespace="shop", node_set="eu", pod="b"}'
+        values: '2x80'
+      - series: 'holdfast_nodes{cluster="dub", namespace="shop", node_set="eu", pod="a", state="Voting"}'
+        values: '3x80'
+      - series: 'holdfast_nodes_needed{cluster="dub", namespace="shop", node_set="eu", pod="a"}'
+        values: '2x80'
+    promql_expr_test:
+      - expr: 'ALERTS{alertname="HoldfastPodWithoutQuorum", alertstate="firing"}'
+        eval_time: 7m
+        exp_samples:
+          - labels: 'ALERTS{alertname="HoldfastPodWithoutQuorum", alertstate="firing", severity="warning", namespace="shop", cluster="fra", node_set="eu", pod="a"}'
+            value: 1
+
+  - name: one pod of a cluster is cut off, which is another alert
+    interval: 15s
+    input_series:
+      - series: 'holdfast_nodes{cluster="fra", namespace="shop", node_set="eu", pod="a", state="Voting"}'
+        values: '1x80'
+      - series: 'holdfast_nodes_needed{cluster="fra", namespace="shop", node_set="eu", pod="a"}'
+        values: '2x80'
+      - series: 'holdfast_nodes{cluster="fra", namespace="shop", node_set="eu", pod="b", state="Voting"}'
+        values: '3x80'
+      - series: 'holdfast_nodes_needed{cluster="fra", namespace="shop", node_set="eu", pod="b"}'
+        values: '2x80'
+      - series: 'holdfast_nodes{cluster="dub", namespace="shop", node_set="eu", pod="a", state="Voting"}'
+        values: '3x80'
+      - series: 'holdfast_nodes_needed{cluster="dub", namespace="shop", node_set="eu", pod="a"}'
+        values: '2x80'
+    promql_expr_test:
+      - expr: 'count_over_time(ALERTS{alertname="HoldfastNoQuorum", alertstate="firing"}[2h])'
+        eval_time: 10m
+
+  - name: one cluster does not reach one of five shared nodes
+    interval: 15s
+    input_series:
+      - series: 'holdfast_nodes{cluster="fra", namespace="shop", node_set="eu", pod="a", state="Voting"}'
+        values: '4x80'
+      - series: 'holdfast_nodes_needed{cluster="fra", namespace="shop", node_set="eu", pod="a"}'
+        values: '3x80'
+      - series: 'holdfast_nodes{cluster="dub", namespace="shop", node_set="eu", pod="a", state="Voting"}'
+        values: '5x80'
+      - series: 'holdfast_nodes_needed{cluster="dub", namespace="shop", node_set="eu", pod="a"}'
+        values: '3x80'
+      - series: 'holdfast_node_state{cluster="fra", namespace="shop", node_set="eu", pod="a", node="4", state="Voting"}'
+        values: '0x80'
+      - series: 'holdfast_node_state{cluster="dub", namespace="shop", node_set="eu", pod="a", node="4", state="Voting"}'
+        values: '1x80'
+    promql_expr_test:
+      - expr: 'ALERTS{alertname="HoldfastNodeNotVoting", alertstate="firing"}'
+        eval_time: 17m
+        exp_samples:
+          - labels: 'ALERTS{alertname="HoldfastNodeNotVoting", alertstate="firing", severity="warning", namespace="shop", cluster="fra", node_set="eu", node="4"}'
+            value: 1
+
+  - name: a pod still follows a holder that the other cluster does not have
+    interval: 15s
+    input_series:
+      - series: 'holdfast_lock_held{cluster="dub", namespace="shop", lock="payments", pod="a"}'
+        values: '0x50'
+      - series: 'holdfast_lock_held_elsewhere{cluster="dub", namespace="shop", lock="payments", pod="a"}'
+        values: '1x50'
+      - series: 'holdfast_lock_held{cluster="fra", namespace="shop", lock="payments", pod="a"}'
+        values: '0x50'
+      - series: 'holdfast_lock_held_elsewhere{cluster="fra", namespace="shop", lock="payments", pod="a"}'
+        values: '0x50'
+    promql_expr_test:
+      - expr: 'ALERTS{alertname="HoldfastLockWithoutHolder", alertstate="firing"}'
+        eval_time: 5m
+        exp_samples:
+          - labels: 'ALERTS{alertname="HoldfastLockWithoutHolder", alertstate="firing", severity="critical", namespace="shop", lock="payments"}'
+            value: 1

@@ -18,8 +18,8 @@ record Query(String text) {
     private static final Pattern COUNTED = Pattern.compile("\\b(rate|increase)\\s*\\(\\s*([a-zA-Z_:][\\w:]*)");
     private static final Set<String> WORDS = Set.of("and", "or", "unless", "bool", "offset");
 
-    /** The labels that a scrape adds, and the label with the bound of a histogram's bucket. */
-    private static final Set<String> OF_EVERY_SCRAPE = Set.of("namespace", "pod", "instance", "le");
+    /** The labels that a scrape adds, that of a pod with a shared lock, and the bound of a histogram's bucket. */
+    private static final Set<String> OF_EVERY_SCRAPE = Set.of("namespace", "pod", "instance", "cluster", "le");
 
     /** Returns the series that the query selects. */
     Set<String> series() {
