@@ -3,7 +3,15 @@ package cluster
 // NodeSet has the fields of a RedisNodeSet that the plugin reads.
 type NodeSet struct {
 	Metadata Metadata
-	Status   struct {
+	Spec     struct {
+		Storage  *struct{}
+		External struct {
+			Clusters []string
+			Durable  bool
+			Nodes    map[string]struct{ Run bool }
+		}
+	}
+	Status struct {
 		Conditions []Condition
 		Nodes      []Node
 	}
@@ -20,6 +28,16 @@ func (s NodeSet) String() string {
 // Condition is empty if the set has none of this type.
 func (s NodeSet) Condition(kind string) Condition {
 	return find(s.Status.Conditions, kind)
+}
+
+// IsDurable reports whether each node keeps its memory through a restart. Storage counts for nodes that operators run.
+func (s NodeSet) IsDurable() bool {
+	external := s.Spec.External
+	runsAll := len(external.Nodes) > 0
+	for _, node := range external.Nodes {
+		runsAll = runsAll && node.Run
+	}
+	return external.Durable || s.Spec.Storage != nil && runsAll
 }
 
 // Serves reports whether the lock votes on the nodes of this set.
