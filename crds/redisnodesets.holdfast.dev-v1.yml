@@ -46,8 +46,8 @@ spec:
             description: "The desired state. Every field has a default."
             properties:
               external:
-                description: "Redis nodes that exist already. The operator creates\
-                  \ none."
+                description: "Redis nodes that exist already, or that several clusters\
+                  \ share."
                 properties:
                   clusters:
                     description: "The clusters that share the locks of this set, by\
@@ -68,18 +68,21 @@ spec:
                       rule: "self.all(name, self.exists_one(other, other == name))"
                   credentialsSecret:
                     description: "A Secret with the keys username, password and, for\
-                      \ TLS, ca.crt."
+                      \ TLS, ca.crt. To run a node with TLS, the operator also needs\
+                      \ ca.key."
                     maxLength: 253
                     minLength: 1
                     type: "string"
                   durable:
                     description: "Whether each node keeps everything through a restart:\
                       \ appendonly yes, appendfsync always, and a volume. It then\
-                      \ votes again at once. Holdfast can check only appendonly."
+                      \ votes again at once. Holdfast can check only appendonly. A\
+                      \ set with storage is durable anyway if the operators run all\
+                      \ its nodes."
                     type: "boolean"
                   endpoints:
                     description: "The nodes as host:port, without redis://. List 1,\
-                      \ 3, 5, 7 or 9."
+                      \ 3, 5, 7 or 9. Write either this or nodes."
                     items:
                       maxLength: 317
                       type: "string"
@@ -119,6 +122,83 @@ spec:
                       optionalOldSelf: true
                       rule: "oldSelf.hasValue() || self.all(e, self.exists_one(other,\
                         \ other == e))"
+                  nodes:
+                    additionalProperties:
+                      properties:
+                        address:
+                          description: "Where all clusters reach the node, as host:port."
+                          maxLength: 317
+                          type: "string"
+                          x-kubernetes-validations:
+                          - message: "an address never changes, because running sidecars\
+                              \ stay on the old nodes; make a new node set"
+                            rule: "self == oldSelf"
+                          - message: "write an address as host:port, without redis://;\
+                              \ instead of rediss://, set external.tls to Enabled"
+                            rule: "!self.contains('://')"
+                          - message: "write an address as host:port; user and password\
+                              \ belong in the Secret that credentialsSecret names"
+                            rule: "!self.contains('@')"
+                          - message: "write one address as host:port, such as redis.fra.example.com:6379\
+                              \ or [fd00::1]:6379, with a port from 1 to 65535 and\
+                              \ no database"
+                            rule: "self.matches('://|@') || self.matches(r'^([A-Za-z0-9._-]+|\\\
+                              [[A-Za-z0-9.:%_-]+\\]|[0-9A-Fa-f]*:[0-9A-Fa-f:]*:[0-9A-Fa-f.]+):0*([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5])$')"
+                        run:
+                          default: false
+                          description: "Whether the operator of the cluster with this\
+                            \ name runs the node. Otherwise somebody else does."
+                          type: "boolean"
+                          x-kubernetes-validations:
+                          - message: "run never changes; make a new node set"
+                            rule: "self == oldSelf"
+                        serviceAnnotations:
+                          additionalProperties:
+                            maxLength: 317
+                            type: "string"
+                          description: "Annotations of the node's Service, for a cloud's\
+                            \ load balancer or for ExternalDNS."
+                          maxProperties: 20
+                          type: "object"
+                          x-kubernetes-validations:
+                          - message: "a name has at most 317 characters"
+                            rule: "self.all(name, size(name) <= 317)"
+                        serviceType:
+                          default: "LoadBalancer"
+                          description: "The type of the node's Service. The address\
+                            \ has the port of a LoadBalancer, or the nodePort of a\
+                            \ NodePort."
+                          enum:
+                          - "LoadBalancer"
+                          - "NodePort"
+                          type: "string"
+                      required:
+                      - "address"
+                      type: "object"
+                      x-kubernetes-validations:
+                      - message: "only a node that the operator runs has a Service;\
+                          \ add run: true, or remove serviceType and serviceAnnotations"
+                        rule: "self.run || !has(self.serviceAnnotations) && self.serviceType\
+                          \ == 'LoadBalancer'"
+                    description: "Instead of endpoints: 1, 3, 5, 7 or 9 nodes, each\
+                      \ under the clusterName of its cluster. It needs clusters."
+                    maxProperties: 9
+                    minProperties: 1
+                    type: "object"
+                    x-kubernetes-validations:
+                    - message: "list 1, 3, 5, 7 or 9 nodes"
+                      rule: "size(self) in [1, 3, 5, 7, 9]"
+                    - message: "a node has its cluster's name: at most 63 lower-case\
+                        \ letters, digits and, between them, '-'"
+                      rule: "self.all(name, name.matches('^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$'))"
+                    - message: "the names of nodes never change; make a new node set"
+                      rule: "size(self) == size(oldSelf) && self.all(name, name in\
+                        \ oldSelf)"
+                    - message: "an address is listed twice; each node must be a server\
+                        \ of its own"
+                      rule: "self.all(a, self.exists_one(b, self[a].address == self[b].address))"
+                    - message: "a name has at most 317 characters"
+                      rule: "self.all(name, size(name) <= 317)"
                   tls:
                     default: "Off"
                     description: "Whether connections to the nodes use TLS: Enabled\
@@ -129,10 +209,24 @@ spec:
                     - "Off"
                     - "On"
                     type: "string"
-                required:
-                - "endpoints"
                 type: "object"
                 x-kubernetes-validations:
+                - message: "write either endpoints or nodes"
+                  rule: "has(self.endpoints) != has(self.nodes)"
+                - message: "endpoints and nodes cannot replace each other; make a\
+                    \ new node set"
+                  rule: "has(self.nodes) == has(oldSelf.nodes)"
+                - message: "nodes needs clusters; list the clusters whose pods use\
+                    \ the locks"
+                  rule: "!has(self.nodes) || has(self.clusters)"
+                - message: "a node that the operator runs needs credentialsSecret;\
+                    \ name a Secret with username and password"
+                  rule: "has(self.credentialsSecret) || !(has(self.nodes) && self.nodes.exists(n,\
+                    \ self.nodes[n].run))"
+                - message: "tls never changes if the operator runs a node; make a\
+                    \ new node set"
+                  rule: "(self.tls in ['Enabled', 'On']) == (oldSelf.tls in ['Enabled',\
+                    \ 'On']) || !(has(self.nodes) && self.nodes.exists(n, self.nodes[n].run))"
                 - message: "clusters cannot be added or removed, because a shared\
                     \ set has other keys; make a new node set"
                   rule: "has(self.clusters) == has(oldSelf.clusters)"
@@ -339,7 +433,18 @@ spec:
             - message: "external cannot be added or removed; make a new node set"
               rule: "has(self.external) == has(oldSelf.external)"
             - message: "external nodes bring their own storage; remove storage"
-              rule: "!has(self.external) || !has(self.storage)"
+              rule: "!has(self.external) || !has(self.storage) || (has(self.external.nodes)\
+                \ && self.external.nodes.exists(n, self.external.nodes[n].run))"
+            - message: "a node that the operator runs is durable only with a volume;\
+                \ add storage, or remove external.durable"
+              rule: "!has(self.external) || !has(self.external.durable) || !self.external.durable\
+                \ || has(self.storage) || !(has(self.external.nodes) && self.external.nodes.exists(n,\
+                \ self.external.nodes[n].run))"
+            - message: "nodes that the operators run with storage are durable; remove\
+                \ external.durable"
+              rule: "!has(self.external) || !has(self.external.durable) || self.external.durable\
+                \ || !has(self.storage) || !has(self.external.nodes) || self.external.nodes.exists(n,\
+                \ !self.external.nodes[n].run)"
             - message: "with external.clusters, maxLeaseDuration must be at least\
                 \ 15s"
               rule: "!has(self.external) || !has(self.external.clusters) || duration(self.maxLeaseDuration)\

@@ -10,8 +10,10 @@ import io.fabric8.generator.annotation.Required;
 import io.fabric8.generator.annotation.Size;
 import io.fabric8.generator.annotation.ValidationRule;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /** The nodes of a set: their number, image, storage and placement. */
@@ -23,8 +25,17 @@ import org.jspecify.annotations.Nullable;
         value = "has(self.external) == has(oldSelf.external)",
         message = "external cannot be added or removed; make a new node set")
 @ValidationRule(
-        value = "!has(self.external) || !has(self.storage)",
+        value = "!has(self.external) || !has(self.storage) || " + RedisNodeSetSpec.RUNS_ANY,
         message = "external nodes bring their own storage; remove storage")
+@ValidationRule(
+        value = "!has(self.external) || !has(self.external.durable) || !self.external.durable || has(self.storage) || !"
+                + RedisNodeSetSpec.RUNS_ANY,
+        message =
+                "a node that the operator runs is durable only with a volume; add storage, or remove external.durable")
+@ValidationRule(
+        value = "!has(self.external) || !has(self.external.durable) || self.external.durable || !has(self.storage)"
+                + " || !has(self.external.nodes) || self.external.nodes.exists(n, !self.external.nodes[n].run)",
+        message = "nodes that the operators run with storage are durable; remove external.durable")
 @ValidationRule(
         value =
                 "!has(self.external) || !has(self.external.clusters) || duration(self.maxLeaseDuration) >= duration('15s')",
@@ -87,8 +98,12 @@ public record RedisNodeSetSpec(
 
         @JsonPropertyDescription("Where nodes may run.") Scheduling scheduling,
 
-        @JsonPropertyDescription("Redis nodes that exist already. The operator creates none.") @Nullable
+        @JsonPropertyDescription("Redis nodes that exist already, or that several clusters share.") @Nullable
         External external) {
+
+    /** A rule's term for a spec with {@code external}: whether an operator runs any of its nodes. */
+    static final String RUNS_ANY =
+            "(has(self.external.nodes) && self.external.nodes.exists(n, self.external.nodes[n].run))";
 
     private static final String TLS_DESCRIPTION =
             "Whether connections to the nodes use TLS: Enabled or Disabled. \"On\" and \"Off\" are their older names.";
@@ -246,8 +261,21 @@ public record RedisNodeSetSpec(
             @JsonPropertyDescription("Seconds a pod stays on a machine after a NoExecute taint is added.") @Nullable
             Long tolerationSeconds) {}
 
-    /** Redis nodes that exist already. The operator creates none. */
+    /** Redis nodes that exist already, or that several clusters share. */
     @JsonInclude(JsonInclude.Include.NON_EMPTY)
+    @ValidationRule(value = "has(self.endpoints) != has(self.nodes)", message = "write either endpoints or nodes")
+    @ValidationRule(
+            value = "has(self.nodes) == has(oldSelf.nodes)",
+            message = "endpoints and nodes cannot replace each other; make a new node set")
+    @ValidationRule(
+            value = "!has(self.nodes) || has(self.clusters)",
+            message = "nodes needs clusters; list the clusters whose pods use the locks")
+    @ValidationRule(
+            value = "has(self.credentialsSecret) || !" + External.RUNS_ANY,
+            message = "a node that the operator runs needs credentialsSecret; name a Secret with username and password")
+    @ValidationRule(
+            value = "(self.tls in ['Enabled', 'On']) == (oldSelf.tls in ['Enabled', 'On']) || !" + External.RUNS_ANY,
+            message = "tls never changes if the operator runs a node; make a new node set")
     @ValidationRule(
             value = "has(self.clusters) == has(oldSelf.clusters)",
             message = "clusters cannot be added or removed, because a shared set has other keys; make a new node set")
@@ -255,8 +283,8 @@ public record RedisNodeSetSpec(
             value = "(has(self.durable) && self.durable) == (has(oldSelf.durable) && oldSelf.durable)",
             message = "durable never changes; make a new node set")
     public record External(
-            @JsonPropertyDescription("The nodes as host:port, without redis://. List 1, 3, 5, 7 or 9.")
-            @Required
+            @JsonPropertyDescription(
+                    "The nodes as host:port, without redis://. List 1, 3, 5, 7 or 9. Write either this or nodes.")
             @Size(min = 1, max = 9)
             @ValidationRule(value = "size(self) in [1, 3, 5, 7, 9]", message = "list 1, 3, 5, 7 or 9 endpoints")
             @ValidationRule(
@@ -293,7 +321,8 @@ public record RedisNodeSetSpec(
                     message = "an endpoint is listed twice; each node must be a server of its own")
             List<String> endpoints,
 
-            @JsonPropertyDescription("A Secret with the keys username, password and, for TLS, ca.crt.")
+            @JsonPropertyDescription(
+                    "A Secret with the keys username, password and, for TLS, ca.crt. To run a node with TLS, the operator also needs ca.key.")
             @Size(min = 1, max = 253)
             @Nullable
             String credentialsSecret,
@@ -316,25 +345,56 @@ public record RedisNodeSetSpec(
 
             @JsonPropertyDescription(
                     "Whether each node keeps everything through a restart: appendonly yes, appendfsync always, and a"
-                            + " volume. It then votes again at once. Holdfast can check only appendonly.")
+                            + " volume. It then votes again at once. Holdfast can check only appendonly. A set"
+                            + " with storage is durable anyway if the operators run all its nodes.")
             @Nullable
-            Boolean durable) {
+            Boolean durable,
+
+            @JsonPropertyDescription(
+                    "Instead of endpoints: 1, 3, 5, 7 or 9 nodes, each under the clusterName of its cluster. It needs"
+                            + " clusters.")
+            @Size(min = 1, max = 9)
+            @ValidationRule(value = "size(self) in [1, 3, 5, 7, 9]", message = "list 1, 3, 5, 7 or 9 nodes")
+            @ValidationRule(
+                    value = "self.all(name, name.matches('^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$'))",
+                    message =
+                            "a node has its cluster's name: at most 63 lower-case letters, digits and, between them, '-'")
+            @ValidationRule(
+                    value = "size(self) == size(oldSelf) && self.all(name, name in oldSelf)",
+                    message = "the names of nodes never change; make a new node set")
+            @ValidationRule(
+                    value = "self.all(a, self.exists_one(b, self[a].address == self[b].address))",
+                    message = "an address is listed twice; each node must be a server of its own")
+            Map<String, NamedNode> nodes) {
+
+        static final String RUNS_ANY = "(has(self.nodes) && self.nodes.exists(n, self.nodes[n].run))";
 
         /** Only for a new set. A stored one cannot correct its endpoints, and must still accept other changes. */
         private static final String EACH_NEW = "oldSelf.hasValue() || self.all(e, ";
 
         /** A name or an IPv4 address, or an IPv6 address with or without brackets. */
-        private static final String HOST =
-                "[A-Za-z0-9._-]+|\\[[A-Za-z0-9.:%_-]+\\]|[0-9A-Fa-f]*:[0-9A-Fa-f:]*:[0-9A-Fa-f.]+";
+        static final String HOST = "[A-Za-z0-9._-]+|\\[[A-Za-z0-9.:%_-]+\\]|[0-9A-Fa-f]*:[0-9A-Fa-f:]*:[0-9A-Fa-f.]+";
 
         /** From 1 to 65535. */
-        private static final String PORT =
+        static final String PORT =
                 "0*([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5])";
 
         public External {
             endpoints = endpoints == null ? List.of() : List.copyOf(endpoints);
             tls = Tls.normalize(tls);
             clusters = clusters == null ? List.of() : List.copyOf(clusters);
+            // The order of the names gives each node the same place in all clusters.
+            nodes = nodes == null ? Map.of() : Collections.unmodifiableMap(new TreeMap<>(nodes));
+        }
+
+        /** Nodes that somebody else runs. */
+        public External(
+                List<String> endpoints,
+                @Nullable String credentialsSecret,
+                Tls tls,
+                List<String> clusters,
+                @Nullable Boolean durable) {
+            this(endpoints, credentialsSecret, tls, clusters, durable, Map.of());
         }
 
         /** Nodes that one cluster uses, and that may lose their memory. */

@@ -131,6 +131,9 @@ final class CrdGenerator {
         if (schema.getItems() != null && schema.getItems().getSchema() != null) {
             ruleOnce(schema.getItems().getSchema());
         }
+        if (schema.getAdditionalProperties() != null) {
+            ruleOnce(schema.getAdditionalProperties().getSchema());
+        }
     }
 
     private static JSONSchemaProps property(JSONSchemaProps schema, String name) {
@@ -148,7 +151,7 @@ final class CrdGenerator {
             schema.setMaxLength(LONGEST_PORT_NAME);
         }
         if (schema.getAdditionalProperties() != null) {
-            schema.setMaxProperties(50L);
+            schema.setMaxProperties(Objects.requireNonNullElse(schema.getMaxProperties(), 50L));
             limit(schema.getAdditionalProperties().getSchema());
             schema.getXKubernetesValidations()
                     .add(new ValidationRuleBuilder()

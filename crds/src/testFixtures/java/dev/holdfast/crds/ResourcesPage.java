@@ -89,6 +89,9 @@ final class ResourcesPage {
             if (!DESCRIBED.contains(name)) {
                 rows(field, full);
                 items(field).ifPresent(item -> rows(item, full + "[]"));
+                if (field.getAdditionalProperties() != null) {
+                    rows(field.getAdditionalProperties().getSchema(), full + ".<name>");
+                }
             }
         });
     }
@@ -110,7 +113,7 @@ final class ResourcesPage {
                     .collect(Collectors.joining(", "));
         }
         if (field.getAdditionalProperties() != null) {
-            return "map of strings";
+            return "map of " + field.getAdditionalProperties().getSchema().getType() + 's';
         }
         return switch (field.getType()) {
             case "array" ->

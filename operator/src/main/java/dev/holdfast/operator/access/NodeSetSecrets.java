@@ -13,6 +13,7 @@ import dev.holdfast.operator.nodeset.NodeClient;
 import dev.holdfast.operator.nodeset.NodeFiles;
 import dev.holdfast.operator.nodeset.NodeFiles.Tls;
 import dev.holdfast.operator.nodeset.NodeSetNames;
+import dev.holdfast.operator.nodeset.RedisConfiguration;
 import dev.holdfast.redlock.redis.NodeUser;
 import dev.holdfast.redlock.redis.SharedNodes.Outcome;
 import io.fabric8.kubernetes.api.model.Secret;
@@ -42,13 +43,6 @@ final class NodeSetSecrets {
 
     /** The prefix of the users that namespaces have on the cluster's Redis. */
     static final String NAMESPACE = "ns:";
-
-    /**
-     * A sidecar has one connection. When it connects again, a node may not have noticed the end of the old connection.
-     */
-    private static final int CONNECTIONS_OF_A_POD = 2;
-    /** Connections of the operator. */
-    private static final int OTHER_CONNECTIONS = 200;
 
     private static final Logger log = LoggerFactory.getLogger(NodeSetSecrets.class);
 
@@ -177,7 +171,7 @@ final class NodeSetSecrets {
      */
     private boolean configure(RedisNodeSet set, NodeFiles files) {
         byte[] functions = Base64.getDecoder().decode(files.functions());
-        int maxClients = CONNECTIONS_OF_A_POD * set.getSpec().pods() + OTHER_CONNECTIONS;
+        int maxClients = RedisConfiguration.maxClients(set.getSpec());
         List<Outcome<Integer>> outcomes =
                 nodes.shared(set, files.credentials(), it -> it.configure(functions, files.allUsers(), maxClients));
         int failures = 0;

@@ -21,6 +21,7 @@ import java.util.Objects;
 import java.util.SequencedSet;
 import java.util.stream.Collectors;
 import org.bouncycastle.asn1.x500.X500Name;
+import org.bouncycastle.asn1.x509.AuthorityKeyIdentifier;
 import org.bouncycastle.asn1.x509.BasicConstraints;
 import org.bouncycastle.asn1.x509.ExtendedKeyUsage;
 import org.bouncycastle.asn1.x509.Extension;
@@ -28,6 +29,7 @@ import org.bouncycastle.asn1.x509.GeneralName;
 import org.bouncycastle.asn1.x509.GeneralNames;
 import org.bouncycastle.asn1.x509.KeyPurposeId;
 import org.bouncycastle.asn1.x509.KeyUsage;
+import org.bouncycastle.asn1.x509.SubjectKeyIdentifier;
 import org.bouncycastle.cert.X509v3CertificateBuilder;
 import org.bouncycastle.cert.jcajce.JcaX509CertificateConverter;
 import org.bouncycastle.cert.jcajce.JcaX509ExtensionUtils;
@@ -35,7 +37,7 @@ import org.bouncycastle.cert.jcajce.JcaX509v3CertificateBuilder;
 import org.bouncycastle.operator.OperatorCreationException;
 import org.bouncycastle.operator.jcajce.JcaContentSignerBuilder;
 
-/** A CA of the operator. It signs the certificates of one purpose only. */
+/** A CA with its key. A CA of the operator signs the certificates of one purpose only. */
 record CertificateAuthority(X509Certificate certificate, PrivateKey key) {
     static final Duration LIFE = Duration.ofDays(3650);
     /** Certificates are valid from this long before their creation, because clocks of clients may be behind. */
@@ -61,25 +63,43 @@ record CertificateAuthority(X509Certificate certificate, PrivateKey key) {
 
     /** Issues a certificate for a server with these DNS names. */
     ChainAndKey issue(List<String> names, Instant now, Duration life) {
+        return issue(
+                new GeneralNames(names.stream()
+                        .map(name -> new GeneralName(GeneralName.dNSName, name))
+                        .toArray(GeneralName[]::new)),
+                now,
+                life);
+    }
+
+    /** Issues a certificate for a server with these names or IP addresses. */
+    ChainAndKey issue(GeneralNames alternatives, Instant now, Duration life) {
         KeyPair keys = keys();
-        GeneralName[] alternatives = names.stream()
-                .map(name -> new GeneralName(GeneralName.dNSName, name))
-                .toArray(GeneralName[]::new);
         return building(() -> {
             X500Name authority =
                     X500Name.getInstance(certificate.getSubjectX500Principal().getEncoded());
             var builder = builder(authority, LEAF_NAME, keys.getPublic(), now, life);
-            builder.addExtension(
-                    Extension.authorityKeyIdentifier,
-                    false,
-                    new JcaX509ExtensionUtils().createAuthorityKeyIdentifier(certificate.getPublicKey()));
+            builder.addExtension(Extension.authorityKeyIdentifier, false, keyIdentifier());
             builder.addExtension(Extension.basicConstraints, true, new BasicConstraints(false));
             builder.addExtension(Extension.keyUsage, true, new KeyUsage(KeyUsage.digitalSignature));
             builder.addExtension(
                     Extension.extendedKeyUsage, false, new ExtendedKeyUsage(KeyPurposeId.id_kp_serverAuth));
-            builder.addExtension(Extension.subjectAlternativeName, false, new GeneralNames(alternatives));
+            builder.addExtension(Extension.subjectAlternativeName, false, alternatives);
             return new ChainAndKey(Pem.write(signed(builder, key)), Pem.write(keys.getPrivate()));
         });
+    }
+
+    /** Clients find the CA by the identifier that it has, and tools compute that in different ways. */
+    private AuthorityKeyIdentifier keyIdentifier() throws GeneralSecurityException, IOException {
+        byte[] own = certificate.getExtensionValue(Extension.subjectKeyIdentifier.getId());
+        return own == null
+                ? new JcaX509ExtensionUtils().createAuthorityKeyIdentifier(certificate.getPublicKey())
+                : new AuthorityKeyIdentifier(
+                        SubjectKeyIdentifier.getInstance(JcaX509ExtensionUtils.parseExtensionValue(own))
+                                .getKeyIdentifier());
+    }
+
+    private static String signatureOf(PrivateKey key) {
+        return key.getAlgorithm().equals("EC") ? "SHA256withECDSA" : "SHA256withRSA";
     }
 
     private static X509v3CertificateBuilder builder(
@@ -99,7 +119,7 @@ record CertificateAuthority(X509Certificate certificate, PrivateKey key) {
     private static X509Certificate signed(X509v3CertificateBuilder builder, PrivateKey key)
             throws OperatorCreationException, GeneralSecurityException {
         return new JcaX509CertificateConverter()
-                .getCertificate(builder.build(new JcaContentSignerBuilder("SHA256withECDSA").build(key)));
+                .getCertificate(builder.build(new JcaContentSignerBuilder(signatureOf(key)).build(key)));
     }
 
     private static KeyPair keys() {
@@ -130,8 +150,7 @@ record CertificateAuthority(X509Certificate certificate, PrivateKey key) {
             return false;
         }
         byte[] content = {1};
-        Signature signature =
-                Signature.getInstance(key.getAlgorithm().equals("EC") ? "SHA256withECDSA" : "SHA256withRSA");
+        Signature signature = Signature.getInstance(signatureOf(key));
         signature.initSign(key);
         signature.update(content);
         byte[] signed = signature.sign();

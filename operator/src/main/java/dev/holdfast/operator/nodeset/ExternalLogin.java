@@ -42,7 +42,13 @@ final class ExternalLogin {
                 value(USERNAME).strip(), value(PASSWORD).strip(), value(NodeFiles.AUTHORITIES));
     }
 
-    private String value(String key) {
+    /** The name of the Secret; empty if the set names none. */
+    String name() {
+        return name;
+    }
+
+    /** Empty if the Secret does not have the key. */
+    String value(String key) {
         return secret.map(it -> SecretStore.value(it, key)).orElse("");
     }
 

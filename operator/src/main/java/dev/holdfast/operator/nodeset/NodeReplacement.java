@@ -126,7 +126,8 @@ final class NodeReplacement {
                 && Objects.requireNonNullElse(node.getStatus().getReadyReplicas(), 0) > 0;
     }
 
-    private void replace(RedisNodeSet set, StatefulSet node) {
+    /** Evicts the pod of a node if it has an old template. The caller decides whether that is safe. */
+    void replace(RedisNodeSet set, StatefulSet node) {
         Pod pod = pod(node.getMetadata()).get();
         if (pod == null || pod.getMetadata().getDeletionTimestamp() != null) {
             return; // It is gone or being deleted.

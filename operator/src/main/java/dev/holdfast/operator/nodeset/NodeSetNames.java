@@ -1,10 +1,12 @@
 package dev.holdfast.operator.nodeset;
 
 import dev.holdfast.contract.PodContract;
+import dev.holdfast.crds.NamedNode;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.crds.RedisNodeSetSpec.External;
 import dev.holdfast.crds.RedisNodeSetSpec.Tls;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
@@ -98,7 +100,32 @@ public record NodeSetNames(String set, String namespace) {
     /** Whether a set's nodes keep everything through a restart. */
     static boolean isDurable(RedisNodeSet nodeSet) {
         External external = nodeSet.getSpec().external();
-        return external == null ? nodeSet.getSpec().storage() != null : Boolean.TRUE.equals(external.durable());
+        boolean hasStorage = nodeSet.getSpec().storage() != null;
+        if (external == null) {
+            return hasStorage;
+        }
+        boolean runsAll = !external.nodes().isEmpty()
+                && external.nodes().values().stream().allMatch(NamedNode::run);
+        return Boolean.TRUE.equals(external.durable()) || (hasStorage && runsAll);
+    }
+
+    /** The entries of {@code external.nodes}, in the order of their places. */
+    static Map<String, NamedNode> namedNodes(RedisNodeSet nodeSet) {
+        External external = nodeSet.getSpec().external();
+        return external == null ? Map.of() : external.nodes();
+    }
+
+    /** What a status calls the node in this place. */
+    static String title(RedisNodeSet nodeSet, int place) {
+        if (nodeSet.getSpec().external() == null) {
+            return of(nodeSet).node(place);
+        }
+        return namedNodes(nodeSet).keySet().stream().skip(place).findFirst().orElseGet(() -> Integer.toString(place));
+    }
+
+    /** Whether a cluster has a node of the set, but none of its locks. */
+    static boolean isWitness(RedisNodeSet nodeSet, String cluster) {
+        return namedNodes(nodeSet).containsKey(cluster) && !clusters(nodeSet).contains(cluster);
     }
 
     /** The addresses of a set's nodes, in order. */
@@ -109,6 +136,9 @@ public record NodeSetNames(String set, String namespace) {
                 ? IntStream.range(0, nodeSet.getSpec().nodes())
                         .mapToObj(names::address)
                         .toList()
-                : external.endpoints();
+                : Stream.concat(
+                                external.endpoints().stream(),
+                                external.nodes().values().stream().map(NamedNode::address))
+                        .toList();
     }
 }

@@ -91,6 +91,7 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
     private final CrowdedSets crowded = new CrowdedSets();
     private final NodeBootstrap bootstrap;
     private final boolean assignsUsers;
+    private final LocalNodes localNodes;
 
     private final ManagedResources<Service, RedisNodeSet> services = new ManagedResources<>(Service.class);
     private final ManagedResources<StatefulSet, RedisNodeSet> statefulSets = new ManagedResources<>(StatefulSet.class);
@@ -128,6 +129,12 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
         this.spread = new NodeSpread(client, replacement, events, wallClock);
         this.bootstrap = new NodeBootstrap(client, nodes, wallClock, events);
         this.assignsUsers = client.hasApiGroup(SECURITY_CONTEXT_CONSTRAINTS, true);
+        this.localNodes = new LocalNodes(
+                settings.clusterName(),
+                assignsUsers,
+                wallClock,
+                new LocalNodes.Owned(services, statefulSets, budgets, networkPolicies),
+                new LocalNodeRestart(nodes, replacement));
     }
 
     /**
@@ -246,7 +253,8 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
             return UpdateControl.noUpdate();
         }
         Tenants tenants = Objects.requireNonNull(directory).of(set);
-        return show(set.getSpec().external() == null ? keep(set, tenants, context) : watch(set, tenants), tenants);
+        return show(
+                set.getSpec().external() == null ? keep(set, tenants, context) : watch(set, tenants, context), tenants);
     }
 
     /** What the operator logs in with on the nodes of a set. May block for a call to the API server. Thread-safe. */
@@ -264,9 +272,12 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
                 .orElse(NodeClient.Credentials.NONE);
     }
 
-    /** Inspects external nodes, which the operator does not run. */
-    private NodeSetStatus watch(RedisNodeSet set, Tenants tenants) {
-        ExternalLogin login = ExternalLogin.of(set, Objects.requireNonNull(store));
+    /** Inspects external nodes, and runs the one of this cluster, if the set has one. */
+    private NodeSetStatus watch(RedisNodeSet set, Tenants tenants, Context<RedisNodeSet> context) {
+        SecretStore secrets = Objects.requireNonNull(store);
+        ExternalLogin login = ExternalLogin.of(set, secrets);
+        ApplyErrors errors = new ApplyErrors();
+        Optional<LocalNodes.Applied> local = localNodes.apply(set, login, secrets, context, errors);
         NodeClient.Credentials credentials = login.credentials();
         sharedSets.watch(set, credentials);
         Progress admitted = NodeBootstrap.external(set);
@@ -275,17 +286,19 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
         if (NodeSetNames.clusters(set).isEmpty()) {
             watchQuarantine(set, tenants, seen, credentials);
         }
+        Optional<Plan> plan = local.map(it -> localNodes.advance(it, credentials, seen, errors));
         return new NodeSetStatus(
                 set,
                 admitted,
                 seen,
-                Optional.empty(),
+                plan,
                 tenants.usage(),
                 false,
-                "",
+                errors.text(),
                 Optional.empty(),
                 Optional.empty(),
-                login.defect());
+                login.defect(),
+                local.map(it -> LocalNodeCondition.of(it, seen)));
     }
 
     private NodeSetStatus keep(RedisNodeSet set, Tenants tenants, Context<RedisNodeSet> context) {
@@ -328,6 +341,7 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
                 errors.text(),
                 admitted.isOver() ? tenants.fit() : Optional.empty(),
                 placed,
+                Optional.empty(),
                 Optional.empty());
     }
 

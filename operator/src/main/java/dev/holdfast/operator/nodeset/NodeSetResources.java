@@ -82,27 +82,44 @@ final class NodeSetResources {
 
     private final RedisNodeSetSpec spec;
     private final NodeSetNames names;
-    private final NodeFiles files;
+    private final Loaded files;
+
+    /**
+     * What nodes load when they start, besides their users.
+     *
+     * @param fingerprint changes whenever the nodes must start again to load it
+     */
+    record Loaded(String fingerprint, boolean hasFunctions, boolean hasCertificate) {}
 
     /** @param files what nodes load when they start */
     NodeSetResources(RedisNodeSet set, NodeFiles files) {
-        this.spec = set.getSpec();
-        this.names = NodeSetNames.of(set);
+        this(
+                set.getSpec(),
+                NodeSetNames.of(set),
+                new Loaded(
+                        files.fingerprint(),
+                        !files.functions().isEmpty(),
+                        files.tls().isPresent()));
+    }
+
+    NodeSetResources(RedisNodeSetSpec spec, NodeSetNames names, Loaded files) {
+        this.spec = spec;
+        this.names = names;
         this.files = files;
     }
 
     /** One for each node. */
     List<Service> services() {
-        return IntStream.range(0, spec.nodes())
-                .mapToObj(slot -> {
-                    Map<String, String> labels = Labels.ofNode(names.set(), slot);
-                    Service service = new ServiceBuilder(SERVICE)
-                            .withMetadata(metadata(names.node(slot), labels))
-                            .build();
-                    service.getSpec().setSelector(labels);
-                    return service;
-                })
-                .toList();
+        return IntStream.range(0, spec.nodes()).mapToObj(this::service).toList();
+    }
+
+    Service service(int slot) {
+        Map<String, String> labels = Labels.ofNode(names.set(), slot);
+        Service service = new ServiceBuilder(SERVICE)
+                .withMetadata(metadata(names.node(slot), labels))
+                .build();
+        service.getSpec().setSelector(labels);
+        return service;
     }
 
     /**
@@ -149,8 +166,7 @@ final class NodeSetResources {
         return policy;
     }
 
-    private StatefulSet statefulSet(
-            int slot, boolean assignsUsers, Collection<StatefulSet> present, SpreadRule spread) {
+    StatefulSet statefulSet(int slot, boolean assignsUsers, Collection<StatefulSet> present, SpreadRule spread) {
         Map<String, String> labels = Labels.ofNode(names.set(), slot);
         StatefulSet node = new StatefulSetBuilder(NODE)
                 .withMetadata(metadata(names.node(slot), labels))
@@ -258,10 +274,10 @@ final class NodeSetResources {
     private List<VolumeProjection> files() {
         List<VolumeProjection> sources = new ArrayList<>();
         sources.add(
-                files.functions().isEmpty()
+                !files.hasFunctions()
                         ? files(names.nodeFiles(), RedisConfiguration.FILE, NodeFiles.USERS)
                         : files(names.nodeFiles(), RedisConfiguration.FILE, NodeFiles.USERS, NodeFiles.FUNCTIONS));
-        if (files.tls().isPresent()) {
+        if (files.hasCertificate()) {
             sources.add(files(names.certificates(), NodeFiles.AUTHORITIES, NodeFiles.CERTIFICATE, NodeFiles.KEY));
         }
         return sources;

@@ -17,13 +17,14 @@ import java.util.Optional;
  * What a reconciliation has found out about a node set, and the status that follows from it.
  *
  * @param seen the state of each node; empty before they are admitted
- * @param plan the replacement of nodes; absent for external nodes, and before the nodes are admitted
+ * @param plan the replacement of nodes; absent if the operator runs none, and before the nodes are admitted
  * @param usage the locks that use the set, in words; empty if there are none
  * @param isPasswordChanging whether nodes accept an old password beside a new one
  * @param refused the objects that the API server refused; empty if there are none
  * @param isLargeEnough whether no more pods than planned connect to the cluster's Redis; absent for other sets
  * @param spread whether nodes share machines; absent for external nodes, and for a set of one node
  * @param secretDefect why pods cannot mount the Secret of external nodes; absent if they can
+ * @param localNode absent unless this cluster runs one of the set's external nodes
  */
 record NodeSetStatus(
         RedisNodeSet set,
@@ -35,7 +36,8 @@ record NodeSetStatus(
         String refused,
         Optional<Boolean> isLargeEnough,
         Optional<SpreadCondition> spread,
-        Optional<String> secretDefect) {
+        Optional<String> secretDefect,
+        Optional<LocalNodeCondition> localNode) {
 
     /** The status before the nodes are inspected. */
     static NodeSetStatus of(RedisNodeSet set, Progress bootstrap) {
@@ -47,6 +49,7 @@ record NodeSetStatus(
                 "",
                 false,
                 "",
+                Optional.empty(),
                 Optional.empty(),
                 Optional.empty(),
                 Optional.empty());
@@ -63,6 +66,7 @@ record NodeSetStatus(
                 usage,
                 false,
                 errors.text(),
+                Optional.empty(),
                 Optional.empty(),
                 Optional.empty(),
                 Optional.empty());
@@ -121,6 +125,7 @@ record NodeSetStatus(
             conditions.set("UpToDate", false, "ObjectRefused", refused);
         }
         spread.ifPresent(it -> it.addTo(conditions));
+        localNode.ifPresent(it -> it.addTo(conditions));
         agreement.ifPresent(it -> conditions.set("ClustersAgree", it.isAgreed(), it.reason(), it.message()));
         conditions.set(
                 "InUse",

@@ -12,7 +12,7 @@ import java.util.Map;
 import java.util.Objects;
 
 /** Builds the file {@code redis.conf} of a set's nodes from {@code manifests/redis.conf} and the set's spec. */
-final class RedisConfiguration {
+public final class RedisConfiguration {
 
     static final String FILE = "redis.conf";
 
@@ -26,7 +26,20 @@ final class RedisConfiguration {
     /** A new connection takes 40 kB, and the pod's old connection may still exist. */
     private static final int PODS_PER_MEBIBYTE = 10;
 
+    /**
+     * A sidecar has one connection. When it connects again, a node may not have noticed the end of the old connection.
+     */
+    private static final int CONNECTIONS_OF_A_POD = 2;
+
+    /** Connections of the operator. */
+    private static final int OTHER_CONNECTIONS = 200;
+
     private RedisConfiguration() {}
+
+    /** How many connections a node accepts. */
+    public static int maxClients(RedisNodeSetSpec spec) {
+        return CONNECTIONS_OF_A_POD * spec.pods() + OTHER_CONNECTIONS;
+    }
 
     static String text(RedisNodeSetSpec spec) {
         List<String> lines = new ArrayList<>(SharedNodes.SETTINGS);

@@ -67,11 +67,8 @@ public final class RedisNodeClient implements NodeClient, AutoCloseable {
                         .map(address -> new NodeStatus(address, NodeStatus.State.UNREACHABLE, reason, 0))
                         .toList())
                 .orElseGet(() -> NodeSetAdmin.inspect(nodeSet(set, credentials)));
-        NodeSetNames names = NodeSetNames.of(set);
-        boolean isExternal = set.getSpec().external() != null;
         return IntStream.range(0, seen.size())
-                .mapToObj(slot -> node(
-                        isExternal ? Integer.toString(slot) : names.node(slot), addresses.get(slot), seen.get(slot)))
+                .mapToObj(slot -> node(NodeSetNames.title(set, slot), addresses.get(slot), seen.get(slot)))
                 .toList();
     }
 

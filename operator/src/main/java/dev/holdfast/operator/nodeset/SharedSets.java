@@ -96,9 +96,9 @@ public final class SharedSets implements AutoCloseable {
                 .getUid();
     }
 
-    /** Absent unless clusters share the set. */
+    /** Absent unless clusters share the set. Absent in a witness too, which neither reports nor signs. */
     Optional<ClusterAgreement> agreement(RedisNodeSet set) {
-        if (NodeSetNames.clusters(set).isEmpty()) {
+        if (NodeSetNames.clusters(set).isEmpty() || NodeSetNames.isWitness(set, cluster)) {
             return Optional.empty();
         }
         return NodeSetNames.clusters(set).contains(cluster)

@@ -103,7 +103,7 @@ final class Kinds {
 
     private static final Map<String, Kind> BY_PLURAL = Map.ofEntries(
             Map.entry("distributedlocks", new Kind(lock(), _ -> true)),
-            Map.entry("redisnodesets", new Kind(custom(fields().andRest(), 128 * KIB), _ -> true)),
+            Map.entry("redisnodesets", new Kind(custom(fields().andRest(), 256 * KIB), _ -> true)),
             Map.entry("pods", new Kind(pod(), Ownership::namesLocksOrIsNode)),
             Map.entry("secrets", new Kind(SECRET, it -> Ownership.hasOwner(it) || Ownership.isClusterCredentials(it))),
             Map.entry("services", service()),
@@ -141,7 +141,10 @@ final class Kinds {
             case CREDENTIALS ->
                 new Resource(
                         STATUS.with(IDENTITY, "metadata")
-                                .with(fields().with(start(CREDENTIAL), "username", "password", "ca.crt"), "data"),
+                                .with(
+                                        fields().with(start(CREDENTIAL), "username", "password", "ca.crt")
+                                                .with(start(SECRET_VALUE), "second-password", "ca.key"),
+                                        "data"),
                         0,
                         (_, _) -> {});
             case METADATA ->
@@ -282,7 +285,12 @@ final class Kinds {
     }
 
     private static Kind service() {
-        Resource shape = applied(Ownership::fitsOrIsLock, STATUS.with(REST, "spec"), 8 * KIB)
+        // Users choose the annotations of a node that other clusters reach.
+        Fields ofNode = ANNOTATIONS.andRest();
+        Shape annotations = new Fields(
+                Map.of(),
+                (key, service) -> (Ownership.isNamedLikeNode(service) ? ofNode : ANNOTATIONS).of(key, service));
+        Resource shape = applied(Ownership::fitsOrIsLock, STATUS.with(REST, "spec"), annotations, 8 * KIB)
                 .shape();
         return new Kind(
                 new Resource(shape.fields(), shape.room(), (service, cut) -> {
@@ -338,10 +346,16 @@ final class Kinds {
 
     /** A kind that the operator writes with server-side apply. The SDK compares it by the operator's managed fields. */
     private static Kind applied(BiPredicate<JsonNode, JsonNode> owners, Fields content, int room) {
+        return applied(owners, content, ANNOTATIONS, room);
+    }
+
+    private static Kind applied(BiPredicate<JsonNode, JsonNode> owners, Fields content, Shape annotations, int room) {
         Shape managed = items(1, fields().with(WORD, "manager", "operation").andRest())
                 .where((entry, _) -> MANAGERS.contains(entry.path("manager").asText())
                         && entry.path("operation").asText().equals("Apply"));
-        Fields metadata = metadata(items(1, OWNER).where(owners)).with(managed, "managedFields");
+        Fields metadata = metadata(items(1, OWNER).where(owners))
+                .with(annotations, "annotations")
+                .with(managed, "managedFields");
         return new Kind(
                 new Resource(content.with(metadata, "metadata"), room, (resource, cut) -> {
                     if (!cut.isEmpty()) {

@@ -18,6 +18,7 @@ final class Ownership {
     /** How the names of a set's objects end, after the name of the set. */
     private static final Pattern OF_A_SET = Pattern.compile("|-\\d|-credentials|-nodes|-tls");
 
+    private static final Pattern OF_A_NODE = Pattern.compile("-\\d");
     private static final Pattern OF_A_NODE_POD = Pattern.compile("-\\d-0");
 
     private Ownership() {}
@@ -57,6 +58,11 @@ final class Ownership {
     /** The credentials of a namespace have no owner, because the cluster's node set is in another namespace. */
     static boolean isClusterCredentials(JsonNode secret) {
         return name(secret).equals(PodContract.CLUSTER_CREDENTIALS);
+    }
+
+    static boolean isNamedLikeNode(JsonNode resource) {
+        return isNamedAfter(
+                resource.at("/metadata/labels").path(Labels.NODE_SET).asText(), OF_A_NODE, name(resource));
     }
 
     static boolean namesLocksOrIsNode(JsonNode pod) {

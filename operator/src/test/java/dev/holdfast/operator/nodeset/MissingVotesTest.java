@@ -41,6 +41,7 @@ class MissingVotesTest {
                         "",
                         Optional.empty(),
                         Optional.empty(),
+                        Optional.empty(),
                         Optional.empty())
                 .status(clock);
     }

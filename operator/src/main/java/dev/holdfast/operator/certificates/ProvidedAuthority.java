@@ -1,0 +1,132 @@
+package dev.holdfast.operator.certificates;
+
+import dev.holdfast.operator.certificates.ServingCertificate.ChainAndKey;
+import java.security.GeneralSecurityException;
+import java.security.PrivateKey;
+import java.security.cert.X509Certificate;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Set;
+import org.bouncycastle.asn1.x509.Extension;
+import org.bouncycastle.asn1.x509.GeneralName;
+import org.bouncycastle.asn1.x509.GeneralNames;
+import org.bouncycastle.cert.jcajce.JcaX509CertificateHolder;
+import org.bouncycastle.util.IPAddress;
+
+/** A CA that a user has made. The operator issues and renews the certificate of a node with it. It calls no server. */
+public final class ProvidedAuthority {
+
+    private static final Duration LIFE = Duration.ofDays(360);
+    /** A certificate is renewed when a third of its life is left. */
+    private static final Duration RENEWAL = LIFE.dividedBy(3);
+
+    private static final int KEY_CERT_SIGN = 5;
+
+    private final CertificateAuthority authority;
+
+    private ProvidedAuthority(CertificateAuthority authority) {
+        this.authority = authority;
+    }
+
+    /** The CA cannot sign. The message says what to do, and never contains a key. */
+    public static final class UnusableAuthorityException extends Exception {
+        private static final long serialVersionUID = 1;
+
+        UnusableAuthorityException(String message) {
+            super(message);
+        }
+    }
+
+    /**
+     * Reads a CA from PEM.
+     *
+     * @param certificates the text of {@code ca.crt}. It has several while one CA replaces another
+     * @param key the text of {@code ca.key}. It decides which of them signs
+     */
+    public static ProvidedAuthority read(String certificates, String key, Instant now)
+            throws UnusableAuthorityException {
+        List<X509Certificate> all = certificates(certificates);
+        PrivateKey signing = key(key);
+        // A CA that was renewed with its key may be there twice.
+        X509Certificate certificate = all.stream()
+                .filter(it -> isPair(it, signing))
+                .max(Comparator.comparing(it -> it.getNotAfter().toInstant()))
+                .orElseThrow(() -> new UnusableAuthorityException(
+                        "ca.key belongs to no certificate in ca.crt; copy both from the same CA"));
+        boolean[] usage = certificate.getKeyUsage();
+        if (certificate.getBasicConstraints() < 0 || (usage != null && !usage[KEY_CERT_SIGN])) {
+            throw new UnusableAuthorityException("the certificate in ca.crt may not sign others; make a CA, with"
+                    + " openssl req -x509, or with isCA: true in cert-manager");
+        }
+        Instant end = certificate.getNotAfter().toInstant();
+        if (now.isAfter(end)) {
+            throw new UnusableAuthorityException("the CA in ca.crt expired at " + end + "; renew it in all clusters");
+        }
+        return new ProvidedAuthority(new CertificateAuthority(certificate, signing));
+    }
+
+    private static List<X509Certificate> certificates(String text) throws UnusableAuthorityException {
+        try {
+            return Pem.certificates(text);
+        } catch (GeneralSecurityException _) {
+            throw new UnusableAuthorityException(
+                    "ca.crt " + (text.isBlank() ? "is missing" : "is no certificate") + "; put the CA there, as PEM");
+        }
+    }
+
+    private static PrivateKey key(String text) throws UnusableAuthorityException {
+        PrivateKey key;
+        try {
+            key = Pem.key(text);
+        } catch (GeneralSecurityException _) {
+            throw new UnusableAuthorityException("ca.key " + (text.isBlank() ? "is missing" : "cannot be read")
+                    + "; put the CA's private key there, as PEM without a passphrase");
+        }
+        if (!Set.of("RSA", "EC").contains(key.getAlgorithm())) {
+            throw new UnusableAuthorityException(
+                    "ca.key is a key for " + key.getAlgorithm() + "; make a CA with an RSA or an EC key");
+        }
+        return key;
+    }
+
+    private static boolean isPair(X509Certificate certificate, PrivateKey key) {
+        try {
+            return CertificateAuthority.isPair(certificate, key);
+        } catch (GeneralSecurityException _) {
+            return false; // The keys have different sizes or curves.
+        }
+    }
+
+    /** The certificate that signs, as PEM. */
+    public String certificate() {
+        return Pem.write(authority.certificate());
+    }
+
+    /**
+     * The stored certificate of a server if it is still good, otherwise a new one.
+     *
+     * @param host a DNS name or an IP address
+     */
+    public ChainAndKey current(ChainAndKey stored, String host, Instant now) {
+        GeneralNames names = new GeneralNames(
+                new GeneralName(IPAddress.isValid(host) ? GeneralName.iPAddress : GeneralName.dNSName, host));
+        return isGood(stored, names, now) ? stored : authority.issue(names, now, LIFE);
+    }
+
+    private boolean isGood(ChainAndKey stored, GeneralNames names, Instant now) {
+        try {
+            X509Certificate leaf = Pem.certificates(stored.chain()).getFirst();
+            leaf.verify(authority.certificate().getPublicKey());
+            return leaf.getIssuerX500Principal().equals(authority.certificate().getSubjectX500Principal())
+                    && isPair(leaf, Pem.key(stored.key()))
+                    && names.equals(GeneralNames.fromExtensions(
+                            new JcaX509CertificateHolder(leaf).getExtensions(), Extension.subjectAlternativeName))
+                    && !now.isBefore(leaf.getNotBefore().toInstant())
+                    && now.plus(RENEWAL).isBefore(leaf.getNotAfter().toInstant());
+        } catch (GeneralSecurityException _) {
+            return false; // There is none yet, or another CA has signed it.
+        }
+    }
+}

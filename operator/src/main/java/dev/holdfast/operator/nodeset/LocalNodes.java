@@ -1,0 +1,101 @@
+package dev.holdfast.operator.nodeset;
+
+import dev.holdfast.crds.RedisNodeSet;
+import dev.holdfast.crds.RedisNodeSetStatus.Node;
+import dev.holdfast.operator.api.ApplyErrors;
+import dev.holdfast.operator.api.ManagedResources;
+import dev.holdfast.operator.api.SecretStore;
+import dev.holdfast.operator.nodeset.LocalNodeFiles.UnusableCredentialsException;
+import dev.holdfast.operator.nodeset.NodeReplacement.Plan;
+import io.fabric8.kubernetes.api.model.HasMetadata;
+import io.fabric8.kubernetes.api.model.Pod;
+import io.fabric8.kubernetes.api.model.Service;
+import io.fabric8.kubernetes.api.model.apps.StatefulSet;
+import io.fabric8.kubernetes.api.model.networking.v1.NetworkPolicy;
+import io.fabric8.kubernetes.api.model.policy.v1.PodDisruptionBudget;
+import io.javaoperatorsdk.operator.api.reconciler.Context;
+import java.time.Clock;
+import java.util.List;
+import java.util.Optional;
+
+/** Runs this cluster's node of each set that clusters share. Thread-safe. */
+final class LocalNodes {
+
+    private final String cluster;
+    private final boolean assignsUsers;
+    private final Clock wallClock;
+    private final Owned owned;
+    private final LocalNodeRestart restart;
+
+    /** The objects of all node sets. */
+    record Owned(
+            ManagedResources<Service, RedisNodeSet> services,
+            ManagedResources<StatefulSet, RedisNodeSet> statefulSets,
+            ManagedResources<PodDisruptionBudget, RedisNodeSet> budgets,
+            ManagedResources<NetworkPolicy, RedisNodeSet> networkPolicies) {}
+
+    /**
+     * A node after its objects were applied, and before the nodes are inspected. Otherwise a pod that is replaced in
+     * between would seem to vote.
+     *
+     * @param defect of the credentials; the node's files and its template then stay as they are
+     */
+    record Applied(LocalNode node, Optional<String> defect, Optional<StatefulSet> statefulSet, Optional<Pod> pod) {}
+
+    /**
+     * @param cluster the name of this cluster; empty if it has none
+     * @param assignsUsers see {@link NodeSetResources#statefulSets}
+     */
+    LocalNodes(String cluster, boolean assignsUsers, Clock wallClock, Owned owned, LocalNodeRestart restart) {
+        this.cluster = cluster;
+        this.assignsUsers = assignsUsers;
+        this.wallClock = wallClock;
+        this.owned = owned;
+        this.restart = restart;
+    }
+
+    /** Creates and updates the objects of this cluster's node. Empty if it runs none of the set. */
+    Optional<Applied> apply(
+            RedisNodeSet set,
+            ExternalLogin login,
+            SecretStore store,
+            Context<RedisNodeSet> context,
+            ApplyErrors errors) {
+        return LocalNode.of(set, cluster).map(node -> {
+            errors.collect("Service", () -> owned.services.apply(set, List.of(node.service()), context));
+            errors.collect(
+                    "NetworkPolicy", () -> owned.networkPolicies.apply(set, List.of(node.networkPolicy()), context));
+            errors.collect("PodDisruptionBudget", () -> owned.budgets.apply(set, List.of(node.budget()), context));
+            Optional<String> defect = Optional.empty();
+            try {
+                LocalNodeFiles files = LocalNodeFiles.of(node, login, wallClock.instant());
+                errors.attempt("Secret", () -> files.write(store, wallClock.instant()))
+                        .ifPresent(fingerprint -> errors.collect("StatefulSet", () -> run(node, fingerprint, context)));
+            } catch (UnusableCredentialsException e) {
+                defect = Optional.of(String.valueOf(e.getMessage()));
+            }
+            return new Applied(
+                    node,
+                    defect,
+                    find(context, StatefulSet.class, node.objectName()),
+                    find(context, Pod.class, NodeSetNames.pod(node.objectName())));
+        });
+    }
+
+    private void run(LocalNode node, String fingerprint, Context<RedisNodeSet> context) {
+        List<StatefulSet> present =
+                find(context, StatefulSet.class, node.objectName()).stream().toList();
+        owned.statefulSets.apply(node.set(), List.of(node.statefulSet(fingerprint, assignsUsers, present)), context);
+    }
+
+    private static <R extends HasMetadata> Optional<R> find(Context<RedisNodeSet> context, Class<R> kind, String name) {
+        return context.getSecondaryResourcesAsStream(kind)
+                .filter(found -> found.getMetadata().getName().equals(name))
+                .findAny();
+    }
+
+    /** Shows the node's vote on its pod, and replaces a pod with an old template if that is safe now. */
+    Plan advance(Applied applied, NodeClient.Credentials credentials, List<Node> seen, ApplyErrors errors) {
+        return restart.advance(applied, credentials, seen, errors);
+    }
+}
