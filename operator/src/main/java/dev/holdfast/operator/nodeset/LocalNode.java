@@ -13,6 +13,7 @@ import io.fabric8.kubernetes.api.model.apps.StatefulSet;
 import io.fabric8.kubernetes.api.model.networking.v1.NetworkPolicy;
 import io.fabric8.kubernetes.api.model.policy.v1.PodDisruptionBudget;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -67,7 +68,8 @@ record LocalNode(RedisNodeSet set, String name, int place, NamedNode entry) {
     /** It leads to the pod before that is Ready, because the node votes only after all clusters have reached it. */
     Service service() {
         Service service = resources("").service(place);
-        service.getMetadata().setAnnotations(entry.serviceAnnotations());
+        // The SDK changes this map when it compares the Service.
+        service.getMetadata().setAnnotations(new HashMap<>(entry.serviceAnnotations()));
         service.getSpec().setClusterIP(null);
         service.getSpec().setType(entry.serviceType().name());
         ServicePort port = service.getSpec().getPorts().getFirst();
