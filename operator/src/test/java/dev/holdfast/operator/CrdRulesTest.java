@@ -13,6 +13,7 @@ import dev.holdfast.crds.DistributedLockSpec.ReadinessGate;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.crds.RedisNodeSetSpec;
 import dev.holdfast.operator.api.StatusPatch;
+import dev.holdfast.operator.nodeset.NodeSetNames;
 import io.fabric8.kubernetes.api.model.GenericKubernetesResource;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import io.fabric8.kubernetes.client.KubernetesClientException;
@@ -294,6 +295,98 @@ class CrdRulesTest {
 
         assertThatThrownBy(() -> apply(client, "RedisNodeSet", "external", "external: {endpoints: [a:1, b:1, d:1]}"))
                 .hasMessageContaining("endpoints never changes");
+    }
+
+    /** @param spec with {@code $} for the fields that each shared set has */
+    private static void applyShared(KubernetesClient client, String name, String spec) {
+        apply(client, "RedisNodeSet", name, spec.replace("$", "clusters: [fra], credentialsSecret: login"));
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', quoteCharacter = '`', textBlock = """
+                    external: {$} | write either endpoints or nodes
+                    external: {$, endpoints: [a:1], nodes: {fra: {address: a:1}}} | write either endpoints or nodes
+                    external: {nodes: {fra: {address: a:1}}} | nodes needs clusters
+                    external: {$, nodes: {}} | list 1, 3, 5, 7 or 9 nodes
+                    external: {$, nodes: {fra: {address: a:1}, dub: {address: b:1}}} | list 1, 3, 5, 7 or 9 nodes
+                    external: {$, nodes: {Fra: {address: a:1}}} | a node has its cluster's name
+                    external: {$, nodes: {a: {address: a:1}, b: {address: b:1}, c: {address: a:1}}} | an address is listed twice
+                    external: {$, nodes: {fra: {run: true}}} | address: Required value
+                    external: {$, nodes: {fra: {address: "rediss://a:1"}}} | set external.tls to Enabled
+                    external: {$, nodes: {fra: {address: "user:password@a:1"}}} | user and password belong in the Secret
+                    external: {$, nodes: {fra: {address: a}}} | write one address as host:port
+                    external: {$, nodes: {fra: {address: "a:65536"}}} | write one address as host:port
+                    external: {$, nodes: {fra: {address: "a:1, b:1"}}} | write one address as host:port
+                    external: {$, nodes: {fra: {address: a:1, run: true, serviceType: ClusterIP}}} | supported values
+                    external: {$, nodes: {fra: {address: a:1, serviceType: NodePort}}} | add run: true
+                    external: {$, nodes: {fra: {address: a:1, serviceAnnotations: {a: b}}}} | add run: true
+                    external: {clusters: [fra], nodes: {fra: {address: a:1, run: true}}} | needs credentialsSecret
+                    external: {$, durable: true, nodes: {fra: {address: a:1, run: true}}} | add storage, or remove external.durable
+                    {storage: {size: 1Gi}, external: {$, nodes: {fra: {address: a:1}}}} | remove storage
+                    {storage: {size: 1Gi}, external: {$, durable: false, nodes: {fra: {address: a:1, run: true}}}} | are durable; remove external.durable
+                    {maxLeaseDuration: 14s, external: {$, endpoints: [a:1]}} | maxLeaseDuration must be at least 15s
+                    external: {endpoints: [a:1], clusters: []} | should have at least 1 items
+                    external: {endpoints: [a:1], clusters: [eu.fra]} | a cluster's name has at most 63
+                    external: {endpoints: [a:1], clusters: [fra, fra]} | a cluster is listed twice
+                    """)
+    void theRefusalOfABadSharedSetSaysWhatToChange(String spec, String message, KubernetesClient client) {
+        assertThatThrownBy(() -> applyShared(client, "bad", spec)).hasMessageContaining(message);
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+                    nodes: {fra: {address: a:1}} | nodes: {dub: {address: a:1}} | the names of nodes never change
+                    nodes: {fra: {address: a:1}} | nodes: {fra: {address: a:1}, g: {address: b:1}, h: {address: c:1}} | the names of nodes never change
+                    nodes: {fra: {address: a:1}} | nodes: {fra: {address: b:1}} | an address never changes
+                    nodes: {fra: {address: a:1}} | nodes: {fra: {address: a:1, run: true}} | run never changes
+                    nodes: {fra: {address: a:1, run: true}} | nodes: {fra: {address: a:1}} | run never changes
+                    nodes: {fra: {address: a:1, run: true}} | tls: Enabled, nodes: {fra: {address: a:1, run: true}} | tls never changes
+                    endpoints: [a:1] | nodes: {fra: {address: a:1}} | cannot replace each other
+                    endpoints: [a:1] | endpoints: [a:1], durable: true | durable never changes
+                    endpoints: [a:1], durable: true | endpoints: [a:1] | durable never changes
+                    """)
+    void whatClustersMustAgreeOnNeverChanges(String before, String after, String message, KubernetesClient client) {
+        String name = "shared-" + System.nanoTime();
+        applyShared(client, name, "external: {$, " + before + '}');
+
+        assertThatThrownBy(() -> applyShared(client, name, "external: {$, " + after + '}'))
+                .hasMessageContaining(message);
+    }
+
+    @Test
+    void aSetOfOneClusterIsNeverSharedAndAcceptsOtherChanges(KubernetesClient client) {
+        apply(client, "RedisNodeSet", "alone", "{maxLeaseDuration: 20s, external: {endpoints: [a:1]}}");
+
+        apply(
+                client,
+                "RedisNodeSet",
+                "alone",
+                "{maxLeaseDuration: 20s, external: {endpoints: [a:1], tls: Enabled, durable: false}}");
+
+        assertThatThrownBy(
+                        () -> applyShared(client, "alone", "{maxLeaseDuration: 20s, external: {$, endpoints: [a:1]}}"))
+                .hasMessageContaining("clusters cannot be added or removed");
+    }
+
+    @Test
+    void nodesHaveTheOrderOfTheirNamesAndTheirServicesMayChange(KubernetesClient client) {
+        String spec = """
+                {maxLeaseDuration: 15s, storage: {size: 1Gi}, external: {clusters: [%s], credentialsSecret: login, nodes: {
+                  fra: {address: "[fd00::1]:6379", run: true%s}, dub: {address: "10.0.0.1:1", run: true}, ams: {address: a:1}}}}\
+                """;
+        apply(client, "RedisNodeSet", "named", spec.formatted("fra, dub", ""));
+
+        apply(
+                client,
+                "RedisNodeSet",
+                "named",
+                spec.formatted("fra", ", serviceType: NodePort, serviceAnnotations: {a: b}"));
+
+        RedisNodeSet set = client.resources(RedisNodeSet.class)
+                .inNamespace("default")
+                .withName("named")
+                .get();
+        assertThat(NodeSetNames.addresses(set)).containsExactly("a:1", "10.0.0.1:1", "[fd00::1]:6379");
     }
 
     /** Otherwise one such node set would stop the operator, because it could not read the list of all sets. */
