@@ -2,17 +2,16 @@ package dev.holdfast.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.holdfast.e2e.Leaders.Leader;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.FutureTask;
 import java.util.stream.Stream;
 import org.awaitility.core.ConditionFactory;
 import org.junit.jupiter.api.AfterAll;
@@ -40,6 +39,8 @@ import org.junit.jupiter.api.io.TempDir;
 @TestMethodOrder(OrderAnnotation.class)
 class TwoClustersE2eTest {
 
+    private static final List<String> NAMES = List.of("fra", "dub", "ams");
+    private static final int FIRST_MACHINE = 11;
     private static final String LOCK = "payments";
     private static final String POD = "payments-0";
 
@@ -48,11 +49,11 @@ class TwoClustersE2eTest {
 
     private static final Duration HAND_OVER = Duration.ofSeconds(3);
 
-    private final List<Region> regions = new ArrayList<>();
     private final Measurements gaps = new Measurements();
-    private final Region fra = start("fra", 11);
-    private final Region dub = start("dub", 12);
-    private final Region ams = start("ams", 13);
+    private final List<Region> regions = inParallel(List.of(0, 1, 2), i -> new Region(NAMES.get(i), FIRST_MACHINE + i));
+    private final Region fra = regions.get(0);
+    private final Region dub = regions.get(1);
+    private final Region ams = regions.get(2);
 
     /** The clusters are gone when a person reads the report. */
     @RegisterExtension
@@ -61,13 +62,15 @@ class TwoClustersE2eTest {
         throw failure;
     };
 
-    private Region start(String name, int machine) {
-        try {
-            regions.add(new Region(name, machine));
-            return regions.getLast();
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
-        }
+    private interface Step<T> {
+        Region with(T input) throws IOException;
+    }
+
+    private static <T> List<Region> inParallel(List<T> inputs, Step<T> step) {
+        List<FutureTask<Region>> tasks =
+                inputs.stream().map(it -> new FutureTask<>(() -> step.with(it))).toList();
+        tasks.forEach(Thread::startVirtualThread);
+        return tasks.stream().map(task -> assertDoesNotThrow(() -> task.get())).toList();
     }
 
     private static void print(Region region) {
@@ -92,19 +95,11 @@ class TwoClustersE2eTest {
                                         + key + " -out " + authority)
                                 .split(" "))
                 .orThrow();
-        List<CompletableFuture<Void>> installing = regions.stream()
-                .map(region ->
-                        CompletableFuture.runAsync(() -> install(region, key, authority), Thread::startVirtualThread))
-                .toList();
-        installing.forEach(CompletableFuture::join);
+        inParallel(regions, region -> install(region, key, authority));
     }
 
-    private void install(Region region, String key, String authority) {
-        try {
-            region.install();
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
-        }
+    private Region install(Region region, String key, String authority) throws IOException {
+        region.install();
         region.kubectl()
                 .run(
                         "create",
@@ -117,6 +112,7 @@ class TwoClustersE2eTest {
                         "--from-file=" + authority)
                 .orThrow();
         Example.named("two-clusters").applyTo(region.kube, this::withOurAddresses);
+        return region;
     }
 
     /** These clusters have no load balancers. */
