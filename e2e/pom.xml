@@ -159,6 +159,8 @@
           <excludes>
             <exclude>${e2e.excluded}</exclude>
           </excludes>
+          <!-- The classes share a cluster, so they run in the same order on every computer. -->
+          <runOrder>alphabetical</runOrder>
           <reportsDirectory>${e2e.reports}</reportsDirectory>
           <systemPropertyVariables>
             <holdfast.root>${project.basedir}/..</holdfast.root>

@@ -14,6 +14,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -91,6 +92,7 @@ class AlertRulesTest {
     /** Removes one part of a rule after another. At least one case must fail each time. */
     @ParameterizedTest
     @MethodSource("alerts")
+    @Tag("nightly") // It tests the cases, and each build runs them.
     void eachPartOfTheRuleHasAnEffect(Alert alert) throws Exception {
         var lesser = new ArrayList<ObjectNode>();
         lesser.add(with(alert, NEVER));

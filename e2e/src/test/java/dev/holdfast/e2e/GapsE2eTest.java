@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestInstance.Lifecycle;
@@ -12,6 +13,7 @@ import org.junit.jupiter.api.TestInstance.Lifecycle;
 /** Three events of the campaign, once each. Busy cores keep these bounds, and a lease that runs out does not. */
 @OnCluster
 @TestInstance(Lifecycle.PER_CLASS)
+@Tag("nightly") // Its bounds need spare CPU time.
 class GapsE2eTest {
 
     private static final double HALF_A_LEASE = Workers.LEASE.toSeconds() / 2.0;

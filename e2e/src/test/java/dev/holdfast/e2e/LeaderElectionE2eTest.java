@@ -31,6 +31,7 @@ import org.junit.jupiter.api.TestMethodOrder;
  * order.
  */
 @OnCluster
+@Order(Order.DEFAULT + 1)
 @TestInstance(Lifecycle.PER_CLASS)
 @TestMethodOrder(OrderAnnotation.class)
 class LeaderElectionE2eTest {
@@ -349,6 +350,7 @@ class LeaderElectionE2eTest {
 
     @Test
     @Order(10)
+    @Tag("nightly") // SharedOutagesTest has this outage in each build.
     void locksWorkWithoutTheOperator() throws InterruptedException {
         new Operator(operator).scale(0);
         Observation before = payments.holder();

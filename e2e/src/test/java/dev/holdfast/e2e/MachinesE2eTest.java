@@ -15,6 +15,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer.OrderAnnotation;
 import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestInstance.Lifecycle;
@@ -30,6 +31,7 @@ import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
         named = MachinesE2eTest.COMMAND,
         matches = ".+",
         disabledReason = "needs three machines; run e2e/gate as root")
+@Order(Order.DEFAULT + 2)
 @TestInstance(Lifecycle.PER_CLASS)
 @TestMethodOrder(OrderAnnotation.class)
 class MachinesE2eTest {
@@ -126,6 +128,7 @@ class MachinesE2eTest {
 
     @Test
     @Order(4)
+    @Tag("nightly") // LeaderElectionE2eTest loses one node in each build.
     void holderWorksOnWhileAnotherMachineIsCutOff() {
         Leader holder = workers.holder();
         String own = machineOf(workers.pod(holder));
@@ -147,6 +150,7 @@ class MachinesE2eTest {
 
     @Test
     @Order(5)
+    @Tag("nightly") // LeaderElectionE2eTest deletes the holder's pod in each build.
     void drainOfTheHoldersMachineHandsTheLockOver() {
         Leader before = holderOnABreakableMachine();
         String machine = machineOf(workers.pod(before));
@@ -170,6 +174,7 @@ class MachinesE2eTest {
     /** The drain has left two nodes on one machine, and the drained one takes pods again since that test ended. */
     @Test
     @Order(6)
+    @Tag("nightly") // NodeSpreadTest runs in each build.
     void redisNodesSpreadAgainAfterTheDrain() {
         Leader holder = workers.holder();
         Instant began = Instant.now();

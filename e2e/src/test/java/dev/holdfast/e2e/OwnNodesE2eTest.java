@@ -6,10 +6,12 @@ import static org.awaitility.Awaitility.await;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.fabric8.kubernetes.api.model.NamespaceBuilder;
 import java.time.Duration;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Runs an unchanged example in a namespace that asks for its own Redis nodes. */
 @OnCluster
+@Tag("nightly") // OwnNodesTest runs in each build.
 class OwnNodesE2eTest {
 
     private static final Duration PATIENCE = Duration.ofMinutes(3);

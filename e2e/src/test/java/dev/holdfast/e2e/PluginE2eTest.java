@@ -11,6 +11,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer.OrderAnnotation;
 import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestInstance.Lifecycle;
@@ -192,6 +193,7 @@ class PluginE2eTest {
 
     @Test
     @Order(5)
+    @Tag("nightly") // UpgradesE2eTest pauses a lock with the plugin in each build.
     void nobodyWorksDuringAPause() {
         long token = workers.holder().token();
 

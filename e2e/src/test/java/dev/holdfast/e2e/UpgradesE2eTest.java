@@ -35,6 +35,7 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @OnCluster
 @EnabledIf(value = "hasHelm", disabledReason = "needs helm on the PATH")
+@Order(Order.DEFAULT + 3)
 @TestInstance(Lifecycle.PER_CLASS)
 @TestMethodOrder(OrderAnnotation.class)
 class UpgradesE2eTest {
@@ -193,6 +194,7 @@ class UpgradesE2eTest {
 
     @Test
     @Order(4)
+    @Tag("nightly") // LeaderElectionE2eTest restarts a node in each build.
     void redisNodesRestartOneByOne() {
         assertHoldersStay("each Redis node restarts, and an external one is replaced", () -> {
             external.lead(0, 3);
@@ -221,6 +223,7 @@ class UpgradesE2eTest {
 
     @Test
     @Order(6)
+    @Tag("nightly") // After the rollback, it shows holders with the newer sidecar in each build.
     void olderOperatorShowsTheHoldersOfBothVersions() {
         assertWorkGoesOn("hand-overs in both directions", () -> {
             handOverTo(older);
@@ -230,6 +233,7 @@ class UpgradesE2eTest {
 
     @Test
     @Order(7)
+    @Tag("nightly") // The first upgrade runs in each build.
     void secondUpgradeKeepsTheHolders() {
         assertHoldersStay("helm upgrade again", this::upgrade);
     }
@@ -237,6 +241,7 @@ class UpgradesE2eTest {
     /** If the operator took the empty nodes for new ones, they would vote while their old leases are still valid. */
     @Test
     @Order(8)
+    @Tag("nightly") // It needs the second upgrade. LeaderElectionE2eTest loses a majority in each build.
     void nodesThatAllLoseTheirMemoryWaitForTheOldLeases() {
         Instant began = Instant.now();
 
