@@ -54,6 +54,8 @@
     <test.jvm.flags/>
     <!-- The profiles thorough and nightly run these groups too. -->
     <test.excluded>thorough | nightly</test.excluded>
+    <!-- The profile nightly runs all schedules, seeds and rows of which other builds run a sample. -->
+    <test.nightly>false</test.nightly>
     <!-- One test can run with -am, although the other modules do not have it. -->
     <surefire.failIfNoSpecifiedTests>false</surefire.failIfNoSpecifiedTests>
     <!-- Tests that hang fail before a CI gives up. The last line of the log is then the name of their class. -->
@@ -502,7 +504,7 @@
         <artifactId>maven-surefire-plugin</artifactId>
         <version>3.5.6</version>
         <configuration>
-          <argLine>--enable-native-access=ALL-UNNAMED -XX:+UseSerialGC -Dtest.process=${surefire.forkNumber} ${test.jvm.flags}</argLine>
+          <argLine>--enable-native-access=ALL-UNNAMED -XX:+UseSerialGC -Dtest.process=${surefire.forkNumber} -Dtest.nightly=${test.nightly} ${test.jvm.flags}</argLine>
           <environmentVariables>
             <HOLDFAST_LOG_FORMAT>text</HOLDFAST_LOG_FORMAT>
           </environmentVariables>
@@ -550,6 +552,7 @@
       <id>nightly</id>
       <properties>
         <test.excluded/>
+        <test.nightly>true</test.nightly>
       </properties>
     </profile>
     <!-- Images of sidecar and operator as tars in their target folders, without Docker and without a push. -->

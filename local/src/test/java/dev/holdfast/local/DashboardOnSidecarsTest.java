@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs the chart's dashboard and alerts on a real Prometheus that scrapes real sidecars. */
-@Tag("thorough")
+@Tag("nightly") // DashboardTest and AlertRulesTest run in each build.
 @Timeout(180)
 class DashboardOnSidecarsTest {
     private static final Path FILES = Path.of("..", "helm", "holdfast", "files");

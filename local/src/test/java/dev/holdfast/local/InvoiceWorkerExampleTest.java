@@ -65,6 +65,7 @@ class InvoiceWorkerExampleTest {
     }
 
     @Test
+    @Tag("nightly") // Each build has the stalled worker, and these faults in WorkerExamplesTest.
     void paysEachInvoiceOnceDespiteFaults() throws Exception {
         var producer = example.startProducer();
         for (var pod : example.pods()) {

@@ -9,11 +9,13 @@ import io.fabric8.kubernetes.client.http.HttpResponse;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** The operator fills more than a dozen caches for each namespace of {@code watchNamespaces}, all at once. */
 @ExtendWith(RealApiServer.class)
+@Tag("nightly") // It is about load.
 class ManyRequestsTest {
 
     /** The API server allows a hundred requests at once on a connection of HTTP/2. */

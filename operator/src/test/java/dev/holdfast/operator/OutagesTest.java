@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.crds.DistributedLock;
+import dev.holdfast.redlock.Extent;
 import dev.holdfast.redlock.redis.CutProxy;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
 import io.fabric8.kubernetes.api.model.HasMetadata;
@@ -24,7 +25,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.provider.MethodSource;
 
 /** After an outage of the operator or the API server, the operator handles everything that has changed. */
 @Tag("thorough")
@@ -37,8 +38,12 @@ class OutagesTest {
     private static final List<Class<? extends HasMetadata>> OF_A_LOCK =
             List.of(Secret.class, Service.class, EndpointSlice.class, RoleBinding.class);
 
+    static List<String> connections() {
+        return Extent.of(List.of("silent"), List.of("closed", "silent"));
+    }
+
     @ParameterizedTest
-    @ValueSource(strings = {"closed", "silent"})
+    @MethodSource("connections")
     void afterAnApiServerOutageTheOperatorCatchesUpWithoutARestart(String connections, ApiServer server)
             throws Exception {
         // Given

@@ -140,6 +140,7 @@ class ReplicasTest {
 
     /** Its pod has the same name, but the old lease must not make it the leader. */
     @Test
+    @Tag("nightly") // Each build has the take-over from a killed replica.
     void aRestartedReplicaIsAnotherCandidate() throws Exception {
         String before = identity(server.client());
         two.close();
@@ -156,6 +157,7 @@ class ReplicasTest {
 
     /** Fabric8's elector cannot read such a lease, and ends for good. */
     @Test
+    @Tag("nightly") // Each build has the take-over from a killed replica.
     void theOtherTakesOverAfterADamagedLease() {
         var lease = server.client().leases().inNamespace(Chart.NAMESPACE).withName("holdfast-operator");
         one.kill();

@@ -19,6 +19,9 @@ import org.junit.jupiter.api.Test;
 class MutationTest {
 
     private static final int MOST_SCHEDULES = Integer.getInteger("mutation.schedules", 300);
+    /** The harm of a broken rule is only printed, and its search takes ten times as long as the search for the violation. */
+    private static final int MOST_FOR_HARM = Integer.getInteger("mutation.schedules", Extent.of(10, 300));
+
     private static final int THREADS = 2;
 
     /** The schedule that revealed a broken rule. */
@@ -84,7 +87,7 @@ class MutationTest {
     /** What the broken rule does to applications, apart from violations on nodes and of validities. */
     private static String harm(Mutant mutant) {
         int schedules = 0;
-        for (long seed = 1; schedules < MOST_SCHEDULES; seed++) {
+        for (long seed = 1; schedules < MOST_FOR_HARM; seed++) {
             Settings settings = mutant.settings(seed);
             if (mutant.needs(settings)) {
                 schedules++;

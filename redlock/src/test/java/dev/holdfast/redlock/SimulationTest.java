@@ -23,7 +23,10 @@ class SimulationTest {
     @Test
     void invariantsHoldInEverySchedule() throws InterruptedException, ExecutionException {
         Campaign campaign = Campaign.run(
-                Settings::of, Long.getLong("simulation.first", 1), Long.getLong("simulation.schedules", 4000), THREADS);
+                Settings::of,
+                Long.getLong("simulation.first", 1),
+                Long.getLong("simulation.schedules", Extent.of(800, 4000)),
+                THREADS);
         System.out.println(campaign.summary());
         assertThat(campaign.failures()).as("%s", campaign.summary()).isEmpty();
     }
@@ -34,7 +37,7 @@ class SimulationTest {
         Campaign campaign = Campaign.run(
                 Settings::external,
                 Long.getLong("simulation.first", 1),
-                Long.getLong("simulation.schedules", 700),
+                Long.getLong("simulation.schedules", Extent.of(150, 700)),
                 THREADS);
         System.out.println(campaign.summary());
         assertThat(campaign.failures()).as("%s", campaign.summary()).isEmpty();

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.redlock.Extent;
 import dev.holdfast.redlock.redis.RedisCluster;
 import dev.holdfast.sidecar.faults.SidecarProcess;
 import java.net.URI;
@@ -27,7 +28,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.provider.MethodSource;
 
 /** Breaks the sidecar while its application works. The work must end before the next holder starts. */
 @Tag("thorough")
@@ -68,8 +69,13 @@ class FaultsTest {
         cluster.close();
     }
 
+    /** A frozen sidecar leaves the client with its own clock, and a terminated one tells it. */
+    static List<String> signals() {
+        return Extent.of(List.of("STOP", "TERM"), List.of("STOP", "KILL", "TERM"));
+    }
+
     @ParameterizedTest
-    @ValueSource(strings = {"STOP", "KILL", "TERM"})
+    @MethodSource("signals")
     void workOnAKeyEndsBeforeTheNextHolderStarts(String signal) throws Exception {
         CountDownLatch working = new CountDownLatch(1);
         Future<Long> ended = threads.submit(() -> {
@@ -98,7 +104,7 @@ class FaultsTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"STOP", "KILL", "TERM"})
+    @MethodSource("signals")
     void workOfTheLeaderEndsBeforeTheNextLeaderStarts(String signal) throws Exception {
         BlockingQueue<Term> terms = new LinkedBlockingQueue<>();
         for (Holdfast pod : List.of(one, other)) {
@@ -128,6 +134,8 @@ class FaultsTest {
 
     @Test
     void waitingForTheKeyDoesNotShortenItsLease() throws Exception {
+        a.kill();
+        b.kill();
         // A lease of two seconds could expire on a busy machine.
         Duration length = Duration.ofSeconds(6);
         CountDownLatch working = new CountDownLatch(1);
@@ -150,6 +158,7 @@ class FaultsTest {
     /** If the client gave up during the delay, its next call would begin the delay again. */
     @Test
     void waitsForLockDelayEvenIfItsOwnWaitIsShorter(@TempDir Path config) throws Exception {
+        b.kill();
         Path locks = Files.createDirectory(config.resolve("locks"));
         Files.writeString(
                 locks.resolve("orders.json"),

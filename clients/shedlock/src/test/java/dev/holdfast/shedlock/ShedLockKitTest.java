@@ -68,6 +68,7 @@ class ShedLockKitTest {
      * provider.
      */
     @Nested
+    @Tag("nightly") // Most of its tests are those of Provider.
     class StorageBased extends AbstractStorageBasedLockProviderIntegrationTest {
 
         @Override

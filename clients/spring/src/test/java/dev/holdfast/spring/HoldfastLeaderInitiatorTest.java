@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.tuple;
 
 import dev.holdfast.client.InMemoryLocks;
+import dev.holdfast.redlock.Extent;
 import dev.holdfast.redlock.redis.RedisCluster;
 import dev.holdfast.sidecar.faults.SidecarProcess;
 import java.io.BufferedReader;
@@ -26,7 +27,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.Arguments;
+import org.junit.jupiter.params.provider.MethodSource;
 import org.springframework.integration.leader.event.AbstractLeaderEvent;
 import org.springframework.integration.leader.event.OnGrantedEvent;
 import org.springframework.integration.leader.event.OnRevokedEvent;
@@ -85,9 +87,18 @@ class HoldfastLeaderInitiatorTest {
         }
     }
 
+    static Stream<Arguments> faults() {
+        return Stream.of(
+                        Arguments.of("sidecar", "KILL"),
+                        Arguments.of("application", "TERM"),
+                        Arguments.of("sidecar", "STOP"),
+                        Arguments.of("sidecar", "TERM"))
+                .limit(Extent.of(2, 4));
+    }
+
     @Tag("thorough")
     @ParameterizedTest
-    @CsvSource({"sidecar,KILL", "sidecar,STOP", "sidecar,TERM", "application,TERM"})
+    @MethodSource("faults")
     void oldLeaderIsRevokedBeforeTheNewOneIsGranted(String victim, String signal) throws Exception {
         try (RedisCluster cluster = new RedisCluster(3, LEASE);
                 Pod a = new Pod("pod-a", cluster);

@@ -89,7 +89,11 @@ class PodConditionFaultsTest {
         return "True/Held/holds payments with fencing token " + token;
     }
 
-    /** Call it three times, and use the quickest time, because a busy machine may pause. */
+    /** The quickest of three times counts, because a busy machine may pause. So one time within the bound is enough. */
+    private static boolean needsAnotherTry(List<Duration> times, Duration bound) {
+        return times.size() < 3 && times.stream().noneMatch(time -> time.compareTo(bound) < 0);
+    }
+
     private static Duration elapsed(ThrowingCallable action) throws Exception {
         Instant start = Instant.now();
         try {
@@ -121,8 +125,9 @@ class PodConditionFaultsTest {
     @Test
     void conditionFollowsTheLossAndTheReturnOfAQuorum() throws Exception {
         long token = awaitHeld();
+        Duration bound = Duration.ofSeconds(1);
         List<Duration> delays = new ArrayList<>();
-        for (int i = 0; i < 3; i++) {
+        while (needsAnotherTry(delays, bound)) {
             awaitCondition(held(token));
             cluster.server(0).kill();
             cluster.server(1).kill();
@@ -138,7 +143,7 @@ class PodConditionFaultsTest {
             token = next;
         }
         awaitCondition(held(token));
-        assertThat(Collections.min(delays)).isLessThan(Duration.ofSeconds(1));
+        assertThat(Collections.min(delays)).isLessThan(bound);
     }
 
     @Test
@@ -151,8 +156,9 @@ class PodConditionFaultsTest {
 
     @Test
     void silentApiServerAndNodesDoNotBlockTheShutdown() throws Exception {
+        Duration bound = Duration.ofSeconds(3);
         List<Duration> took = new ArrayList<>();
-        for (int i = 0; i < 3; i++) {
+        while (needsAnotherTry(took, bound)) {
             awaitCondition(held(awaitHeld()));
             apiServer.swallow();
             for (int slot = 0; slot < 3; slot++) {
@@ -166,13 +172,14 @@ class PodConditionFaultsTest {
             sidecar.close();
             sidecar = startSidecar();
         }
-        assertThat(Collections.min(took)).isLessThan(Duration.ofSeconds(3));
+        assertThat(Collections.min(took)).isLessThan(bound);
     }
 
     @Test
     void unreachableApiServerDelaysTheShutdownByASecondAtMost() throws Exception {
+        Duration bound = Duration.ofMillis(1900);
         List<Duration> took = new ArrayList<>();
-        for (int i = 0; i < 3; i++) {
+        while (needsAnotherTry(took, bound)) {
             awaitCondition(held(awaitHeld()));
             apiServer.stop();
             took.add(elapsed(() -> assertThat(sidecar.terminate()).isZero()));
@@ -180,7 +187,7 @@ class PodConditionFaultsTest {
             sidecar.close();
             sidecar = startSidecar();
         }
-        assertThat(Collections.min(took)).isLessThan(Duration.ofMillis(1900));
+        assertThat(Collections.min(took)).isLessThan(bound);
     }
 
     @Test

@@ -2,6 +2,7 @@ package dev.holdfast.sidecar.history;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.holdfast.redlock.Extent;
 import dev.holdfast.redlock.redis.RedisCluster;
 import dev.holdfast.sidecar.history.Checker.Rule;
 import dev.holdfast.sidecar.history.Checker.Terms;
@@ -62,7 +63,8 @@ class HistoryTest {
     @Test
     void applicationsObserveNoBrokenRule() throws Exception {
         String seeds = System.getProperty(
-                "history.seeds", "1," + ThreadLocalRandom.current().nextInt(1_000_000));
+                "history.seeds",
+                Extent.of("1", "1," + ThreadLocalRandom.current().nextInt(1_000_000)));
         History history = new History();
         run(history, Stream.of(seeds.split(",")).mapToLong(Long::parseLong).toArray());
         List<Violation> violations = Checker.check(LOCKS, history.events());

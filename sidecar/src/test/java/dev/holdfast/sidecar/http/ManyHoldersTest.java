@@ -11,11 +11,13 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Holds the maximum number of keys, each with its own stream. */
 @Timeout(120)
+@Tag("nightly") // It is about load.
 class ManyHoldersTest {
 
     private static final Duration LEASE = Duration.ofSeconds(6);
