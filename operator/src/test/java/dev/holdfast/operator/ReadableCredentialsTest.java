@@ -98,6 +98,50 @@ class ReadableCredentialsTest {
                 .hasMessageContaining("endpoints never changes");
     }
 
+    private static String run(String image, String secret) {
+        return "{image: %s, external: {clusters: [fra], nodes: {fra: {address: 'a:1', run: true}}, credentialsSecret: %s}}"
+                .formatted(image, secret);
+    }
+
+    @Test
+    void anAuthorCannotSendAForeignSecretToAnotherImage() {
+        namespace.createNodeSet("run", run("redis", "postgres"));
+
+        assertThatThrownBy(() -> asAuthor().createNodeSet("run", run("mine", "postgres")))
+                .hasMessageContaining(REFUSAL);
+    }
+
+    @Test
+    void anAuthorOpensANodeToOtherClustersOnlyWithTheRightsForThat() {
+        assertThatThrownBy(() -> asAuthor().createNodeSet("open", run("redis", "redis")))
+                .hasMessageContaining("the right to create Services");
+
+        allowToCreate("''", "services");
+        await().atMost(SOON)
+                .untilAsserted(() -> assertThatThrownBy(() -> asAuthor().createNodeSet("open", run("redis", "redis")))
+                        .hasMessageContaining("the right to create NetworkPolicies"));
+
+        allowToCreate("networking.k8s.io", "networkpolicies");
+        await().atMost(SOON)
+                .ignoreExceptions()
+                .untilAsserted(() -> asAuthor().createNodeSet("open", run("redis", "redis")));
+    }
+
+    private void allowToCreate(String group, String resource) {
+        namespace.apply("""
+                apiVersion: rbac.authorization.k8s.io/v1
+                kind: Role
+                metadata: {name: %2$s}
+                rules: [{apiGroups: [%1$s], resources: [%2$s], verbs: [create]}]
+                ---
+                apiVersion: rbac.authorization.k8s.io/v1
+                kind: RoleBinding
+                metadata: {name: %2$s}
+                roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: %2$s}
+                subjects: [{apiGroup: rbac.authorization.k8s.io, kind: User, name: author}]
+                """.formatted(group, resource));
+    }
+
     @Test
     void aNodeSetWithoutASecretNeedsNoRightToRead() {
         asAuthor().createNodeSet("plain", "{nodes: 1}");

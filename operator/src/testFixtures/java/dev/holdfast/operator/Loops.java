@@ -20,7 +20,7 @@ final class Loops implements AutoCloseable {
     private final KubernetesClient client;
     private final Reconciliation reconciliation;
 
-    private Loops(ApiServer server, TestNamespace namespace, FakeNodes nodes) {
+    private Loops(ApiServer server, TestNamespace namespace, FakeNodes nodes, String cluster) {
         this.server = server;
         this.nodes = nodes;
         this.agent = "loops-of-" + namespace.name() + '-' + System.nanoTime();
@@ -31,7 +31,8 @@ final class Loops implements AutoCloseable {
                 client,
                 nodes,
                 Set.of(namespace.name()),
-                new NodeSetReconciler.Settings("holdfast-system", SECRET_PROPAGATION_TIMEOUT, Optional.empty()),
+                new NodeSetReconciler.Settings(
+                        "holdfast-system", SECRET_PROPAGATION_TIMEOUT, Optional.empty(), cluster),
                 Metrics.NOOP,
                 null);
     }
@@ -46,7 +47,12 @@ final class Loops implements AutoCloseable {
 
     /** @param nodes of an earlier process */
     static Loops start(ApiServer server, TestNamespace namespace, FakeNodes nodes) {
-        Loops loops = new Loops(server, namespace, nodes);
+        return start(server, namespace, nodes, "");
+    }
+
+    /** @param cluster the chart's clusterName */
+    static Loops start(ApiServer server, TestNamespace namespace, FakeNodes nodes, String cluster) {
+        Loops loops = new Loops(server, namespace, nodes, cluster);
         loops.reconciliation.start();
         return loops;
     }

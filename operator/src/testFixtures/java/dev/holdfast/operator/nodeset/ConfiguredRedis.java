@@ -14,7 +14,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
 /** A Redis server with only the files that a node's pod has. */
-final class ConfiguredRedis implements AutoCloseable {
+public final class ConfiguredRedis implements AutoCloseable {
 
     private final Path directory;
     private final int port;
@@ -23,14 +23,23 @@ final class ConfiguredRedis implements AutoCloseable {
 
     /** @param files by name, as they would be mounted; {@code redis.conf} is one of them */
     ConfiguredRedis(Path executable, Map<String, byte[]> files) throws IOException {
+        this(executable, files, freePort());
+    }
+
+    /** For an address that is known before the files are. */
+    public ConfiguredRedis(Path executable, Map<String, byte[]> files, int port) throws IOException {
         this.executable = executable;
         this.directory = Files.createTempDirectory("holdfast-node");
         Files.createDirectory(directory.resolve("data"));
-        try (ServerSocket free = new ServerSocket(0)) {
-            this.port = free.getLocalPort();
-        }
+        this.port = port;
         mount(files);
         this.process = launch();
+    }
+
+    public static int freePort() throws IOException {
+        try (ServerSocket free = new ServerSocket(0)) {
+            return free.getLocalPort();
+        }
     }
 
     int port() {
@@ -45,7 +54,7 @@ final class ConfiguredRedis implements AutoCloseable {
     }
 
     /** Like a killed container, which keeps its volume. */
-    void restart() throws IOException {
+    public void restart() throws IOException {
         end();
         process = launch();
     }
@@ -104,7 +113,7 @@ final class ConfiguredRedis implements AutoCloseable {
         return Files.readString(directory.resolve("log"));
     }
 
-    void end() {
+    public void end() {
         process.descendants().forEach(ProcessHandle::destroyForcibly);
         process.destroyForcibly();
         try {

@@ -1,0 +1,253 @@
+package dev.holdfast.operator;
+
+import static dev.holdfast.operator.TestNamespace.SOON;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import dev.holdfast.operator.certificates.OpensslAuthority;
+import dev.holdfast.operator.nodeset.ConfiguredRedis;
+import dev.holdfast.operator.nodeset.NodeClient.Credentials;
+import dev.holdfast.operator.nodeset.NodeSetNames;
+import dev.holdfast.operator.nodeset.NodeSetReconciler;
+import dev.holdfast.operator.nodeset.RedisNodeClient;
+import dev.holdfast.redlock.Lock;
+import dev.holdfast.redlock.Redlock;
+import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.election.Leadership;
+import dev.holdfast.redlock.redis.NodeSet;
+import dev.holdfast.redlock.redis.RedisProcess;
+import dev.holdfast.redlock.redis.RestartTurn;
+import io.fabric8.kubernetes.api.model.Pod;
+import io.fabric8.kubernetes.api.model.PodConditionBuilder;
+import io.fabric8.kubernetes.api.model.apps.StatefulSet;
+import io.fabric8.kubernetes.client.KubernetesClient;
+import io.javaoperatorsdk.operator.api.monitoring.Metrics;
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Path;
+import java.security.KeyStore;
+import java.security.cert.CertificateFactory;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.TrustManagerFactory;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+import redis.clients.jedis.Jedis;
+
+/** The operator of the witness ams, and three real servers with TLS that run with the files of its node. */
+@Tag("thorough")
+@ExtendWith(RealApiServer.class)
+class LocalNodeRestartTest {
+
+    private static final String NODE = "holdfast-eu-0";
+    private static final String HOST = "127.0.0.1";
+
+    private final Path scratch;
+    private final TestNamespace namespace;
+    private final LoginSecret login;
+    private final OpensslAuthority authority;
+    private final KubernetesClient client;
+    private final RedisNodeClient nodes = new RedisNodeClient();
+    private final Reconciliation operator;
+    private final List<Integer> ports =
+            List.of(ConfiguredRedis.freePort(), ConfiguredRedis.freePort(), ConfiguredRedis.freePort());
+    private final List<ConfiguredRedis> servers = new ArrayList<>();
+
+    LocalNodeRestartTest(ApiServer server, @TempDir Path scratch) throws Exception {
+        this.scratch = scratch;
+        this.namespace = TestNamespace.create(server.client());
+        this.login = new LoginSecret(namespace);
+        this.authority = OpensslAuthority.create(scratch, "genrsa 2048", "");
+        this.client =
+                OperatorClient.builder().withConfig(server.config().build()).build();
+        var settings = new NodeSetReconciler.Settings("holdfast-system", Duration.ZERO, Optional.empty(), "ams");
+        this.operator = new Reconciliation(client, nodes, Set.of(namespace.name()), settings, Metrics.NOOP, null);
+    }
+
+    @BeforeEach
+    void start() throws Exception {
+        operator.start();
+        login.write(authority, Map.of());
+        namespace.createNodeSet("eu", """
+                {maxLeaseDuration: 15s, storage: {size: 1Gi}, external: {clusters: [fra, dub], credentialsSecret: login, tls: Enabled,
+                  nodes: {ams: {address: '%1$s:%2$d', run: true}, dub: {address: '%1$s:%3$d', run: true}, fra: {address: '%1$s:%4$d', run: true}}}}\
+                """.formatted(HOST, ports.get(0), ports.get(1), ports.get(2)));
+        namespace.awaitNodeSet("eu", "LocalNodeReady", "NodeSilent");
+        Path executable = RedisProcess.executables().toList().getLast();
+        for (int port : ports) {
+            servers.add(new ConfiguredRedis(
+                    executable,
+                    login.mountedBy(namespace.list(StatefulSet.class).getFirst()),
+                    port));
+        }
+        // Instead of the start of a shared set, which takes half a minute.
+        await().atMost(SOON)
+                .until(() ->
+                        nodes.admitFresh(namespace.nodeSet("eu"), credentials()).isEmpty());
+        login.lookAgain();
+        namespace.awaitNodeSet("eu", "AllNodesVoting", "AllVote");
+    }
+
+    @AfterEach
+    void stop() {
+        operator.close();
+        nodes.close();
+        client.close();
+        servers.forEach(ConfiguredRedis::close);
+    }
+
+    private Credentials credentials() {
+        return new Credentials("holdfast", "first", authority.certificate());
+    }
+
+    private NodeSet set() {
+        var resource = namespace.nodeSet("eu");
+        return nodes.shared(resource, credentials(), it -> it.set(NodeSetNames.uid(resource)));
+    }
+
+    @Test
+    void aVotingNodeIsReplacedOnlyWhileAllVoteAndInItsTurn() throws Exception {
+        RestartTurn ofFra = new RestartTurn(set(), "fra");
+        servers.get(1).end();
+        runOutdatedPod();
+        awaitWaiting("until node dub votes again");
+
+        assertThat(ofFra.take()).isTrue();
+        servers.get(1).restart();
+        awaitWaiting("until another cluster has replaced its node");
+        // The witness has withdrawn from the node that was away.
+        await().atMost(SOON).until(() -> turnOn(ports.get(1)) == null);
+
+        for (int port : ports) {
+            try (Jedis redis = connect(port)) {
+                redis.auth("holdfast", "first");
+                redis.del(turnKey());
+            }
+        }
+        awaitEviction();
+        assertThat(ofFra.take()).isFalse();
+    }
+
+    @Test
+    void aNodeThatDoesNotFitItsCredentialsIsReplacedAtOnceButASilentOneIsNot() throws Exception {
+        holdALock();
+        servers.getFirst().end();
+        runOutdatedPod();
+        awaitWaiting("until node ams votes again");
+
+        login.write(authority, Map.of("password", "another"));
+        awaitNewTemplate(2);
+        servers.getFirst().restart();
+        awaitEviction();
+
+        login.write(OpensslAuthority.create(scratch, OpensslAuthority.EC, ""), Map.of());
+        awaitNewTemplate(3);
+        runOutdatedPod();
+        awaitEviction();
+    }
+
+    /** The node's user has the rights for that, and none beyond the set. */
+    private void holdALock() throws Exception {
+        try (Redlock engine = set().sharedBy(List.of("fra", "dub")).open("payments-0");
+                Jedis redis = connect(ports.getFirst())) {
+            Election election = new Election(engine, Lock.named("payments", Duration.ofSeconds(5)));
+            election.start();
+            await().atMost(SOON).until(() -> election.leadership() instanceof Leadership.Leading);
+            election.stop();
+            assertThatThrownBy(() -> redis.get("other")).hasMessageContaining("NOAUTH");
+            redis.auth("holdfast", "first");
+            assertThatThrownBy(() -> redis.get("other")).hasMessageContaining("NOPERM");
+            assertThatThrownBy(redis::flushAll).hasMessageContaining("NOPERM");
+        }
+    }
+
+    private void runOutdatedPod() {
+        Pod wanted = namespace.outdatedPodOf(NODE);
+        wanted.getMetadata().getLabels().put("app.kubernetes.io/managed-by", "holdfast");
+        namespace.client().resource(wanted).create();
+        await().atMost(SOON)
+                .ignoreExceptions()
+                .untilAsserted(() -> namespace.client().resource(wanted).editStatus(pod -> {
+                    pod.getStatus()
+                            .getConditions()
+                            .add(new PodConditionBuilder()
+                                    .withType("ContainersReady")
+                                    .withStatus("True")
+                                    .build());
+                    return pod;
+                }));
+        namespace.makeOutdated(NODE);
+    }
+
+    /** Its controller has not seen the template yet, so the operator leaves the pod alone. */
+    private void awaitNewTemplate(long generation) {
+        await().atMost(SOON)
+                .until(() -> namespace
+                                .list(StatefulSet.class)
+                                .getFirst()
+                                .getMetadata()
+                                .getGeneration()
+                        == generation);
+    }
+
+    private void awaitWaiting(String text) {
+        await().atMost(SOON).pollInterval(Duration.ofMillis(300)).untilAsserted(() -> {
+            login.lookAgain();
+            assertThat(namespace.nodeSetCondition("eu", "UpToDate").getMessage())
+                    .endsWith(text);
+        });
+        assertThat(namespace.exists(Pod.class, NODE + "-0")).isTrue();
+    }
+
+    private void awaitEviction() {
+        namespace.makeOutdated(NODE);
+        await().atMost(SOON).pollInterval(Duration.ofMillis(300)).until(() -> {
+            login.lookAgain();
+            return !namespace.exists(Pod.class, NODE + "-0");
+        });
+    }
+
+    private String turnKey() {
+        return "holdfast:{shared." + namespace.name() + ".eu}:restarting";
+    }
+
+    private String turnOn(int port) throws Exception {
+        try (Jedis redis = connect(port)) {
+            redis.auth("holdfast", "first");
+            return redis.get(turnKey());
+        }
+    }
+
+    private Jedis connect(int port) throws Exception {
+        KeyStore trusted = KeyStore.getInstance(KeyStore.getDefaultType());
+        trusted.load(null, null);
+        trusted.setCertificateEntry(
+                "ca",
+                CertificateFactory.getInstance("X.509")
+                        .generateCertificate(
+                                new ByteArrayInputStream(authority.certificate().getBytes(UTF_8))));
+        TrustManagerFactory trust = TrustManagerFactory.getInstance("PKIX");
+        trust.init(trusted);
+        SSLContext tls = SSLContext.getInstance("TLS");
+        tls.init(null, trust.getTrustManagers(), null);
+        return new Jedis(() -> {
+            try {
+                return tls.getSocketFactory().createSocket(HOST, port);
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+        });
+    }
+}
