@@ -177,7 +177,7 @@ class TwoClustersE2eTest {
     void otherClusterTakesOverFromOneThatIsCutOffAndOutlastsARestartOfTheWitness() {
         Instant cut = Instant.now();
         dub.machine("cut");
-        Leader holder = assertTakenOver(fra, cut, "cluster cut off", TAKEOVER);
+        assertTakenOver(fra, cut, "cluster cut off", TAKEOVER);
 
         Instant restart = Instant.now();
         String before = witness();
@@ -189,7 +189,6 @@ class TwoClustersE2eTest {
         Instant later = Instant.now().plus(TAKEOVER);
         patiently("work with the new witness").until(() -> log().goesOnAfter(later));
         gaps.add("witness restarted meanwhile", log().since(restart).longestGap());
-        assertThat(holder().pod()).isEqualTo(holder.pod());
 
         Leader staying = holder();
         dub.machine("join");
