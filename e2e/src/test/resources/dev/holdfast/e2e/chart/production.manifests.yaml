@@ -260,7 +260,7 @@ data:
           "id": 3,
           "type": "stat",
           "title": "Locks without holder",
-          "description": "Locks of mode Leader that no pod holds, although pods campaign. This is normal for some seconds after a crash. Paused locks do not count.",
+          "description": "Locks of mode Leader that no pod holds, although pods campaign. This is normal for some seconds after a crash. Paused locks do not count, nor do locks that another cluster holds.",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -307,7 +307,7 @@ data:
                 "type": "prometheus",
                 "uid": "${datasource}"
               },
-              "expr": "count(sum by (namespace, lock) (holdfast_lock_held{namespace=~\"$namespace\", lock=~\"$lock\"}) == 0 unless on (namespace, lock) holdfast_lock_suspended{namespace=~\"$namespace\", lock=~\"$lock\"} == 1) or vector(0)",
+              "expr": "count(sum by (namespace, lock) (holdfast_lock_held{namespace=~\"$namespace\", lock=~\"$lock\"}) == 0 unless on (namespace, lock) holdfast_lock_suspended{namespace=~\"$namespace\", lock=~\"$lock\"} == 1 unless on (namespace, lock) min by (namespace, lock) (max by (cluster, namespace, lock) (holdfast_lock_held_elsewhere{namespace=~\"$namespace\", lock=~\"$lock\"})) == 1) or vector(0)",
               "legendFormat": "",
               "format": "time_series",
               "instant": true
@@ -367,7 +367,7 @@ data:
                 "type": "prometheus",
                 "uid": "${datasource}"
               },
-              "expr": "count(count by (namespace, pod, instance) (holdfast_lock_waiters{namespace=~\"$namespace\", lock=~\"$lock\"}))",
+              "expr": "count(count by (cluster, namespace, pod, instance) (holdfast_lock_waiters{namespace=~\"$namespace\", lock=~\"$lock\"}))",
               "legendFormat": "",
               "format": "time_series",
               "instant": true
@@ -628,8 +628,8 @@ data:
                 "type": "prometheus",
                 "uid": "${datasource}"
               },
-              "expr": "max by (namespace, lock, pod) (holdfast_lock_held{namespace=~\"$namespace\", lock=~\"$lock\"})",
-              "legendFormat": "{{lock}} · {{pod}}",
+              "expr": "max by (cluster, namespace, lock, pod) (holdfast_lock_held{namespace=~\"$namespace\", lock=~\"$lock\"})",
+              "legendFormat": "{{lock}} · {{pod}} {{cluster}}",
               "format": "time_series",
               "range": true
             }
@@ -668,7 +668,7 @@ data:
                 "type": "prometheus",
                 "uid": "${datasource}"
               },
-              "expr": "max by (namespace, lock, pod) (holdfast_lock_held{namespace=~\"$namespace\", lock=~\"$lock\"}) == 1",
+              "expr": "max by (cluster, namespace, lock, pod) (holdfast_lock_held{namespace=~\"$namespace\", lock=~\"$lock\"}) == 1",
               "legendFormat": "",
               "format": "table",
               "instant": true
@@ -679,7 +679,7 @@ data:
                 "type": "prometheus",
                 "uid": "${datasource}"
               },
-              "expr": "max by (namespace, lock, pod) (time() - (max_over_time(timestamp(holdfast_lock_held{namespace=~\"$namespace\", lock=~\"$lock\"} == 0)[1d:30s]) or min_over_time(timestamp(holdfast_lock_held{namespace=~\"$namespace\", lock=~\"$lock\"})[1d:30s]))) and on (namespace, lock, pod) holdfast_lock_held == 1",
+              "expr": "max by (cluster, namespace, lock, pod) (time() - (max_over_time(timestamp(holdfast_lock_held{namespace=~\"$namespace\", lock=~\"$lock\"} == 0)[1d:30s]) or min_over_time(timestamp(holdfast_lock_held{namespace=~\"$namespace\", lock=~\"$lock\"})[1d:30s]))) and on (cluster, namespace, lock, pod) holdfast_lock_held == 1",
               "legendFormat": "",
               "format": "table",
               "instant": true
@@ -690,7 +690,7 @@ data:
                 "type": "prometheus",
                 "uid": "${datasource}"
               },
-              "expr": "max by (namespace, lock, pod) (holdfast_lock_valid_seconds{namespace=~\"$namespace\", lock=~\"$lock\"}) > 0",
+              "expr": "max by (cluster, namespace, lock, pod) (holdfast_lock_valid_seconds{namespace=~\"$namespace\", lock=~\"$lock\"}) > 0",
               "legendFormat": "",
               "format": "table",
               "instant": true
@@ -712,15 +712,17 @@ data:
                   "namespace": 0,
                   "lock": 1,
                   "pod": 2,
-                  "Value #B": 3,
-                  "Value #C": 4
+                  "cluster": 3,
+                  "Value #B": 4,
+                  "Value #C": 5
                 },
                 "renameByName": {
                   "namespace": "namespace",
                   "lock": "lock",
                   "pod": "holder",
                   "Value #B": "held for",
-                  "Value #C": "valid for"
+                  "Value #C": "valid for",
+                  "cluster": "cluster"
                 }
               }
             }
@@ -965,8 +967,8 @@ data:
                 "type": "prometheus",
                 "uid": "${datasource}"
               },
-              "expr": "max by (namespace, lock, pod) (holdfast_lock_valid_seconds{namespace=~\"$namespace\", lock=~\"$lock\"} > 0)",
-              "legendFormat": "{{lock}} · {{pod}}",
+              "expr": "max by (cluster, namespace, lock, pod) (holdfast_lock_valid_seconds{namespace=~\"$namespace\", lock=~\"$lock\"} > 0)",
+              "legendFormat": "{{lock}} · {{pod}} {{cluster}}",
               "format": "time_series",
               "range": true
             }
@@ -1576,7 +1578,7 @@ data:
           "id": 24,
           "type": "state-timeline",
           "title": "Node states",
-          "description": "The best state of each node that any pod sees.",
+          "description": "The best state of each node that any pod sees. Clusters that share a node set each have their own rows.",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -1633,8 +1635,8 @@ data:
                 "type": "prometheus",
                 "uid": "${datasource}"
               },
-              "expr": "clamp_max(2 * max by (namespace, node_set, node) (holdfast_node_state{namespace=~\"$namespace\", state=\"Voting\"}) + max by (namespace, node_set, node) (holdfast_node_state{namespace=~\"$namespace\", state=\"Quarantined\"}), 2)",
-              "legendFormat": "{{node_set}} · node {{node}}",
+              "expr": "clamp_max(2 * max by (cluster, namespace, node_set, node) (holdfast_node_state{namespace=~\"$namespace\", state=\"Voting\"}) + max by (cluster, namespace, node_set, node) (holdfast_node_state{namespace=~\"$namespace\", state=\"Quarantined\"}), 2)",
+              "legendFormat": "{{node_set}} · node {{node}} {{cluster}}",
               "format": "time_series",
               "range": true
             }
@@ -2012,8 +2014,8 @@ data:
                 "type": "prometheus",
                 "uid": "${datasource}"
               },
-              "expr": "sum by (namespace, pod) (rate(holdfast_pod_condition_failures_total{namespace=~\"$namespace\"}[$__rate_interval]))",
-              "legendFormat": "{{namespace}}/{{pod}}",
+              "expr": "sum by (cluster, namespace, pod) (rate(holdfast_pod_condition_failures_total{namespace=~\"$namespace\"}[$__rate_interval]))",
+              "legendFormat": "{{namespace}}/{{pod}} {{cluster}}",
               "format": "time_series",
               "range": true
             }
@@ -2070,8 +2072,8 @@ data:
                 "type": "prometheus",
                 "uid": "${datasource}"
               },
-              "expr": "max by (namespace, pod) (jvm_memory_used_bytes{namespace=~\"$namespace\", area=\"heap\"} / jvm_memory_max_bytes{namespace=~\"$namespace\", area=\"heap\"} and on (instance) holdfast_nodes_needed)",
-              "legendFormat": "{{namespace}}/{{pod}}",
+              "expr": "max by (cluster, namespace, pod) (jvm_memory_used_bytes{namespace=~\"$namespace\", area=\"heap\"} / jvm_memory_max_bytes{namespace=~\"$namespace\", area=\"heap\"} and on (instance) holdfast_nodes_needed)",
+              "legendFormat": "{{namespace}}/{{pod}} {{cluster}}",
               "format": "time_series",
               "range": true
             }
@@ -2128,8 +2130,8 @@ data:
                 "type": "prometheus",
                 "uid": "${datasource}"
               },
-              "expr": "max by (namespace, pod) (time() - process_start_time_seconds{namespace=~\"$namespace\"} and on (instance) holdfast_nodes_needed)",
-              "legendFormat": "{{namespace}}/{{pod}}",
+              "expr": "max by (cluster, namespace, pod) (time() - process_start_time_seconds{namespace=~\"$namespace\"} and on (instance) holdfast_nodes_needed)",
+              "legendFormat": "{{namespace}}/{{pod}} {{cluster}}",
               "format": "time_series",
               "range": true
             }
@@ -3374,6 +3376,8 @@ spec:
             min by (namespace, lock) (holdfast_lock_state{state="NoQuorum"}) == 1
             unless on (namespace, lock)
             max by (namespace, lock) (holdfast_lock_suspended) == 1
+            unless on (namespace, lock)
+            min by (namespace, lock) (max by (cluster, namespace, lock) (holdfast_lock_held_elsewhere)) == 1
           for: 2m
           labels:
             severity: critical
@@ -3416,9 +3420,10 @@ spec:
               of the next holder, unless the resource checks fencing tokens. Check the pod's
               log and its machine at that time.
             runbook_url: https://wiki.example/holdfast/alerts#holdfastleaselost
-            summary: Pod {{ $labels.namespace }}/{{ $labels.pod }} lost lock {{ $labels.lock
-              }} without releasing it
-          expr: sum by (namespace, lock, pod) (increase(holdfast_lock_transitions_total{event="lost",
+            summary: Pod {{ $labels.namespace }}/{{ $labels.pod }}{{ with $labels.cluster
+              }} in cluster {{ . }}{{ end }} lost lock {{ $labels.lock }} without releasing
+              it
+          expr: sum by (cluster, namespace, lock, pod) (increase(holdfast_lock_transitions_total{event="lost",
             reason="lost"}[10m])) > 0
           labels:
             severity: warning
@@ -3464,12 +3469,14 @@ spec:
               $labels.node_set }} in namespace {{ $labels.namespace }}, which is less than
               a quorum. No lock on this node set can be acquired or renewed. status.nodes
               of the RedisNodeSet has the reason for each node. Do not restart nodes that
-              still vote.
+              still vote.{{ with $labels.cluster }} This is the view of cluster {{ . }}. Other
+              clusters that share the node set may still have a quorum.{{ end }}
             runbook_url: https://wiki.example/holdfast/alerts#holdfastnoquorum
-            summary: Node set {{ $labels.namespace }}/{{ $labels.node_set }} has no quorum
+            summary: Node set {{ $labels.namespace }}/{{ $labels.node_set }} has no quorum{{
+              with $labels.cluster }} in cluster {{ . }}{{ end }}
           expr: |-
-            max by (namespace, node_set) (holdfast_nodes{state="Voting"})
-            < max by (namespace, node_set) (holdfast_nodes_needed)
+            max by (cluster, namespace, node_set) (holdfast_nodes{state="Voting"})
+            < max by (cluster, namespace, node_set) (holdfast_nodes_needed)
           for: 1m
           labels:
             severity: critical
@@ -3481,17 +3488,18 @@ spec:
               pod reaches a quorum. This pod cannot hold locks on the node set. Check the
               network of its machine, and the NetworkPolicies between the pod and the nodes.
             runbook_url: https://wiki.example/holdfast/alerts#holdfastpodwithoutquorum
-            summary: Pod {{ $labels.namespace }}/{{ $labels.pod }} reaches no quorum of node
-              set {{ $labels.node_set }}
+            summary: Pod {{ $labels.namespace }}/{{ $labels.pod }}{{ with $labels.cluster
+              }} in cluster {{ . }}{{ end }} reaches no quorum of node set {{ $labels.node_set
+              }}
           expr: |-
             (
-              sum by (namespace, node_set, pod) (holdfast_nodes{state="Voting"})
-              < sum by (namespace, node_set, pod) (holdfast_nodes_needed)
+              sum by (cluster, namespace, node_set, pod) (holdfast_nodes{state="Voting"})
+              < sum by (cluster, namespace, node_set, pod) (holdfast_nodes_needed)
             )
-            and on (namespace, node_set)
+            and on (cluster, namespace, node_set)
             (
-              max by (namespace, node_set) (holdfast_nodes{state="Voting"})
-              >= max by (namespace, node_set) (holdfast_nodes_needed)
+              max by (cluster, namespace, node_set) (holdfast_nodes{state="Voting"})
+              >= max by (cluster, namespace, node_set) (holdfast_nodes_needed)
             )
           for: 5m
           labels:
@@ -3505,13 +3513,14 @@ spec:
               you drain machines or change the node set.
             runbook_url: https://wiki.example/holdfast/alerts#holdfastnosparenode
             summary: Node {{ $labels.node }} of {{ $labels.namespace }}/{{ $labels.node_set
-              }} does not vote, and no other may fail
+              }} does not vote{{ with $labels.cluster }} in cluster {{ . }}{{ end }}, and
+              no other may fail
           expr: |-
-            max by (namespace, node_set, node) (holdfast_node_state{state="Voting"}) == 0
-            and on (namespace, node_set)
+            max by (cluster, namespace, node_set, node) (holdfast_node_state{state="Voting"}) == 0
+            and on (cluster, namespace, node_set)
             (
-              max by (namespace, node_set) (holdfast_nodes{state="Voting"})
-              == max by (namespace, node_set) (holdfast_nodes_needed)
+              max by (cluster, namespace, node_set) (holdfast_nodes{state="Voting"})
+              == max by (cluster, namespace, node_set) (holdfast_nodes_needed)
             )
           for: 5m
           labels:
@@ -3525,13 +3534,13 @@ spec:
               unreachable or repeatedly loses its data.
             runbook_url: https://wiki.example/holdfast/alerts#holdfastnodenotvoting
             summary: Node {{ $labels.node }} of {{ $labels.namespace }}/{{ $labels.node_set
-              }} does not vote
+              }} does not vote{{ with $labels.cluster }} in cluster {{ . }}{{ end }}
           expr: |-
-            max by (namespace, node_set, node) (holdfast_node_state{state="Voting"}) == 0
-            and on (namespace, node_set)
+            max by (cluster, namespace, node_set, node) (holdfast_node_state{state="Voting"}) == 0
+            and on (cluster, namespace, node_set)
             (
-              max by (namespace, node_set) (holdfast_nodes{state="Voting"})
-              > max by (namespace, node_set) (holdfast_nodes_needed)
+              max by (cluster, namespace, node_set) (holdfast_nodes{state="Voting"})
+              > max by (cluster, namespace, node_set) (holdfast_nodes_needed)
             )
           for: 15m
           labels:
@@ -3572,9 +3581,9 @@ spec:
               status and Events follow the holder late or not at all. The API server is unreachable,
               or the RoleBinding that the operator creates is missing.
             runbook_url: https://wiki.example/holdfast/alerts#holdfastpodconditionsfail
-            summary: '{{ $value }} pods in namespace {{ $labels.namespace }} cannot show which
-              locks they hold'
-          expr: count by (namespace) (increase(holdfast_pod_condition_failures_total[10m])
+            summary: '{{ $value }} pods in namespace {{ $labels.namespace }}{{ with $labels.cluster
+              }} in cluster {{ . }}{{ end }} cannot show which locks they hold'
+          expr: count by (cluster, namespace) (increase(holdfast_pod_condition_failures_total[10m])
             > 0)
           for: 15m
           labels:
