@@ -130,6 +130,14 @@ public final class Contender {
                 .findFirst();
     }
 
+    /**
+     * Whether this process could take the lock now, if it did not stand down. If there is a {@link #holder}, that one has
+     * not renewed for a whole lease.
+     */
+    public boolean isTakeable() {
+        return slots.stream().anyMatch(SlotContender::isTakeable);
+    }
+
     private void finish(Acquisition result) {
         Tick at = result instanceof Acquisition.Acquired(var lease) ? lease.heldSince() : contenders.engine.now();
         contenders.observer.contended(lock.name(), result, at.mostSince(startedAt));

@@ -45,7 +45,7 @@ final class SlotContender {
     private Acquisition lastRefusal = new Acquisition.Cancelled();
     private Environment.@Nullable Timer next;
     private Environment.@Nullable Timer waitEnd;
-    private @Nullable Tick takeableSince;
+    private volatile @Nullable Tick takeableSince;
     private Optional<String> watched = Optional.empty();
     private Tick backOffSince;
     private long backOff;
@@ -131,6 +131,11 @@ final class SlotContender {
                 finish(new Acquisition.Cancelled());
             }
         });
+    }
+
+    /** See {@link Contender#isTakeable}. */
+    boolean isTakeable() {
+        return takeableSince != null;
     }
 
     /** The lock's holder, as a quorum of nodes showed it last. */

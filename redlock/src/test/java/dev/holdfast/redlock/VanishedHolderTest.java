@@ -62,6 +62,20 @@ class VanishedHolderTest {
     }
 
     @Test
+    void processThatOnlyWatchesKnowsWhenTheHolderHasVanished() {
+        vanishedHolder(LEASE);
+        Contender watching = nodes.client("a").contend(LOCK, LEASE.multipliedBy(10), _ -> {});
+        watching.start(LEASE.multipliedBy(5));
+
+        nodes.time.pass(LEASE.dividedBy(2));
+        assertThat(watching.isTakeable()).isFalse();
+
+        nodes.time.pass(LEASE);
+        assertThat(watching.isTakeable()).isTrue();
+        assertThat(watching.holder().map(Acquisition.Holder::pod)).contains("crashed");
+    }
+
+    @Test
     void holderThatLivesIsNeverOverdue() {
         ask(nodes.client("holder"), LOCK, Duration.ZERO);
         Redlock asking = nodes.client("a");

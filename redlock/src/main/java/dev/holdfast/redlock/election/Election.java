@@ -295,6 +295,12 @@ public final class Election implements AutoCloseable {
         return redlock.inspect(lock, 0);
     }
 
+    /** See {@link Contender#isTakeable}. False while this process leads. */
+    public boolean isTakeable() {
+        Contender campaigning = contender;
+        return term == null && campaigning != null && campaigning.isTakeable();
+    }
+
     /** See {@link Redlock#cluster}. */
     public Optional<String> cluster() {
         return redlock.cluster();

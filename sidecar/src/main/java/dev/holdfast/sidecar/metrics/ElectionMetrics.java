@@ -32,8 +32,7 @@ final class ElectionMetrics {
                 "holdfast_lock_held_elsewhere",
                 "Whether this pod follows a holder in another cluster: 1 or 0",
                 callback -> elections.forEach(election -> election.cluster()
-                        .ifPresent(own ->
-                                callback.call(isElsewhere(election.leadership(), own) ? 1 : 0, election.lock()))),
+                        .ifPresent(own -> callback.call(isElsewhere(election, own) ? 1 : 0, election.lock()))),
                 "lock");
         registry.gauge(
                 "holdfast_lock_holders",
@@ -82,9 +81,10 @@ final class ElectionMetrics {
         });
     }
 
-    /** Without a quorum, the last holder that this pod saw may be long gone. */
-    private static boolean isElsewhere(Leadership leadership, String own) {
-        return leadership instanceof Leadership.Following(var holder)
+    /** The last holder that this pod saw may be long gone, if it has no quorum or does not campaign. */
+    private static boolean isElsewhere(Election election, String own) {
+        return election.leadership() instanceof Leadership.Following(var holder)
+                && !election.isTakeable()
                 && holder.filter(one -> !Sharing.clusterOf(one.pod()).equals(own))
                         .isPresent();
     }
