@@ -116,6 +116,24 @@ class ClustersOnRedisTest {
         assertThat(lease(right.acquire(LOCK, PATIENCE)).isHeld()).isTrue();
     }
 
+    @Tag("nightly")
+    @Test
+    void durableWitnessVotesAgainAfterARestartWhileAClusterIsLost() throws Exception {
+        try (ClusterServers durable =
+                new ClusterServers(RedisProcess.anyExecutable(), 3, "--appendonly", "yes", "--appendfsync", "always")) {
+            Redlock lost = durable.client(durable.set("fra", "dub"), "payments-0");
+            Redlock left = durable.client(durable.set("dub", "fra"), "payments-0");
+            long token = lease(lost.acquire(LOCK, PATIENCE)).fencingToken();
+            awaitAllVoting(left);
+            lost.close();
+            durable.server(0).kill();
+
+            durable.server(2).restart();
+
+            assertThat(lease(left.acquire(LOCK, PATIENCE)).fencingToken()).isGreaterThan(token);
+        }
+    }
+
     @Test
     void lockGoesToTheNamedClusterAlthoughAPodOfTheOwnWaitsLonger() throws Exception {
         NodeSetAdmin.create(fra);

@@ -25,11 +25,14 @@ final class ClusterServers implements AutoCloseable {
 
     private final List<RedisProcess> servers = new ArrayList<>();
     private final List<Redlock> clients = new ArrayList<>();
+    private final boolean durable;
     private String uid = UUID.randomUUID().toString();
 
-    ClusterServers(Path executable, int count) throws IOException {
+    ClusterServers(Path executable, int count, String... settings) throws IOException {
+        this.durable = List.of(settings).contains("--appendonly");
         List<String> options = new ArrayList<>(List.of("--user", "holdfast", "on", ">secret"));
         options.addAll(documentedRights());
+        options.addAll(List.of(settings));
         for (int server = 0; server < count; server++) {
             servers.add(new RedisProcess(executable, options.toArray(String[]::new)));
         }
@@ -58,7 +61,7 @@ final class ClusterServers implements AutoCloseable {
     NodeSet on(List<Integer> indexes, String... clusters) {
         List<Endpoint> nodes =
                 indexes.stream().map(index -> server(index).endpoint()).toList();
-        return new NodeSet("eu", uid, nodes, LEASE, false, LOGIN).sharedBy(List.of(clusters));
+        return new NodeSet("eu", uid, nodes, LEASE, durable, LOGIN).sharedBy(List.of(clusters));
     }
 
     /** Begins another set on the same servers. */
