@@ -10,6 +10,9 @@ import org.junit.jupiter.api.Test;
 /** Locks on external nodes stay available. The mutants show that they stay exclusive. */
 class MembershipTest {
 
+    private static final List<String> FRA = List.of("fra", "dub");
+    private static final List<String> DUB = List.of("dub", "fra");
+
     private final FakeExternalNodes nodes = new FakeExternalNodes(SafetyRules.ALL, NodeRules.ALL);
 
     @Test
@@ -69,6 +72,74 @@ class MembershipTest {
 
         assertThat(holder.holds()).isTrue();
         assertThat(holder.ends).isZero();
+    }
+
+    @Test
+    void setWaitsForEveryClusterUntilTheMissingOneIsRemoved() {
+        Client fra = nodes.client("a.fra", FRA, emptyServers());
+        nodes.pass(5);
+        assertThat(fra.holds()).isFalse();
+
+        fra.shareWith("fra");
+        nodes.pass(2);
+        assertThat(fra.holds()).isFalse();
+        nodes.pass(0.25);
+        assertThat(fra.holds()).isTrue();
+    }
+
+    @Test
+    void removalOfAClusterThatHasAgreedDoesNotDelayTheStart() {
+        NodeState[] servers = emptyServers();
+        Client fra = nodes.client("a.fra", FRA, servers);
+        Client dub = nodes.client("a.dub", DUB, servers);
+        nodes.pass(1.5);
+        dub.crash();
+
+        fra.shareWith("fra");
+        nodes.pass(0.75);
+
+        assertThat(fra.holds()).isTrue();
+    }
+
+    @Test
+    void holderKeepsItsLeaseAndNodesReturnWhileAnAddedClusterIsMissing() {
+        NodeState[] servers = emptyServers();
+        Client fra = nodes.client("a.fra", List.of("fra"), servers);
+        nodes.pass(2.25);
+
+        fra.shareWith("fra", "dub");
+        servers[0].wipe();
+        nodes.pass(1.5);
+
+        assertThat(servers[0].isAdmitted()).isTrue();
+        assertThat(fra.holds()).isTrue();
+        assertThat(fra.ends).isZero();
+    }
+
+    @Test
+    void otherClusterTakesOverFromOneThatIsCutOffWithItsNodeAndKeepsTheLock() {
+        NodeState[] servers = emptyServers();
+        Client fra = nodes.client("a.fra", FRA, servers);
+        Client dub = nodes.client("a.dub", DUB, servers);
+        nodes.pass(2.5);
+        Client lost = fra.holds() ? fra : dub;
+        Client standby = fra.holds() ? dub : fra;
+        assertThat(lost.holds()).isTrue();
+
+        lost.cutOff.addAll(List.of(servers[1], servers[2]));
+        standby.cutOff.add(servers[0]);
+        nodes.pass(1.5);
+        assertThat(standby.holds()).isTrue();
+
+        List.of(lost, standby).forEach(client -> client.cutOff.clear());
+        nodes.pass(2);
+        assertThat(standby.holds()).isTrue();
+        assertThat(standby.ends).isZero();
+        assertThat(nodes.twoHolders()).isEmpty();
+    }
+
+    private NodeState[] emptyServers() {
+        return Stream.generate(nodes::emptyServer).limit(3).toArray(NodeState[]::new);
     }
 
     private NodeState[] votingServers(int count) {

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatNoException;
 
 import dev.holdfast.redlock.Statistics.Count;
+import java.util.EnumSet;
 import java.util.concurrent.ExecutionException;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -44,7 +45,7 @@ class SimulationTest {
     void everyKindOfFaultHappens() throws InterruptedException, ExecutionException {
         Statistics own = Campaign.run(Settings::of, 1, 200, THREADS).statistics();
         Statistics external = Campaign.run(Settings::external, 1, 70, THREADS).statistics();
-        for (Count count : Count.values()) {
+        for (Count count : EnumSet.complementOf(EnumSet.copyOf(Count.OF_CLUSTERS))) {
             boolean isExternal = count == Count.MOVES || count == Count.FAILOVERS || count == Count.EXPELLED;
             assertThat((isExternal ? external : own).get(count)).as(count.text).isPositive();
         }

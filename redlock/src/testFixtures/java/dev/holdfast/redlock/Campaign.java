@@ -65,15 +65,17 @@ final class Campaign {
             schedulesByNodes.merge(simulation.settings.nodes, 1L, Long::sum);
             leases += (double) simulation.now / simulation.settings.lease;
             if (!failure.isEmpty()) {
-                failures.add("%s, at %.6f ms%n  %s%n  replay: -Dsimulation.seed=%d -Dtest=SimulationTest#%s"
-                        .formatted(
-                                failure,
-                                simulation.now / 1e6,
-                                settings,
-                                settings.seed,
-                                settings.mistake.isPresent() ? "oneScheduleOnExternalNodes" : "oneSchedule"));
+                failures.add("%s, at %.6f ms%n  %s%n  replay: -Dsimulation.seed=%d -Dtest=%s"
+                        .formatted(failure, simulation.now / 1e6, settings, settings.seed, replayedBy(settings)));
             }
         }
+    }
+
+    private static String replayedBy(Settings settings) {
+        if (settings.scene.isPresent()) {
+            return "ClusterSimulationTest#oneSchedule";
+        }
+        return "SimulationTest#" + (settings.mistake.isPresent() ? "oneScheduleOnExternalNodes" : "oneSchedule");
     }
 
     List<String> failures() {

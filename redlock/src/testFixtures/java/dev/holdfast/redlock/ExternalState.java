@@ -22,6 +22,7 @@ final class ExternalState {
     private final Map<String, String> signed = new HashMap<>();
     private Members members = new Members(List.of());
     private @Nullable History history;
+    private @Nullable Terms terms;
     private int histories;
 
     ExternalState(NodeState node, NodeRules rules) {
@@ -33,6 +34,18 @@ final class ExternalState {
 
     /** The replication id under which a server process began to vote. */
     private record History(String run, String replicationId) {}
+
+    /** What the marker says about the node set. */
+    private record Terms(int place, long longestMillis) {}
+
+    boolean hasOtherPlace(int place) {
+        return terms != null && !node.generation().isEmpty() && terms.place != place;
+    }
+
+    /** Whether the server votes for a set with another longest lease. Clients see that in its marker. */
+    boolean hasOtherLongest(long millis) {
+        return terms != null && node.isAdmitted() && terms.longestMillis != millis;
+    }
 
     private String replicationId() {
         return node.run + "/" + histories + "/";
@@ -48,6 +61,7 @@ final class ExternalState {
         signed.clear();
         members = new Members(List.of());
         history = null;
+        terms = null;
     }
 
     void restore(ExternalState snapshot) {
@@ -55,6 +69,7 @@ final class ExternalState {
         signed.putAll(snapshot.signed);
         members = snapshot.members;
         history = snapshot.history;
+        terms = snapshot.terms;
     }
 
     /** Comes before every step. */
@@ -120,6 +135,7 @@ final class ExternalState {
     private boolean isInUse(int place, long now) {
         Use use = used.get(place);
         return use != null
+                && place < members.places().size()
                 && use.until > now
                 && use.generation.equals(members.at(place).generation());
     }
@@ -129,7 +145,7 @@ final class ExternalState {
         guard();
         return switch (change) {
             case Change.Enter(var place, var expected, var member) -> {
-                boolean may = !members.places().isEmpty()
+                boolean may = place < members.places().size()
                         && members.at(place).equals(expected)
                         && member.turn() > expected.turn()
                         && (place != own || rules.mayChangeOwnTurn(node.isAdmitted()))
@@ -148,9 +164,11 @@ final class ExternalState {
             }
             case Change.Admit(var admit, var expected, var inherited) -> {
                 boolean admitted = !members.places().isEmpty()
+                        && !hasOtherPlace(own)
                         && rules.isWatchedRecord(members, expected)
                         && node.apply(admit, now) instanceof Reply.Done;
                 if (admitted) {
+                    terms = new Terms(own, admit.longestLeaseMillis());
                     history = new History(node.run, replicationId());
                     members = rules.inheritsRecords() ? members.merge(inherited).with(own, members.at(own)) : members;
                 }

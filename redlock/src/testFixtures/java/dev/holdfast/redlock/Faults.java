@@ -4,6 +4,7 @@ import dev.holdfast.redlock.Settings.Focus;
 import dev.holdfast.redlock.Settings.Memory;
 import dev.holdfast.redlock.Statistics.Count;
 import java.util.Arrays;
+import java.util.function.LongSupplier;
 
 /** Injects one fault after another until the simulation becomes calm. */
 final class Faults {
@@ -172,6 +173,11 @@ final class Faults {
     }
 
     private void restart(SimNode node) {
+        restart(node, () -> random.below(random.percent(50) ? lease / 5 : 2 * lease));
+    }
+
+    /** @param nanos for how long the node is down */
+    void restart(SimNode node, LongSupplier nanos) {
         if (!node.up) {
             return;
         }
@@ -183,7 +189,7 @@ final class Faults {
             return;
         }
         node.up = false;
-        simulation.at(simulation.now + random.below(random.percent(50) ? lease / 5 : 2 * lease), () -> node.up = true);
+        simulation.at(simulation.now + nanos.getAsLong(), () -> node.up = true);
     }
 
     private void wipe(SimNode node) {

@@ -36,6 +36,9 @@ final class Settings {
     /** What is wrong with the addresses of external nodes; empty if the nodes are not external. */
     final Optional<Mistake> mistake;
 
+    /** What happens to two clusters; empty unless the schedule is about that. */
+    final Optional<ClusterScene> scene;
+
     final SimRandom random;
     final Focus focus;
     final Memory memory;
@@ -86,23 +89,25 @@ final class Settings {
     /** Whether waiters have random standings. */
     final boolean standings;
 
-    private Settings(long seed, Optional<Mistake> mistake, SimRandom random) {
+    private Settings(long seed, Optional<Mistake> mistake, Optional<ClusterScene> scene) {
         this.mistake = mistake;
+        this.scene = scene;
         this.seed = seed;
-        this.random = random;
-        this.focus = seed % 16 == 0 ? Focus.CALM : random.oneOf(Focus.values());
+        this.random = new SimRandom(seed);
+        Focus drawn = seed % 16 == 0 ? Focus.CALM : random.oneOf(Focus.values());
+        this.focus = drawn == Focus.CALM && plays(ClusterScene.OUTAGES) ? Focus.EVERYTHING : drawn;
         this.nodes = Math.max(
                 random.oneOf(1, 3, 3, 3, 3, 3, 3, 5, 5, 7),
-                mistake.map(Mistake::fewestNodes).orElse(1));
+                scene.isPresent() ? 3 : mistake.map(Mistake::fewestNodes).orElse(1));
         // After a mistake, nodes may have to be admitted by the clock.
-        this.memory = mistake.orElse(Mistake.NONE) != Mistake.NONE ? Memory.ALL_LOST : memory(nodes, random);
+        this.memory = isMistaken() ? Memory.ALL_LOST : memory(nodes, random);
         this.clients = random.oneOf(2, 2, 3, 3, 3, 4);
         this.locks = random.oneOf(1, 1, 1, 2);
         this.holders = locks == 1 && seed % 8 == 3 ? 2 + (int) (seed / 8 % 2) : 1;
         this.drift = random.oneOf(0.05, 0.05, 0.05, 0.1, 0.01);
         int leaseMillis = random.oneOf(200, 1000, 1000, 2000, 2000, 3000, 5000, 10_000);
         this.lease = leaseMillis * 1_000_000L;
-        this.mixedLeases = random.percent(15);
+        this.mixedLeases = random.percent(15) || plays(ClusterScene.OTHER_MAX_LEASE);
         long longestMillis = leaseMillis * (random.percent(70) ? 10L : 15L) / 10;
         this.longest = Duration.ofMillis(mixedLeases ? 2L * leaseMillis : longestMillis);
         this.timing = LeaseTiming.of(Duration.ofMillis(leaseMillis), drift);
@@ -123,7 +128,9 @@ final class Settings {
         this.duplicates = calm ? 0 : random.oneOf(0.0, 1.0, 5.0);
         this.longDelay = (focus == Focus.EXPIRY ? 25 : 3) * lease;
         this.faultEvery = calm ? 0 : (long) (lease * (0.3 + 3 * random.nextDouble()));
-        this.wrongWalls = memory != Memory.ALL_LOST && random.percent(focus == Focus.MINORITIES ? 90 : 60);
+        // A set of clusters is new, so it starts by the clock.
+        this.wrongWalls =
+                scene.isEmpty() && memory != Memory.ALL_LOST && random.percent(focus == Focus.MINORITIES ? 90 : 60);
         this.slewedClocks = focus == Focus.CLOCKS || random.percent(20);
         this.suspends = focus == Focus.CLOCKS && random.percent(50);
         this.nodeClockJumps = focus == Focus.CLOCKS || random.percent(30);
@@ -134,7 +141,9 @@ final class Settings {
         this.stepFaults = calm ? 0 : focus == Focus.PAUSES ? 0.5 : random.oneOf(0.0, 0.02);
         this.impatient = random.percent(30);
         this.longestPromise = Duration.ofNanos(random.oneOf(lease, lease, lease / 4));
-        this.resumes = seed / 16 % 3 != 2;
+        // A process does not resume the leases of another list of nodes.
+        this.resumes =
+                seed / 16 % 3 != 2 && scene.filter(ClusterScene::isMistake).isEmpty();
         this.standings = seed / 16 % 5 == 3;
     }
 
@@ -175,12 +184,12 @@ final class Settings {
     }
 
     static Settings of(long seed) {
-        return new Settings(seed, Optional.empty(), new SimRandom(seed));
+        return new Settings(seed, Optional.empty(), Optional.empty());
     }
 
     /** A schedule on external nodes. */
     static Settings of(long seed, Mistake mistake) {
-        return new Settings(seed, Optional.of(mistake), new SimRandom(seed));
+        return new Settings(seed, Optional.of(mistake), Optional.empty());
     }
 
     /** A schedule on external nodes, with each mistake in turn. */
@@ -189,8 +198,19 @@ final class Settings {
         return of(seed, all.get((int) (seed % all.size())));
     }
 
+    /** A schedule of two clusters, with each scene in turn. */
+    static Settings across(long seed) {
+        List<ClusterScene> all = List.of(ClusterScene.values());
+        return new Settings(seed, Optional.of(Mistake.NONE), Optional.of(all.get((int) (seed % all.size()))));
+    }
+
+    boolean plays(ClusterScene which) {
+        return scene.equals(Optional.of(which));
+    }
+
     boolean isMistaken() {
-        return mistake.orElse(Mistake.NONE) != Mistake.NONE;
+        return mistake.orElse(Mistake.NONE) != Mistake.NONE
+                || scene.filter(ClusterScene::isMistake).isPresent();
     }
 
     private static Memory memory(int nodes, SimRandom random) {
@@ -203,7 +223,8 @@ final class Settings {
     @Override
     public String toString() {
         return "seed " + seed + ": " + nodes
-                + mistake.map(it -> " external nodes, mistake " + it + ", ").orElse(" nodes, ") + clients + " clients, "
+                + mistake.map(it -> " external nodes, mistake " + it + ", ").orElse(" nodes, ")
+                + scene.map(it -> "two clusters, " + it + ", ").orElse("") + clients + " clients, "
                 + locks + " locks, " + holders
                 + " holders, lease "
                 + lease / 1_000_000 + " ms, longest " + longest.toMillis() + " ms, drift " + drift + ", focus " + focus

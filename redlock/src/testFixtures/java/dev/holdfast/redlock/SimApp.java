@@ -337,7 +337,7 @@ final class SimApp {
 
         /** Hands over without the knowledge of the application, which may still rely on its promises. */
         private void handOver(Lease held, Departure how) {
-            String successor = random.percent(50) ? "" : SimHost.name((int) random.below(simulation.hosts.length));
+            String successor = random.percent(50) ? "" : simulation.clusters.anySuccessor();
             long begunAt = simulation.now;
             handsOver = handsOver == Departure.VANISHED ? handsOver : how;
             held.stopPromising().thenRun(() -> {
@@ -362,7 +362,7 @@ final class SimApp {
                 }
                 held.releaseAndKeep(Duration.ofNanos(1_000_000 + random.below(simulation.settings.lease)));
             } else {
-                held.release(SimHost.name((int) random.below(simulation.hosts.length)), Departure.IN_ORDER);
+                held.release(simulation.clusters.anySuccessor(), Departure.IN_ORDER);
             }
             if (random.percent(10)) {
                 held.renew(lock.leaseDuration());

@@ -4,6 +4,7 @@ import dev.holdfast.redlock.Statistics.Count;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Executor;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -36,6 +37,7 @@ final class SimHost {
     private long pausedUntil;
     private boolean suspended;
     private @Nullable Redlock engine;
+    private List<Integer> slots = List.of();
     private int[] recoveredByClock = {};
 
     SimHost(Simulation simulation, int index) {
@@ -72,21 +74,23 @@ final class SimHost {
         boot++;
         alive = true;
         List<LockNode> nodes = new ArrayList<>();
-        for (int place = 0; place < simulation.nodes.length; place++) {
+        SimClusters.Config config = simulation.clusters.config(this);
+        for (int place = 0; place < config.slots().size(); place++) {
             nodes.add(
                     simulation.settings.mistake.isPresent()
-                            ? new SimExternalNode(simulation, this, place)
+                            ? new SimExternalNode(simulation, this, config, place)
                             : new SimLockNode(simulation, this, simulation.nodes[place]));
         }
+        slots = config.slots();
         recoveredByClock = new int[nodes.size()];
         engine = new Redlock(
                 nodes,
-                name(index),
-                simulation.settings.longest,
+                simulation.clusters.name(index),
+                config.longest(),
                 new World(this, new SimRandom(simulation.random.nextLong())),
                 RedlockObserver.NONE,
                 simulation.clientRules,
-                simulation.addresses.clusters(this));
+                simulation.clusters.clusters(this));
         SharedRounds rounds = engine.contenders().engine.rounds;
         rounds.onJoined(period -> simulation.statistics.add(period > 0 ? Count.SHARED_RENEWALS : Count.SHARED_POLLS));
         if (simulation.settings.resumes) {
@@ -101,12 +105,15 @@ final class SimHost {
         }
     }
 
-    /** The host's name, as other hosts see it. */
-    static String name(int index) {
-        return "host" + index;
+    void crash() {
+        crashFor(() -> {
+            boolean isQuick = simulation.settings.resumes && simulation.random.nextBoolean();
+            return simulation.random.below(simulation.settings.lease / (isQuick ? 10 : 1));
+        });
     }
 
-    void crash() {
+    /** @param nanos until the next process starts */
+    void crashFor(LongSupplier nanos) {
         simulation.statistics.add(Count.CRASHES);
         simulation.checker.crashed(this);
         boot++;
@@ -116,9 +123,7 @@ final class SimHost {
         for (SimApp app : apps) {
             app.crashed();
         }
-        boolean isQuick = simulation.settings.resumes && simulation.random.nextBoolean();
-        long longest = simulation.settings.lease / (isQuick ? 10 : 1);
-        simulation.at(simulation.now + simulation.random.below(longest), this::start);
+        simulation.at(simulation.now + nanos.getAsLong(), this::start);
     }
 
     /** Pauses the process. If the machine is suspended as well, only its boot-time clock advances. */
@@ -293,9 +298,10 @@ final class SimHost {
 
     /** Whether this process has admitted the node by the clock since the last call. */
     boolean admittedByClock(int slot) {
-        int times = engine().nodeStatus().get(slot).recoveredByClock();
-        boolean more = times > recoveredByClock[slot];
-        recoveredByClock[slot] = times;
+        int place = slots.indexOf(slot);
+        int times = engine().nodeStatus().get(place).recoveredByClock();
+        boolean more = times > recoveredByClock[place];
+        recoveredByClock[place] = times;
         return more;
     }
 }

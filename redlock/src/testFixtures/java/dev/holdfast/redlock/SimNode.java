@@ -157,8 +157,8 @@ final class SimNode {
     }
 
     /** Changes an external node. Returns whether that had an effect. */
-    boolean change(Change change) {
-        boolean changed = state.external.change(slot, change, clockMillis());
+    boolean change(int place, Change change) {
+        boolean changed = state.external.change(place, withStorage(change), clockMillis());
         simulation.log("node", slot, change, changed);
         if (changed && change instanceof Change.Admit admission) {
             checkAdmit(admission.admit());
@@ -166,6 +166,17 @@ final class SimNode {
             simulation.statistics.add(Count.EXPELLED);
         }
         return changed;
+    }
+
+    /** The real client adds {@code durable} from the set. Only sets of two clusters have it here, as all their servers are new. */
+    private Change withStorage(Change change) {
+        if (durableStorage
+                && simulation.settings.scene.isPresent()
+                && change instanceof Change.Admit(var ask, var expected, var inherited)) {
+            var durable = new Request.Admit(ask.run(), ask.nonce(), ask.floor(), ask.longestLeaseMillis(), true);
+            return new Change.Admit(durable, expected, inherited);
+        }
+        return change;
     }
 
     private void checkAdmit(Request request) {

@@ -23,6 +23,7 @@ final class Simulation {
     final SimNode[] nodes;
 
     final Addresses addresses;
+    final SimClusters clusters;
     final SimHost[] hosts;
     private final EventQueue events = new EventQueue();
     final Faults faults;
@@ -48,6 +49,7 @@ final class Simulation {
             nodes[slot] = new SimNode(this, slot, nodeRules);
         }
         this.addresses = new Addresses(this, nodeRules);
+        this.clusters = new SimClusters(this);
         // The rules of single nodes assume one server in each place.
         this.onlyOutcomes = settings.isMistaken();
         this.hosts = new SimHost[settings.clients];
@@ -109,6 +111,7 @@ final class Simulation {
     void run() {
         faults.start();
         addresses.start();
+        clusters.start();
         for (SimHost host : hosts) {
             host.start();
         }
@@ -116,6 +119,7 @@ final class Simulation {
         calm = true;
         long healed = now;
         addresses.correct();
+        clusters.correct();
         faults.heal();
         for (SimHost host : hosts) {
             for (SimApp app : host.apps) {
@@ -200,7 +204,7 @@ final class Simulation {
                     && !entry.attempt().startsWith("~")
                     && mustBeReleased(entry.attempt())) {
                 int times = shown.merge(entry.attempt(), 1, Integer::sum);
-                if (times > nodes.length / 2) {
+                if (times > clusters.config(hosts[0]).slots().size() / 2) {
                     throw new Violation(I14, lock + " is still held, although its holder released it");
                 }
             }

@@ -9,7 +9,8 @@ import java.util.function.LongFunction;
  * Runs any number of schedules, and prints the results as a Markdown table. Start it by hand.
  *
  * <p>System properties: {@code simulation.schedules} (1,000,000), {@code simulation.first} (1, the first seed),
- * {@code simulation.threads} (2), {@code simulation.external} (false; external nodes, with each mistake in turn).
+ * {@code simulation.threads} (2), {@code simulation.external} (false; external nodes, with each mistake in turn),
+ * {@code simulation.clusters} (false; two clusters, with each scene in turn).
  */
 final class SimulationMain {
 
@@ -18,7 +19,9 @@ final class SimulationMain {
     public static void main(String[] args) throws InterruptedException, ExecutionException {
         long first = Long.getLong("simulation.first", 1);
         long schedules = Long.getLong("simulation.schedules", 1_000_000);
-        LongFunction<Settings> settings = Boolean.getBoolean("simulation.external") ? Settings::external : Settings::of;
+        LongFunction<Settings> settings = Boolean.getBoolean("simulation.clusters")
+                ? Settings::across
+                : Boolean.getBoolean("simulation.external") ? Settings::external : Settings::of;
         Campaign campaign = Campaign.run(settings, first, schedules, Integer.getInteger("simulation.threads", 2));
         System.out.println("Run on " + LocalDate.now(ZoneId.systemDefault()) + ", seeds " + first + " to "
                 + (first + schedules - 1) + ":");

@@ -3,6 +3,7 @@ package dev.holdfast.redlock;
 import java.util.EnumMap;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 
 /** Counts the events of simulations. */
 final class Statistics {
@@ -40,9 +41,15 @@ final class Statistics {
         MOVES("names of external nodes that moved"),
         FAILOVERS("external nodes that failed over and back"),
         EXPELLED("replaced servers that were expelled"),
+        OUTAGES("clusters that were cut off or lost"),
+        CLUSTER_LISTS("changes of the clusters in a running process"),
+        LATE_SCENES("scenes of clusters that began after the set had started"),
         LATE("requests executed late or twice"),
         CLOCK_FAULTS("clock faults"),
         EVENTS("events");
+
+        /** Only schedules of two clusters have these. */
+        static final Set<Count> OF_CLUSTERS = Set.of(OUTAGES, CLUSTER_LISTS, LATE_SCENES);
 
         final String text;
 

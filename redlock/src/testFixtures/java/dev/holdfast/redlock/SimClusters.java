@@ -1,0 +1,211 @@
+package dev.holdfast.redlock;
+
+import dev.holdfast.redlock.Statistics.Count;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.List;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+
+/**
+ * The settings of each host's node set. Plays the schedule's {@link ClusterScene}, if it has one, and corrects it in the
+ * end. Hosts with an even index are in cluster a, the others in b. The first two nodes run in these clusters.
+ */
+final class SimClusters {
+
+    private static final List<String> NAMES = List.of("a", "b");
+    private static final String ABSENT = "c";
+
+    private final Simulation simulation;
+    private final Settings settings;
+    private final SimRandom random;
+    private final Config right;
+    private final List<List<String>> lists = new ArrayList<>();
+    private Config ofA;
+
+    /** @param slots the index of the server in each place */
+    record Config(List<Integer> slots, Duration longest) {}
+
+    SimClusters(Simulation simulation) {
+        this.simulation = simulation;
+        this.settings = simulation.settings;
+        this.random = simulation.random;
+        boolean hasSpareServers = settings.plays(ClusterScene.OTHER_NUMBER) && random.nextBoolean();
+        this.right = new Config(first(hasSpareServers ? fewer() : settings.nodes), settings.longest);
+        this.ofA = right;
+        IntStream.range(0, settings.clients).forEach(host -> lists.add(both(host)));
+    }
+
+    private static List<Integer> first(int count) {
+        return IntStream.range(0, count).boxed().toList();
+    }
+
+    private int fewer() {
+        return 1 + 2 * (int) random.below(settings.nodes / 2);
+    }
+
+    private static String cluster(int host) {
+        return NAMES.get(host % 2);
+    }
+
+    private static List<String> both(int host) {
+        return List.of(cluster(host), cluster(host + 1));
+    }
+
+    private Stream<SimHost> hostsOf(int cluster) {
+        return Arrays.stream(simulation.hosts).filter(host -> host.index % 2 == cluster);
+    }
+
+    /** What a process that starts now is given. */
+    Config config(SimHost host) {
+        return host.index % 2 == 0 ? ofA : right;
+    }
+
+    /** The clusters that share the nodes, beginning with that of the host. */
+    List<String> clusters(SimHost host) {
+        return settings.scene.isPresent() ? lists.get(host.index) : simulation.addresses.clusters(host);
+    }
+
+    /** The host's name, as other hosts see it. Both clusters have the same names of pods. */
+    String name(int host) {
+        return settings.scene.isPresent() ? "host" + host / 2 + '.' + cluster(host) : "host" + host;
+    }
+
+    /** Any host, or any cluster. */
+    String anySuccessor() {
+        int host = (int) random.below(settings.clients);
+        return settings.scene.isPresent() && random.nextBoolean() ? '.' + cluster(host) : name(host);
+    }
+
+    /** The set is new. In half of the schedules, the scene begins only when the set has started. */
+    void start() {
+        settings.scene.ifPresent(scene -> {
+            List.of(simulation.nodes).forEach(node -> node.state.wipe());
+            if (random.nextBoolean()) {
+                play(scene);
+            } else {
+                playAfterTheStart(scene);
+            }
+        });
+    }
+
+    private void playAfterTheStart(ClusterScene scene) {
+        within(2 * settings.lease, () -> {
+            if (simulation.checker.isHeldSince(0, 0)) {
+                simulation.statistics.add(Count.LATE_SCENES);
+                play(scene);
+            } else {
+                playAfterTheStart(scene);
+            }
+        });
+    }
+
+    private void within(long nanos, Runnable step) {
+        simulation.at(simulation.now + random.below(nanos), () -> {
+            if (!simulation.calm) {
+                step.run();
+            }
+        });
+    }
+
+    private void repeat(long atMostEvery, Runnable step) {
+        within(atMostEvery, () -> {
+            step.run();
+            repeat(atMostEvery, step);
+        });
+    }
+
+    private void play(ClusterScene scene) {
+        switch (scene) {
+            case ALIKE -> {}
+            case OUTAGES -> repeat(12 * settings.lease, () -> outage((int) random.below(2)));
+            case OTHER_CLUSTERS -> {
+                List<String> other = random.nextBoolean() ? List.of("a") : List.of("a", "b", ABSENT);
+                hostsOf(0).forEach(host -> share(host, other));
+            }
+            case CLUSTERS_CHANGE -> repeat(2 * settings.longest.toNanos(), this::changeAnyList);
+            case OTHER_ORDER -> give(new Config(otherOrder(), right.longest));
+            case OTHER_MAX_LEASE -> give(new Config(right.slots, Duration.ofNanos(settings.lease)));
+            case OTHER_NUMBER ->
+                give(new Config(first(right.slots.size() < settings.nodes ? settings.nodes : fewer()), right.longest));
+        }
+    }
+
+    private List<Integer> otherOrder() {
+        List<Integer> slots = new ArrayList<>(right.slots);
+        while (slots.equals(right.slots)) {
+            if (random.nextBoolean()) {
+                Collections.rotate(slots, 1);
+            } else {
+                Collections.swap(slots, (int) random.below(slots.size()), (int) random.below(slots.size()));
+            }
+        }
+        return slots;
+    }
+
+    /** The processes of cluster a restart with these settings. */
+    private void give(Config config) {
+        ofA = config;
+        hostsOf(0).filter(host -> host.alive).forEach(SimHost::crash);
+    }
+
+    private void changeAnyList() {
+        SimHost host = simulation.hosts[(int) random.below(settings.clients)];
+        List<String> all = List.of(cluster(host.index), cluster(host.index + 1), ABSENT);
+        share(host, all.subList(0, random.oneOf(1, 2, 2, 3)));
+    }
+
+    private void share(SimHost host, List<String> clusters) {
+        lists.set(host.index, clusters);
+        host.deliver(SimHost.Kind.TIMER, host.boot, () -> {
+            simulation.statistics.add(Count.CLUSTER_LISTS);
+            host.engine().shareWith(lists.get(host.index));
+        });
+    }
+
+    private void outage(int cluster) {
+        simulation.statistics.add(Count.OUTAGES);
+        long nanos = Math.min(random.below(10 * settings.lease), settings.horizon - simulation.now);
+        if (random.nextBoolean()) {
+            cutOff(cluster, true);
+            simulation.at(simulation.now + nanos, () -> cutOff(cluster, false));
+        } else {
+            hostsOf(cluster).filter(host -> host.alive).forEach(host -> host.crashFor(() -> nanos));
+            simulation.faults.restart(simulation.nodes[cluster], () -> nanos);
+        }
+    }
+
+    /** No message passes between the cluster and the rest. */
+    private void cutOff(int cluster, boolean isCut) {
+        for (SimHost host : simulation.hosts) {
+            for (int slot = 0; slot < settings.nodes; slot++) {
+                if ((host.index % 2 == cluster) != (slot == cluster)) {
+                    host.cutTo[slot] = isCut;
+                    host.cutFrom[slot] = isCut;
+                }
+            }
+        }
+    }
+
+    /** From now on both clusters have the same settings. A person empties each server that says it has another place. */
+    void correct() {
+        if (settings.scene.isEmpty()) {
+            return;
+        }
+        if (!ofA.equals(right)) {
+            give(right);
+        }
+        for (SimHost host : simulation.hosts) {
+            if (!lists.get(host.index).equals(both(host.index))) {
+                share(host, both(host.index));
+            }
+        }
+        for (SimNode node : simulation.nodes) {
+            if (node.state.external.hasOtherPlace(node.slot)) {
+                node.wipe();
+            }
+        }
+    }
+}
