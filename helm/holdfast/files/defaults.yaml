@@ -2,6 +2,7 @@
 crds:
   enabled: true
 watchNamespaces: []
+clusterName: ""
 viewRole:
   enabled: true
 imagePullSecrets: []

@@ -13,6 +13,7 @@ import dev.holdfast.operator.nodeset.NodeSetNames;
 import dev.holdfast.operator.nodeset.NodeSetReconciler;
 import dev.holdfast.operator.nodeset.RedisNodeClient;
 import dev.holdfast.redlock.Lock;
+import dev.holdfast.redlock.NodeStatus;
 import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Leadership;
@@ -20,7 +21,7 @@ import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.redlock.redis.RedisProcess;
 import dev.holdfast.redlock.redis.RestartTurn;
 import io.fabric8.kubernetes.api.model.Pod;
-import io.fabric8.kubernetes.api.model.PodConditionBuilder;
+import io.fabric8.kubernetes.api.model.PodBuilder;
 import io.fabric8.kubernetes.api.model.apps.StatefulSet;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import io.javaoperatorsdk.operator.api.monitoring.Metrics;
@@ -119,6 +120,15 @@ class LocalNodeRestartTest {
 
     @Test
     void aVotingNodeIsReplacedOnlyWhileAllVoteAndInItsTurn() throws Exception {
+        // The witness has no engine. That of another cluster lets a node vote again after a restart.
+        try (Redlock ofFra = set().sharedBy(List.of("fra", "dub")).open("operator")) {
+            await().atMost(SOON)
+                    .until(() -> ofFra.nodeStatus().stream().allMatch(node -> node.state() == NodeStatus.State.VOTING));
+            replaceAfterTheOthers();
+        }
+    }
+
+    private void replaceAfterTheOthers() throws Exception {
         RestartTurn ofFra = new RestartTurn(set(), "fra");
         servers.get(1).end();
         runOutdatedPod();
@@ -179,15 +189,19 @@ class LocalNodeRestartTest {
         namespace.client().resource(wanted).create();
         await().atMost(SOON)
                 .ignoreExceptions()
-                .untilAsserted(() -> namespace.client().resource(wanted).editStatus(pod -> {
-                    pod.getStatus()
-                            .getConditions()
-                            .add(new PodConditionBuilder()
-                                    .withType("ContainersReady")
-                                    .withStatus("True")
-                                    .build());
-                    return pod;
-                }));
+                .untilAsserted(() -> namespace
+                        .client()
+                        .pods()
+                        .inNamespace(namespace.name())
+                        .withName(NODE + "-0")
+                        .editStatus(pod -> new PodBuilder(pod)
+                                .editOrNewStatus()
+                                .addNewCondition()
+                                .withType("ContainersReady")
+                                .withStatus("True")
+                                .endCondition()
+                                .endStatus()
+                                .build()));
         namespace.makeOutdated(NODE);
     }
 

@@ -1552,9 +1552,11 @@ spec:
   matchConditions:
     - name: names-a-secret
       expression: has(object.spec.external) && has(object.spec.external.credentialsSecret)
-    # New addresses get the password too.
+    # New addresses get the password too, and so does a new image of a node that the operator runs.
     - name: changes-it
-      expression: oldObject == null || !has(oldObject.spec.external) || object.spec.external != oldObject.spec.external
+      expression: >-
+        oldObject == null || !has(oldObject.spec.external) || object.spec.external != oldObject.spec.external ||
+        (has(object.spec.external.nodes) && object.spec != oldObject.spec)
   validations:
     - expression: >-
         authorizer.group('').resource('secrets').namespace(request.namespace)
@@ -1562,6 +1564,17 @@ spec:
       messageExpression: >-
         'the operator would log in to these nodes with Secret ' + object.spec.external.credentialsSecret +
         ', which you may not read; you need the right to get that Secret'
+      reason: Forbidden
+    # The operator opens such a node to other clusters, and the author chooses the annotations of its Service.
+    - expression: >-
+        !has(object.spec.external.nodes) || object.spec.external.nodes.all(name, !object.spec.external.nodes[name].run) ||
+        authorizer.group('').resource('services').namespace(request.namespace).check('create').allowed()
+      message: the operator would create a Service that other clusters reach; you need the right to create Services
+      reason: Forbidden
+    - expression: >-
+        !has(object.spec.external.nodes) || object.spec.external.nodes.all(name, !object.spec.external.nodes[name].run) ||
+        authorizer.group('networking.k8s.io').resource('networkpolicies').namespace(request.namespace).check('create').allowed()
+      message: the operator would open a node to all networks; you need the right to create NetworkPolicies
       reason: Forbidden
 ---
 # Source: holdfast/templates/policies/rollout-warnings.yaml

@@ -28,7 +28,7 @@ final class LocalNodeRestart {
 
     /** How Redis refuses a login, and how Java refuses a certificate of another CA or an expired one. */
     private static final List<String> MISFITS =
-            List.of("WRONGPASS", "certification path", "Path does not chain", "Signature does not match", "NotAfter");
+            List.of("WRONGPASS", "certification path", "Path does not chain", "Signature does not match", "NotAfter:");
 
     private final NodeClient nodes;
     private final NodeReplacement replacement;

@@ -103,7 +103,7 @@ final class Kinds {
 
     private static final Map<String, Kind> BY_PLURAL = Map.ofEntries(
             Map.entry("distributedlocks", new Kind(lock(), _ -> true)),
-            Map.entry("redisnodesets", new Kind(custom(fields().andRest(), 256 * KIB), _ -> true)),
+            Map.entry("redisnodesets", new Kind(custom(fields().andRest(), 128 * KIB), _ -> true)),
             Map.entry("pods", new Kind(pod(), Ownership::namesLocksOrIsNode)),
             Map.entry("secrets", new Kind(SECRET, it -> Ownership.hasOwner(it) || Ownership.isClusterCredentials(it))),
             Map.entry("services", service()),
@@ -167,7 +167,7 @@ final class Kinds {
                 16 * KIB);
     }
 
-    /** @param room enough for every spec that the definition allows */
+    /** @param room enough for every spec that the definition allows, unless its Services have hundreds of long annotations */
     private static Resource custom(Fields spec, int room) {
         Fields condition = fields().with(WORD, "type", "status", "reason", "lastTransitionTime", "observedGeneration")
                 .with(start(8 * KIB), "message");

@@ -239,7 +239,7 @@ class TrimmerTest {
         assertThat(set.at("/metadata/annotations")
                         .path(UnknownValues.ANNOTATION)
                         .asText())
-                .isEqualTo("a spec of more than 256 KiB");
+                .isEqualTo("a spec of more than 128 KiB");
     }
 
     @ParameterizedTest
