@@ -5,7 +5,6 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
-import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.Set;
@@ -30,7 +29,8 @@ final class Distance implements AutoCloseable {
     private final Set<Socket> open = ConcurrentHashMap.newKeySet();
 
     /** No bytes are the end. */
-    private record Piece(long due, ByteBuffer bytes) {}
+    @SuppressWarnings("ArrayRecordComponent") // Pieces are never compared.
+    private record Piece(long due, byte[] bytes) {}
 
     /** Listens on the port of the target. */
     Distance(InetSocketAddress target, Duration oneWay) throws IOException {
@@ -73,9 +73,9 @@ final class Distance implements AutoCloseable {
         BlockingQueue<Piece> underWay = new LinkedBlockingQueue<>();
         Thread.startVirtualThread(() -> read(from, underWay, delay));
         try (to) {
-            for (Piece next = underWay.take(); next.bytes.hasRemaining(); next = underWay.take()) {
+            for (Piece next = underWay.take(); next.bytes.length > 0; next = underWay.take()) {
                 Thread.sleep(Duration.ofNanos(next.due - System.nanoTime()));
-                to.getOutputStream().write(next.bytes.array());
+                to.getOutputStream().write(next.bytes);
             }
         } catch (IOException | InterruptedException _) {
             // The other direction ends when it finds the socket closed.
@@ -86,12 +86,12 @@ final class Distance implements AutoCloseable {
         byte[] buffer = new byte[16 << 10];
         try {
             for (int count; (count = from.getInputStream().read(buffer)) > 0; ) {
-                underWay.add(new Piece(System.nanoTime() + delay, ByteBuffer.wrap(Arrays.copyOf(buffer, count))));
+                underWay.add(new Piece(System.nanoTime() + delay, Arrays.copyOf(buffer, count)));
             }
         } catch (IOException _) {
             // As at the end of the stream.
         } finally {
-            underWay.add(new Piece(0, ByteBuffer.allocate(0)));
+            underWay.add(new Piece(0, new byte[0]));
         }
     }
 

@@ -147,6 +147,22 @@ class TwoClustersTest {
         assertThat(Stream.of("many", "gated").map(fra.shop::configuration)).containsOnlyNulls();
     }
 
+    /** Callers of keys stand in no queue of the lock, so the operators count the pods. */
+    @Test
+    @Order(4)
+    void mutexShowsWhichClusterHasNoPods() {
+        List.of(fra, dub).forEach(cluster -> cluster.shop.createLock("orders", "{nodeSet: eu, mode: Mutex}"));
+        fra.pods.create("orders-0", "10.1.3.1", "orders");
+
+        await().atMost(SOON)
+                .until(
+                        () -> dub.shop.lockCondition("orders", "StandbyReady").getMessage(),
+                        "cluster dub has no candidate"::equals);
+
+        dub.pods.create("orders-0", "10.1.3.1", "orders");
+        fra.shop.awaitLock("orders", "StandbyReady", "StandbyReady");
+    }
+
     @Test
     @Order(5)
     void statusNamesTheClusterWhoseSetDiffers() throws Exception {

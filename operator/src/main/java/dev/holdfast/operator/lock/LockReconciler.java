@@ -1,6 +1,5 @@
 package dev.holdfast.operator.lock;
 
-import dev.holdfast.contract.DurationText;
 import dev.holdfast.contract.LockFile;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.contract.ResignRequest;
@@ -12,7 +11,6 @@ import dev.holdfast.operator.api.ManagedResources;
 import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.operator.api.SpecChanged;
 import dev.holdfast.operator.api.TidyEventSource;
-import dev.holdfast.operator.api.UnknownValues;
 import dev.holdfast.operator.nodeset.LockNodes;
 import dev.holdfast.operator.nodeset.NodeBars;
 import dev.holdfast.operator.nodeset.NodeBars.Finding;
@@ -43,7 +41,6 @@ import io.javaoperatorsdk.operator.processing.event.source.informer.InformerEven
 import io.javaoperatorsdk.operator.processing.retry.GradualRetry;
 import java.time.Clock;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -78,17 +75,12 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
     /** The cache usually shows a new status within this time. A new status starts no reconciliation by itself. */
     static final Duration CACHE_DELAY = Duration.ofMillis(200);
 
-    private static final String WITHOUT_CLUSTER =
-            "there is no Redis for the cluster yet; if it is switched off (clusterNodeSet.enabled of the chart), delete the lock"
-                    + " and apply it again with a nodeSet of this namespace";
-
     private final Clock wallClock;
     private final NodeSetReconciler.Settings nodeSets;
-    private final Function<String, LockNodes> clusterNodes;
     private final OwnNodeSet ownNodeSet;
     private final LockStatus status;
     private final PodPatches patches;
-    private final NodeSetMigration migration;
+    private final NodeSetChoice choice;
     private final Handover handover;
     private final WaitingPods waiting;
     private final Suspension suspension;
@@ -130,12 +122,11 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
         this.sharedSets = sharedSets;
         this.wallClock = wallClock;
         this.nodeSets = nodeSets;
-        this.clusterNodes = clusterNodes;
         this.ownNodeSet = ownNodeSet;
         EventRecorder events = new EventRecorder(client, wallClock);
         this.status = new LockStatus(client, events, wallClock);
         this.patches = new PodPatches(client, wallClock);
-        this.migration = new NodeSetMigration(nanoClock);
+        this.choice = new NodeSetChoice(client, nodeSets, clusterNodes, sharedSets, nanoClock);
         this.handover = new Handover(client, patches, events);
         this.suspension = new Suspension(bars, patches, nanoClock);
         this.nudges = new PodNudges(patches, wallClock);
@@ -150,14 +141,16 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
         LockHolders earlier = LockHolders.of(lock.getMetadata().getName(), context.getSecondaryResources(Pod.class));
         Optional<SharedLock> seen = set.flatMap(it -> sharedSets.find(it, earlier.lock()));
         Optional<String> configuration = configuration(earlier.lock(), context);
-        Optional<LockNodes.Waiting> notNamed = notNamed(lock, configuration.isEmpty(), context);
-        LockNodes found = SharingRules.checkNamed(nodes(lock, set, earlier, configuration), notNamed, configuration);
+        Optional<LockNodes.Waiting> notNamed =
+                choice.notNamed(lock, configuration.isEmpty(), Objects.requireNonNull(knownSets));
+        LockNodes found =
+                SharingRules.checkNamed(choice.nodes(lock, set, earlier, configuration), notNamed, configuration);
         LockNodes nodes = SharingRules.check(lock, found, seen, configuration);
         Optional<Finding> finding = suspension.bar(lock, set, nodes, earlier);
         // Read after the nodes, which may take seconds. An older holder would undo the work of a sweep.
         Set<Pod> pods = context.getSecondaryResources(Pod.class);
         LockHolders holders = LockHolders.of(earlier.lock(), pods).supersededBy(AcrossClusters.tokenElsewhere(seen));
-        AcrossClusters across = AcrossClusters.of(lock, clusterIn(set), seen, holders, notNamed);
+        AcrossClusters across = AcrossClusters.of(lock, choice.clusterIn(set), seen, holders, notNamed);
         boolean isPausedElsewhere = !across.pausing().isEmpty();
         ApplyErrors errors = apply(lock, nodes, holders, isPausedElsewhere, context);
         boolean isChangingHands = across.elsewhere().isEmpty() && holders.isChangingHands(lock, wallClock.instant());
@@ -207,32 +200,6 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
                 .forEach(hold -> suspension.ask(holders.lock(), hold.pod(), asked.get()));
     }
 
-    /** The name of this cluster, if it shares the set with others. */
-    private Optional<String> clusterIn(Optional<RedisNodeSet> set) {
-        return set.filter(it -> NodeSetNames.clusters(it).contains(nodeSets.clusterName()))
-                .map(_ -> nodeSets.clusterName());
-    }
-
-    /**
-     * Before a lock's first configuration, this asks the API server and not the cache. If that has no shared set, the lock is
-     * older than any, and so is in the first report of {@link LockNotes}.
-     */
-    private Optional<LockNodes.Waiting> notNamed(
-            DistributedLock lock, boolean isNew, Context<DistributedLock> context) {
-        String namespace = lock.getMetadata().getNamespace();
-        List<RedisNodeSet> sets = isNew
-                        && SharingRules.namesNoSet(lock)
-                        && !nodeSets.clusterName().isEmpty()
-                ? context.getClient()
-                        .resources(RedisNodeSet.class)
-                        .inNamespace(namespace)
-                        .list()
-                        .getItems()
-                : Objects.requireNonNull(knownSets).list(namespace, _ -> true).toList();
-        return SharingRules.notNamed(
-                lock, sets, set -> sharedSets.notes(set, lock.getMetadata().getName()));
-    }
-
     /**
      * Does only that part of a reconciliation which leads traffic to the holders. A lock without a holder keeps the last
      * one, because only the status says for how long it has had none.
@@ -264,49 +231,6 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
         return nodes instanceof LockNodes.Waiting(var reason, var message) && reason.equals(NodeSetMigration.REPLACED)
                 ? new LockNodes.Waiting(reason, message + "; " + errors.text())
                 : new LockNodes.Waiting("ObjectRefused", errors.text());
-    }
-
-    /** The nodes that the lock's sidecars may use, or why there are none. */
-    private LockNodes nodes(
-            DistributedLock lock, Optional<RedisNodeSet> set, LockHolders holders, Optional<String> configuration) {
-        Instant made = set.map(it -> Instant.parse(it.getMetadata().getCreationTimestamp()))
-                .orElse(Instant.MAX);
-        return migration.check(lock, configuration, nodes(lock, set), made, holders);
-    }
-
-    /** The nodes that the lock's spec asks for. */
-    private LockNodes nodes(DistributedLock lock, Optional<RedisNodeSet> set) {
-        Optional<String> unknown = UnknownValues.in(lock).or(() -> set.flatMap(UnknownValues::in));
-        if (unknown.isPresent()) {
-            return new LockNodes.Waiting("UnknownValue", unknown.get());
-        }
-        boolean isOnCluster = lock.getSpec().nodeSet() == null;
-        String name = nodeSetOf(lock).getName();
-        if (set.isEmpty() && OwnNodeSet.isWantedBy(lock)) {
-            return new LockNodes.Waiting("NodeSetStarting", "the operator creates " + LockStatus.nodeSet(name));
-        }
-        if (set.isEmpty()) {
-            return new LockNodes.Waiting("NodeSetMissing", isOnCluster ? WITHOUT_CLUSTER : withoutNodeSet(name));
-        }
-        Duration lease = lock.getSpec().leaseDuration();
-        Duration longest = set.get().getSpec().maxLeaseDuration();
-        if (lease.compareTo(longest) > 0) {
-            return new LockNodes.Waiting(
-                    "LeaseTooLong",
-                    "leaseDuration " + DurationText.format(lease) + " is above maxLeaseDuration "
-                            + DurationText.format(longest) + " of " + LockStatus.nodeSet(name)
-                            + "; shorten it, or delete the lock and apply it again with another node set");
-        }
-        return isOnCluster
-                ? clusterNodes.apply(lock.getMetadata().getNamespace())
-                : LockNodes.of(set.get(), nodeSets.clusterName());
-    }
-
-    private String withoutNodeSet(String name) {
-        String otherwise = nodeSets.clusterNodeSet().isPresent()
-                ? ", or delete the lock and apply it again without nodeSet to use the cluster's Redis"
-                : "";
-        return "no RedisNodeSet \"" + name + "\" in this namespace; apply one" + otherwise;
     }
 
     /** The configuration that the lock's sidecars read last. */
@@ -376,7 +300,7 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
                         .withNamespaces(namespaces)
                         .withInformerListLimit(NodeSetReconciler.PAGE_SIZE)
                         .withSecondaryToPrimaryMapper(set -> locksOn(set, context))
-                        .withPrimaryToSecondaryMapper((DistributedLock lock) -> Set.of(nodeSetOf(lock)))
+                        .withPrimaryToSecondaryMapper((DistributedLock lock) -> Set.of(choice.nodeSetOf(lock)))
                         .build(),
                 context);
         sources.add(sets);
@@ -419,19 +343,12 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
     private Set<ResourceID> locksOn(RedisNodeSet set, EventSourceContext<DistributedLock> context) {
         boolean isShared = !NodeSetNames.clusters(set).isEmpty();
         return context.getPrimaryCache()
-                .list(lock -> nodeSetOf(lock).equals(ResourceID.fromResource(set))
+                .list(lock -> choice.nodeSetOf(lock).equals(ResourceID.fromResource(set))
                         || (isShared
                                 && lock.getMetadata()
                                         .getNamespace()
                                         .equals(set.getMetadata().getNamespace())))
                 .map(ResourceID::fromResource)
                 .collect(Collectors.toSet());
-    }
-
-    private ResourceID nodeSetOf(DistributedLock lock) {
-        String named = lock.getSpec().nodeSet();
-        return named == null
-                ? new ResourceID(PodContract.CLUSTER_NODE_SET, nodeSets.operatorNamespace())
-                : new ResourceID(named, lock.getMetadata().getNamespace());
     }
 }

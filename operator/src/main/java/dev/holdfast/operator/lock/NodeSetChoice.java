@@ -1,0 +1,127 @@
+package dev.holdfast.operator.lock;
+
+import dev.holdfast.contract.DurationText;
+import dev.holdfast.contract.PodContract;
+import dev.holdfast.crds.DistributedLock;
+import dev.holdfast.crds.RedisNodeSet;
+import dev.holdfast.operator.api.UnknownValues;
+import dev.holdfast.operator.nodeset.LockNodes;
+import dev.holdfast.operator.nodeset.NodeSetNames;
+import dev.holdfast.operator.nodeset.NodeSetReconciler;
+import dev.holdfast.operator.nodeset.OwnNodeSet;
+import dev.holdfast.operator.nodeset.SharedSets;
+import io.fabric8.kubernetes.client.KubernetesClient;
+import io.javaoperatorsdk.operator.api.reconciler.ResourceCache;
+import io.javaoperatorsdk.operator.processing.event.ResourceID;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Function;
+import java.util.function.LongSupplier;
+
+/** Decides which nodes the sidecars of a lock may use, or says why there are none. Thread-safe. */
+final class NodeSetChoice {
+
+    private static final String WITHOUT_CLUSTER =
+            "there is no Redis for the cluster yet; if it is switched off (clusterNodeSet.enabled of the chart), delete the lock"
+                    + " and apply it again with a nodeSet of this namespace";
+
+    private final KubernetesClient client;
+    private final NodeSetReconciler.Settings nodeSets;
+    private final Function<String, LockNodes> clusterNodes;
+    private final SharedSets sharedSets;
+    private final NodeSetMigration migration;
+
+    /** See {@link LockReconciler} for the parameters. */
+    NodeSetChoice(
+            KubernetesClient client,
+            NodeSetReconciler.Settings nodeSets,
+            Function<String, LockNodes> clusterNodes,
+            SharedSets sharedSets,
+            LongSupplier nanoClock) {
+        this.client = client;
+        this.nodeSets = nodeSets;
+        this.clusterNodes = clusterNodes;
+        this.sharedSets = sharedSets;
+        this.migration = new NodeSetMigration(nanoClock);
+    }
+
+    /**
+     * Applies all rules but {@link SharingRules}. May block for the cluster's Redis.
+     *
+     * @param configuration what the lock's sidecars read last
+     */
+    LockNodes nodes(
+            DistributedLock lock, Optional<RedisNodeSet> set, LockHolders holders, Optional<String> configuration) {
+        Instant made = set.map(it -> Instant.parse(it.getMetadata().getCreationTimestamp()))
+                .orElse(Instant.MAX);
+        return migration.check(lock, configuration, nodes(lock, set), made, holders);
+    }
+
+    /** The nodes that the lock's spec asks for. */
+    private LockNodes nodes(DistributedLock lock, Optional<RedisNodeSet> set) {
+        Optional<String> unknown = UnknownValues.in(lock).or(() -> set.flatMap(UnknownValues::in));
+        if (unknown.isPresent()) {
+            return new LockNodes.Waiting("UnknownValue", unknown.get());
+        }
+        boolean isOnCluster = lock.getSpec().nodeSet() == null;
+        String name = nodeSetOf(lock).getName();
+        if (set.isEmpty() && OwnNodeSet.isWantedBy(lock)) {
+            return new LockNodes.Waiting("NodeSetStarting", "the operator creates " + LockStatus.nodeSet(name));
+        }
+        if (set.isEmpty()) {
+            return new LockNodes.Waiting("NodeSetMissing", isOnCluster ? WITHOUT_CLUSTER : withoutNodeSet(name));
+        }
+        Duration lease = lock.getSpec().leaseDuration();
+        Duration longest = set.get().getSpec().maxLeaseDuration();
+        if (lease.compareTo(longest) > 0) {
+            return new LockNodes.Waiting(
+                    "LeaseTooLong",
+                    "leaseDuration " + DurationText.format(lease) + " is above maxLeaseDuration "
+                            + DurationText.format(longest) + " of " + LockStatus.nodeSet(name)
+                            + "; shorten it, or delete the lock and apply it again with another node set");
+        }
+        return isOnCluster
+                ? clusterNodes.apply(lock.getMetadata().getNamespace())
+                : LockNodes.of(set.get(), nodeSets.clusterName());
+    }
+
+    private String withoutNodeSet(String name) {
+        String otherwise = nodeSets.clusterNodeSet().isPresent()
+                ? ", or delete the lock and apply it again without nodeSet to use the cluster's Redis"
+                : "";
+        return "no RedisNodeSet \"" + name + "\" in this namespace; apply one" + otherwise;
+    }
+
+    /** The name of this cluster, if it shares the set with others. */
+    Optional<String> clusterIn(Optional<RedisNodeSet> set) {
+        return set.filter(it -> NodeSetNames.clusters(it).contains(nodeSets.clusterName()))
+                .map(_ -> nodeSets.clusterName());
+    }
+
+    /**
+     * Before a lock's first configuration, this asks the API server and not the cache. If that has no shared set, the lock is
+     * older than any, and so is in the first report of {@link LockNotes}.
+     */
+    Optional<LockNodes.Waiting> notNamed(DistributedLock lock, boolean isNew, ResourceCache<RedisNodeSet> known) {
+        String namespace = lock.getMetadata().getNamespace();
+        List<RedisNodeSet> sets = isNew
+                        && SharingRules.namesNoSet(lock)
+                        && !nodeSets.clusterName().isEmpty()
+                ? client.resources(RedisNodeSet.class)
+                        .inNamespace(namespace)
+                        .list()
+                        .getItems()
+                : known.list(namespace, _ -> true).toList();
+        return SharingRules.notNamed(
+                lock, sets, set -> sharedSets.notes(set, lock.getMetadata().getName()));
+    }
+
+    ResourceID nodeSetOf(DistributedLock lock) {
+        String named = lock.getSpec().nodeSet();
+        return named == null
+                ? new ResourceID(PodContract.CLUSTER_NODE_SET, nodeSets.operatorNamespace())
+                : new ResourceID(named, lock.getMetadata().getNamespace());
+    }
+}
