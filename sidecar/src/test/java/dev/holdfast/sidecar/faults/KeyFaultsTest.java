@@ -37,7 +37,6 @@ class KeyFaultsTest extends TwoSidecars {
     }
 
     @Test
-    @Tag("nightly") // HistoryTest has this fault in each build.
     void keyOfAKilledSidecarIsFreeAfterItsLease() throws Exception {
         JsonObject first = acquired(a.acquireLater("key", "{\"autoRenew\":true}"));
         CompletableFuture<HttpResponse<String>> waiter = waiterInB();

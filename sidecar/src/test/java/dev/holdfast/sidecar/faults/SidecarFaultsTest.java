@@ -30,7 +30,6 @@ class SidecarFaultsTest extends TwoSidecars {
     }
 
     @Test
-    @Tag("nightly") // HistoryTest has this fault in each build.
     void nextHolderAfterAKilledOneHasALargerToken() throws Exception {
         long token = tokenOfA();
         a.kill();
@@ -49,7 +48,6 @@ class SidecarFaultsTest extends TwoSidecars {
     }
 
     @Test
-    @Tag("nightly") // The next test has this fault in each build.
     void frozenHolderNeverReportsAnExpiredLeaseAsHeld() throws Exception {
         long token = tokenOfA();
         a.signal("STOP");
@@ -163,7 +161,6 @@ class SidecarFaultsTest extends TwoSidecars {
     }
 
     @Test
-    @Tag("nightly") // HistoryTest has this fault in each build.
     void lossOfAMinorityChangesNothing() throws Exception {
         long token = tokenOfA();
         cluster.server(1).kill();
@@ -198,7 +195,6 @@ class SidecarFaultsTest extends TwoSidecars {
     }
 
     @Test
-    @Tag("nightly") // PodConditionFaultsTest has this fault in each build.
     void nextTokenAfterTheLossOfAMajorityIsLarger() throws Exception {
         long token = tokenOfA();
         cluster.server(0).kill();
@@ -222,7 +218,6 @@ class SidecarFaultsTest extends TwoSidecars {
     }
 
     @Test
-    @Tag("nightly") // HistoryTest has this fault in each build.
     void leaseSurvivesBrokenConnections() throws Exception {
         long token = tokenOfA();
         for (int i = 0; i < 5; i++) {
