@@ -23,7 +23,7 @@ final class LocalNodeFiles {
 
     private static final String AUTHORITY_KEY = "ca.key";
 
-    /** A key of the node's Secret. Without it, whoever reads the pod could test guesses of the password. */
+    /** A key of the node's Secret. It keeps the hash in the pod's annotation from revealing a weak password. */
     private static final String SALT = "salt";
 
     private static final Pattern USER = Pattern.compile("[A-Za-z0-9:._-]{1,128}");
