@@ -1,5 +1,7 @@
 package dev.holdfast.contract;
 
+import static java.util.stream.Collectors.toUnmodifiableMap;
+
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -44,6 +46,20 @@ record JsonMap(Map<?, ?> fields) {
     List<String> texts(String name) {
         List<?> values = value(name, List.class, "a list").orElse(List.of());
         return values.stream().map(String::valueOf).toList();
+    }
+
+    /** A list of objects whose values are texts. Empty if it is absent. */
+    List<Map<String, String>> labels(String name) {
+        List<?> values = value(name, List.class, "a list").orElse(List.of());
+        return values.stream().map(entry -> labels(name, entry)).toList();
+    }
+
+    private static Map<String, String> labels(String name, Object entry) {
+        if (entry instanceof Map<?, ?> labels && labels.values().stream().allMatch(String.class::isInstance)) {
+            return labels.entrySet().stream()
+                    .collect(toUnmodifiableMap(label -> label.getKey().toString(), label -> (String) label.getValue()));
+        }
+        throw new IllegalArgumentException(name + " is not a list of labels, such as [{\"size\": \"large\"}]");
     }
 
     Optional<JsonMap> object(String name) {

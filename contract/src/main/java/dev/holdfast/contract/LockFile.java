@@ -5,6 +5,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 
 /**
  * The settings of a lock, which the operator writes as JSON and a sidecar reads from a mounted file.
@@ -16,6 +17,8 @@ import java.util.Optional;
  * @param maxHold absent for no limit
  * @param appHealth the health check that must succeed while a pod leads
  * @param suspend whether sidecars do not campaign
+ * @param shards how many the lock has; 0 unless its mode is {@code Shards}
+ * @param prefer see {@link Preference}; empty for none
  */
 public record LockFile(
         String lock,
@@ -27,7 +30,12 @@ public record LockFile(
         Optional<Duration> maxHold,
         Optional<AppHealth> appHealth,
         Nodes nodeSet,
-        boolean suspend) {
+        boolean suspend,
+        int shards,
+        List<Map<String, String>> prefer) {
+
+    /** The most shards of a lock. */
+    public static final int MOST_SHARDS = 64;
 
     /** The end of the name of each such file. */
     public static final String SUFFIX = ".json";
@@ -40,7 +48,35 @@ public record LockFile(
     /** The same settings, with {@code suspend}. */
     public LockFile suspended() {
         return new LockFile(
-                lock, namespace, mode, holders, leaseDuration, lockDelay, maxHold, appHealth, nodeSet, true);
+                lock,
+                namespace,
+                mode,
+                holders,
+                leaseDuration,
+                lockDelay,
+                maxHold,
+                appHealth,
+                nodeSet,
+                true,
+                shards,
+                prefer);
+    }
+
+    /** The same settings, with another number of shards. */
+    public LockFile withShards(int number) {
+        return new LockFile(
+                lock,
+                namespace,
+                mode,
+                holders,
+                leaseDuration,
+                lockDelay,
+                maxHold,
+                appHealth,
+                nodeSet,
+                suspend,
+                number,
+                prefer);
     }
 
     /** The fields in their order, as maps, lists, texts, numbers and booleans. */
@@ -58,6 +94,12 @@ public record LockFile(
         if (suspend) {
             json.put("suspend", true);
         }
+        if (shards > 0) {
+            json.put("shards", shards);
+        }
+        if (!prefer.isEmpty()) {
+            json.put("prefer", prefer.stream().map(TreeMap::new).toList());
+        }
         return json;
     }
 
@@ -68,7 +110,7 @@ public record LockFile(
      */
     public static LockFile ofJson(Map<?, ?> fields) {
         JsonMap json = new JsonMap(fields);
-        return new LockFile(
+        LockFile file = new LockFile(
                 json.text("lock"),
                 json.textIfAny("namespace").orElse(""),
                 mode(json.text("mode")),
@@ -80,14 +122,20 @@ public record LockFile(
                 json.object("nodeSet")
                         .map(Nodes::ofJson)
                         .orElseThrow(() -> new IllegalArgumentException("nodeSet is missing")),
-                json.flag("suspend"));
+                json.flag("suspend"),
+                json.number("shards", 0),
+                json.labels("prefer"));
+        if (file.mode == LockMode.Shards && (file.shards < 2 || file.shards > MOST_SHARDS)) {
+            throw new IllegalArgumentException("shards is " + file.shards + "; set 2 to " + MOST_SHARDS);
+        }
+        return file;
     }
 
     private static LockMode mode(String text) {
         try {
             return LockMode.valueOf(text);
         } catch (IllegalArgumentException e) {
-            throw new IllegalArgumentException("mode is \"" + text + "\"; use Leader or Mutex", e);
+            throw new IllegalArgumentException("mode is \"" + text + "\"; use Leader, Mutex or Shards", e);
         }
     }
 

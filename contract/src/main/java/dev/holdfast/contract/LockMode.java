@@ -5,5 +5,7 @@ public enum LockMode {
     /** Every sidecar campaigns for the lock. */
     Leader,
     /** Applications acquire keys of the lock. */
-    Mutex
+    Mutex,
+    /** The pods whose applications ask divide the shards of the lock among them. */
+    Shards
 }

@@ -92,6 +92,11 @@ public final class PodContract {
         return "fencing-token.holdfast.dev/" + lock;
     }
 
+    /** The annotation with a {@link ShardReport}. The sidecar writes it together with the condition. */
+    public static String shardsAnnotation(String lock) {
+        return "shards.holdfast.dev/" + lock;
+    }
+
     /** The annotation with a {@link ResignRequest}. */
     public static String resignAnnotation(String lock) {
         return RESIGN_ANNOTATION_PREFIX + lock;

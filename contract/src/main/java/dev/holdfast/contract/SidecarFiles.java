@@ -21,6 +21,9 @@ public final class SidecarFiles {
     /** As {@link #USERNAME}: the nodes' CAs, as PEM. */
     public static final String NODE_AUTHORITY = "ca.crt";
 
+    /** The pod's labels, as the downward API writes them: a line {@code key="value"} for each. Older pods have none. */
+    public static final String LABELS = "labels";
+
     private SidecarFiles() {}
 
     /** The folder with the credentials for the nodes of a set. */

@@ -9,6 +9,9 @@ public final class SidecarVariables {
     /** The pod's namespace. */
     public static final String NAMESPACE = "HOLDFAST_NAMESPACE";
 
+    /** The machine on which the pod runs. Only a sidecar with a lock of mode Shards needs it. */
+    public static final String MACHINE = "HOLDFAST_MACHINE";
+
     /** Distinguishes the pod from another one with the same name. */
     public static final String POD_UID = "HOLDFAST_POD_UID";
 

@@ -28,7 +28,7 @@ class LockFileTest {
     @Test
     void readsWhatItWrites() throws Exception {
         for (int i = 0; i < 500; i++) {
-            LockFile file = (LockFile) any(LockFile.class);
+            LockFile file = ((LockFile) any(LockFile.class)).withShards(random.nextInt(2, 65));
 
             assertThat(LockFile.ofJson(file.toJson())).isEqualTo(file);
         }
@@ -39,6 +39,9 @@ class LockFileTest {
             Type element = generic.getActualTypeArguments()[0];
             if (generic.getRawType().equals(List.class)) {
                 return List.of(any(element), any(element));
+            }
+            if (generic.getRawType().equals(Map.class)) {
+                return Map.of(any(element), any(element));
             }
             return random.nextBoolean() ? Optional.of(any(element)) : Optional.empty();
         }
@@ -79,7 +82,9 @@ class LockFileTest {
                         Optional.empty(),
                         Optional.empty(),
                         nodes,
-                        false));
+                        false,
+                        0,
+                        List.of()));
     }
 
     @Test
@@ -89,7 +94,18 @@ class LockFileTest {
                 "eu", "shared.shop.eu", Duration.ofMinutes(1), true, false, false, List.of("a:6379"), true, sharing);
         Duration lease = Duration.ofSeconds(10);
         LockFile file = new LockFile(
-                "payments", "", LockMode.Leader, 1, lease, lease, Optional.empty(), Optional.empty(), nodes, false);
+                "payments",
+                "",
+                LockMode.Leader,
+                1,
+                lease,
+                lease,
+                Optional.empty(),
+                Optional.empty(),
+                nodes,
+                false,
+                0,
+                List.of());
 
         assertThat(((Map<?, ?>) file.toJson().getOrDefault("nodeSet", NODES)).containsKey("nodes"))
                 .isFalse();

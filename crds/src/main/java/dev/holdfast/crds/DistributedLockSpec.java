@@ -5,6 +5,7 @@ import com.fasterxml.jackson.annotation.JsonPropertyDescription;
 import dev.holdfast.contract.LockFile;
 import dev.holdfast.contract.LockMode;
 import dev.holdfast.contract.PodContract;
+import dev.holdfast.contract.Preference;
 import io.fabric8.crd.generator.annotation.SchemaFrom;
 import io.fabric8.generator.annotation.Default;
 import io.fabric8.generator.annotation.Max;
@@ -15,6 +16,7 @@ import io.fabric8.generator.annotation.ValidationRule;
 import io.fabric8.kubernetes.api.model.IntOrString;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
@@ -34,11 +36,26 @@ import org.jspecify.annotations.Nullable;
         message = "appHealth is only for locks of mode Leader; remove it")
 @ValidationRule(
         value = "!has(self.suspend) || !self.suspend || self.mode == 'Leader'",
-        message = "suspend is only for locks of mode Leader; remove it, and stop the callers of a Mutex lock instead")
+        message = "suspend is only for locks of mode Leader; remove it, and stop the callers of this lock instead")
+@ValidationRule(
+        value = "self.mode != 'Shards' || has(self.shards)",
+        message = "mode Shards needs shards; take 4 times as many as you will ever have pods, such as shards: 16")
+@ValidationRule(
+        value = "self.mode == 'Shards' || !has(self.shards)",
+        message = "shards is only for locks of mode Shards; set mode: Shards in a new lock, or remove it")
+@ValidationRule(
+        value = "self.mode != 'Shards' || self.holders == 1",
+        message = "each shard has one holder; remove holders")
+@ValidationRule(
+        value = "self.mode != 'Shards' || !has(self.maxHold)",
+        message = "maxHold is not for locks of mode Shards, whose shards move with their pods; remove it")
+@ValidationRule(
+        value = "!has(self.prefer) || size(self.prefer) == 0 || (self.mode == 'Leader' && self.holders == 1)",
+        message = "prefer is only for locks of mode Leader with one holder; remove it")
 public record DistributedLockSpec(
         @JsonPropertyDescription(
                 "Leader: the sidecars campaign for the lock, and one pod holds it. Mutex: applications acquire keys of"
-                        + " the lock on demand.")
+                        + " the lock on demand. Shards: the pods divide the lock's shards among them.")
         @Default("Leader")
         @ValidationRule(value = "self == oldSelf", message = "mode never changes; make a new lock")
         Mode mode,
@@ -114,7 +131,26 @@ public record DistributedLockSpec(
                 "Pauses the lock: its holders hand over, and no pod acquires it until you remove this field. The"
                         + " condition Suspended says when that is certain. Only for mode Leader.")
         @Nullable
-        Boolean suspend) {
+        Boolean suspend,
+
+        @JsonPropertyDescription(
+                "How many shards the pods divide among them. Take 4 times as many as you will ever have pods. Another"
+                        + " number takes effect when no pod of the lock is left. Required in mode Shards, and only for it.")
+        @Min(2)
+        @Max(LockFile.MOST_SHARDS)
+        @Nullable
+        Integer shards,
+
+        @JsonPropertyDescription(
+                "Labels of the pods that should hold the lock, the best first. A pod has the rank of the first entry"
+                        + " whose labels it has all. Other pods come last, and are never excluded. The lock moves back"
+                        + " to a better pod that has been ready for 5 minutes. Only for mode Leader with one holder.")
+        @Size(max = Preference.MOST_ENTRIES)
+        @ValidationRule(
+                value = "self.all(labels, size(labels) > 0)",
+                message = "each entry of prefer needs a label, such as size: large")
+        @Nullable
+        List<Map<String, String>> prefer) {
 
     private static final String IS_NAME = "self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')";
 
@@ -131,6 +167,21 @@ public record DistributedLockSpec(
         leaseDuration = leaseDuration == null ? DEFAULT_LEASE : leaseDuration;
         lockDelay = lockDelay == null ? Duration.ZERO : lockDelay;
         exposure = exposure == null ? Exposure.NONE : exposure;
+        prefer = prefer == null ? null : List.copyOf(prefer);
+    }
+
+    /** A spec without {@code shards} and {@code prefer}. */
+    public DistributedLockSpec(
+            Mode mode,
+            int holders,
+            @Nullable String nodeSet,
+            Duration leaseDuration,
+            Duration lockDelay,
+            @Nullable Duration maxHold,
+            Exposure exposure,
+            @Nullable AppHealth appHealth,
+            @Nullable Boolean suspend) {
+        this(mode, holders, nodeSet, leaseDuration, lockDelay, maxHold, exposure, appHealth, suspend, null, null);
     }
 
     /** A spec without {@code suspend}. */
@@ -151,6 +202,11 @@ public record DistributedLockSpec(
         return Boolean.TRUE.equals(suspend);
     }
 
+    /** The entries of {@code prefer}; empty for none. */
+    public List<Map<String, String>> preferred() {
+        return prefer == null ? List.of() : prefer;
+    }
+
     /** What the sidecars of a lock with this spec read. */
     public LockFile file(String lock, String namespace, LockFile.Nodes nodes) {
         return new LockFile(
@@ -168,14 +224,18 @@ public record DistributedLockSpec(
                                 Duration.ofSeconds(health.periodSeconds),
                                 health.failureThreshold)),
                 nodes,
-                suspends());
+                suspends(),
+                shards == null ? 0 : shards,
+                preferred());
     }
 
     public enum Mode {
         /** Every sidecar of the lock campaigns. One pod holds the lock, or as many as {@code holders} allows. */
         Leader,
         /** Applications acquire keys of the lock on demand. */
-        Mutex
+        Mutex,
+        /** The pods whose applications ask divide the shards of the lock among them. */
+        Shards
     }
 
     public enum ReadinessGate {

@@ -132,7 +132,7 @@ final class Attempt {
             case Reply.NoVote(var reason) -> fault(node, Vote.NONE, reason);
             case Reply.Unreachable(var reason) -> fault(node, Vote.SILENT, reason);
             case Reply.Overtaken _, Reply.Gone _, Reply.Stale _ -> votes[node] = Vote.NONE;
-            case Reply.Observed _, Reply.Admitted _, Reply.Forgotten _ ->
+            case Reply.Observed _, Reply.Listed _, Reply.Admitted _, Reply.Forgotten _ ->
                 throw new IllegalStateException("not an answer to an acquisition: " + reply);
         }
     }

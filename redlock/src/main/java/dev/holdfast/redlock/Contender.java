@@ -93,8 +93,13 @@ public final class Contender {
      * Standing#WORKS}. Has no effect on a contender that does not wait in the queue.
      */
     public void stand(Standing standing) {
-        staysBehind = standing != Standing.WORKS;
-        slots.forEach(slot -> slot.stand(standing));
+        stand(standing, 0);
+    }
+
+    /** Like {@link #stand(Standing)}, behind the waiters of the same standing and a lower preference. */
+    public void stand(Standing standing, int preference) {
+        staysBehind = standing.headStart(preference) > 0;
+        slots.forEach(slot -> slot.stand(standing, preference));
     }
 
     /**

@@ -223,7 +223,8 @@ final class Engine {
         return request instanceof Request.Acquire
                 || request instanceof Request.Renew
                 || request instanceof Request.Commit
-                || request instanceof Request.Observe;
+                || request instanceof Request.Observe
+                || request instanceof Request.Enlist;
     }
 
     /** The server of the reply that the present task delivers; empty unless the nodes are external. */
@@ -291,7 +292,7 @@ final class Engine {
             case Reply.Overtaken overtaken -> saw(overtaken.number());
             case Reply.Admitted admitted -> saw(admitted.max());
             case Reply.NoVote _, Reply.Unreachable _ -> onDoubt.accept(node);
-            case Reply.Done _, Reply.Stale _, Reply.Gone _, Reply.Forgotten _ -> {}
+            case Reply.Done _, Reply.Listed _, Reply.Stale _, Reply.Gone _, Reply.Forgotten _ -> {}
         }
         onReply.accept(reply);
     }

@@ -77,6 +77,11 @@ public record Lock(
         return new Lock(name, leaseDuration, lockDelay, maxHold, number, permanent);
     }
 
+    /** One shard of this lock, as a lock with one holder. It has the name of the slot with the same number. */
+    public Lock shard(int number) {
+        return new Lock(nameOf(number), leaseDuration, lockDelay, Optional.empty(), permanent);
+    }
+
     /** On the nodes, each slot is a separate lock. The first slot has the lock's name for any number of holders. */
     String nameOf(int slot) {
         return slot == 0 ? name : name + '#' + slot;

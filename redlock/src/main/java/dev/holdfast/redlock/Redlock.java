@@ -230,6 +230,11 @@ public final class Redlock implements AutoCloseable {
         return result;
     }
 
+    /** The roster of the processes that share a lock's shards. */
+    public Roster roster(Lock lock) {
+        return new Roster(engine, lock.name() + "#pods");
+    }
+
     /**
      * No lease promises a moment later than this time from now, because the application will have ended by then. Earlier
      * promises stay, renewals go on, and a later call can only bring the moment nearer.

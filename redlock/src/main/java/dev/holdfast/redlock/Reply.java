@@ -1,5 +1,7 @@
 package dev.holdfast.redlock;
 
+import java.util.Map;
+
 /** A node's answer to a request. Every request gets exactly one, which is {@link Unreachable} without an answer. */
 public sealed interface Reply {
 
@@ -29,6 +31,13 @@ public sealed interface Reply {
      * @param rank how many waiters are ahead of the sender in the queue; 0 if the sender does not wait
      */
     record Observed(LockRecord record, long number, int rank) implements Reply {}
+
+    /**
+     * The answer to {@link Request.Enlist}.
+     *
+     * @param entries for each entry, how many more milliseconds it stays, by the node's clock
+     */
+    record Listed(Map<String, Long> entries) implements Reply {}
 
     /** The node already has a later operation of this attempt. The request changed nothing. */
     record Stale() implements Reply {}

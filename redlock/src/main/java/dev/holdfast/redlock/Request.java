@@ -12,7 +12,7 @@ public sealed interface Request {
             case Acquire acquire -> acquire.leaseMillis();
             case Renew renew -> renew.leaseMillis();
             case Commit commit -> commit.leaseMillis();
-            case Release _, Keep _, Observe _, Withdraw _, Status _, Readmit _, Admit _ -> Long.MAX_VALUE;
+            case Release _, Keep _, Observe _, Withdraw _, Enlist _, Status _, Readmit _, Admit _ -> Long.MAX_VALUE;
         };
         return Duration.ofMillis(Math.min(LeaseTiming.SLOWEST_OPERATION.toMillis(), lease / 10));
     }
@@ -87,6 +87,16 @@ public sealed interface Request {
 
     /** Removes a waiter from the queue. */
     record Withdraw(String lock, String waiter) implements OnLock {}
+
+    /**
+     * Writes an entry into a roster, and reads the roster. The entry replaces all with the same first word. The node
+     * notifies subscribers if it is new.
+     *
+     * @param lock the roster's name
+     * @param entry at least two words; empty to read only
+     * @param millis how long the entry stays without another request; at most half an hour
+     */
+    record Enlist(String lock, String entry, long millis) implements OnLock {}
 
     /** Reads whether the node may vote. A node that is not admitted and has no nonce makes one from this nonce. */
     record Status(String nonce) implements Request {}

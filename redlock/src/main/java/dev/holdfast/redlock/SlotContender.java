@@ -114,10 +114,10 @@ final class SlotContender {
     }
 
     /** See {@link Contender#stand}. */
-    void stand(Standing standing) {
+    void stand(Standing standing, int preference) {
         engine.run(() -> {
             if (wait > 0 && !onlyFromVanished) {
-                queue.move(standing, claims.newWaiterId(standing.place(arrivedAt)));
+                queue.move(claims.newWaiterId(standing.place(arrivedAt, preference)), standing.headStart(preference));
             }
         });
     }

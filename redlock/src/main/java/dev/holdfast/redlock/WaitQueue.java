@@ -55,7 +55,7 @@ final class WaitQueue implements Line.Waiter {
     private volatile boolean joined;
     private long pollEvery;
     private String waiterId;
-    private Standing standing = Standing.WORKS;
+    private long headStart;
 
     /** @param comesLast whether the waiter lets all others go first */
     WaitQueue(
@@ -86,13 +86,17 @@ final class WaitQueue implements Line.Waiter {
 
     /** Whether waiters that come later may still go first. */
     boolean staysBehind() {
-        return standing != Standing.WORKS;
+        return headStart > 0;
     }
 
-    /** Moves the waiter to the place of another id. It keeps its subscriptions, and what it has seen. */
-    void move(Standing to, String id) {
+    /**
+     * Moves the waiter to the place of another id. It keeps its subscriptions, and what it has seen.
+     *
+     * @param othersHeadStart see {@link Standing#headStart}
+     */
+    void move(String id, long othersHeadStart) {
         String before = waiterId;
-        standing = to;
+        headStart = othersHeadStart;
         waiterId = id;
         if (joined) {
             contenders.left(before);
@@ -194,7 +198,7 @@ final class WaitQueue implements Line.Waiter {
         // The rank does not include waiters that joined the queue since the last poll.
         long ahead = rank() + (comesLast ? 1L : 0);
         long turn = Math.min(ahead * STEP, LONGEST_TURN);
-        return staysBehind() ? turn + (ahead == 0 ? LAST_LOOK : standing.headStart()) : turn;
+        return staysBehind() ? turn + (ahead == 0 ? LAST_LOOK : headStart) : turn;
     }
 
     /** How many waiters are ahead of this one, as the median of the nodes' answers. */

@@ -29,6 +29,10 @@ final class NodeState {
     private final BiConsumer<String, Reply.Observed> publisher;
     private final Map<String, Entry> entries = new HashMap<>(4);
     private final Map<String, Waiters> queues = new HashMap<>(4);
+
+    /** For each roster, until when each entry stays. */
+    private final Map<String, Map<String, Long>> rosters = new HashMap<>(0);
+
     final ExternalState external;
     String run;
     private @Nullable Marker marker;
@@ -115,6 +119,7 @@ final class NodeState {
     void wipe() {
         entries.clear();
         queues.clear();
+        rosters.clear();
         marker = null;
         max = 0;
         nonce = null;
@@ -157,6 +162,7 @@ final class NodeState {
             case Request.Release release -> release(release, now);
             case Request.Keep keep -> keep(keep, now);
             case Request.Observe observe -> observe(observe, now);
+            case Request.Enlist enlist -> enlist(enlist, now);
             case Request.Withdraw withdraw -> {
                 leaveQueue(withdraw.lock(), withdraw.waiter());
                 yield new Reply.Done();
@@ -300,6 +306,19 @@ final class NodeState {
             String displaced = at.attempt + ',' + at.operation + ',' + at.leaseMillis;
             store(on, at.number, displaced, LockRecord.KEPT, BAR_UNTIL, BAR_MILLIS, at.dirty, 0, now);
         }
+    }
+
+    private Reply enlist(Request.Enlist ask, long now) {
+        Map<String, Long> roster = rosters.computeIfAbsent(ask.lock(), _ -> new TreeMap<>());
+        roster.values().removeIf(until -> until < now);
+        if (!ask.entry().isEmpty()) {
+            String name = ask.entry().substring(0, ask.entry().indexOf(' ') + 1);
+            roster.keySet().removeIf(entry -> entry.startsWith(name));
+            roster.put(ask.entry(), now + ask.millis());
+        }
+        Map<String, Long> left = new TreeMap<>(roster);
+        left.replaceAll((_, until) -> until - now);
+        return new Reply.Listed(left);
     }
 
     private Reply observe(Request.Observe ask, long now) {

@@ -106,6 +106,7 @@ public final class SidecarMain {
             switch (lock.mode()) {
                 case Leader -> elections.add(election(lock));
                 case Mutex -> mutexes.add(mutex(lock));
+                case Shards -> throw new IllegalArgumentException("mode is \"Shards\"; use Leader or Mutex");
             }
         }
         conditions.ifPresent(kept -> {

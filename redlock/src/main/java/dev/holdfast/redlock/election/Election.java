@@ -56,7 +56,7 @@ public final class Election implements AutoCloseable {
      * before another holder begins, even if this process gets very little CPU. But a listener that hangs must not keep
      * the lock.
      */
-    private static final Duration RELEASE_PATIENCE = Duration.ofSeconds(2);
+    static final Duration RELEASE_PATIENCE = Duration.ofSeconds(2);
 
     /** No answer promises more than this, so a hand-over takes no longer, even with long leases. */
     private static final Duration LONGEST_PROMISE = Duration.ofSeconds(10);
@@ -85,6 +85,8 @@ public final class Election implements AutoCloseable {
     private volatile Lock lock;
     private volatile Standing standing = Standing.WORKS;
     private volatile CompletionStage<?> mayRelease = CompletableFuture.completedFuture(null);
+    private int preference;
+    private boolean isWanted = true;
     private @Nullable Campaign campaign;
     private Duration standDown = Duration.ZERO;
     private Tick standDownSince;
@@ -153,7 +155,7 @@ public final class Election implements AutoCloseable {
     public void start() {
         redlock.observeNodes(status -> tasks.add(() -> checkQuorum(status)));
         tasks.add(() -> {
-            if (term == null) {
+            if (term == null && campaign == null) {
                 campaign();
             }
         });
@@ -376,9 +378,42 @@ public final class Election implements AutoCloseable {
         tasks.add(() -> {
             Contender contending = contender;
             if (standing != now && contending != null && mayCampaign()) {
-                contending.stand(now);
+                contending.stand(now, preference);
             }
             standing = now;
+        });
+    }
+
+    /** Sets this process's preference among the candidates of its {@link Standing}, from 0 for the best, as at first. */
+    public void prefer(int rank) {
+        tasks.add(() -> {
+            Contender contending = contender;
+            if (preference != rank && contending != null && mayCampaign()) {
+                contending.stand(standing, rank);
+            }
+            preference = rank;
+        });
+    }
+
+    /** For a shard: campaigns again after {@link #giveUp}. */
+    void want() {
+        tasks.add(() -> {
+            boolean begins = !isWanted && term == null;
+            isWanted = true;
+            if (begins) {
+                campaign();
+            }
+        });
+    }
+
+    /** For a shard: hands over if this process leads, and then neither campaigns nor watches the lock. */
+    void giveUp(Reason reason, String successor) {
+        tasks.add(() -> {
+            isWanted = false;
+            handOver(term, reason, successor, Duration.ZERO);
+            if (term == null) {
+                campaign();
+            }
         });
     }
 
@@ -462,6 +497,12 @@ public final class Election implements AutoCloseable {
     /** Stops, and releases the lock at once, because the application has stopped. Blocks for two seconds at most. */
     @Override
     public void close() {
+        end();
+        await(RELEASE_PATIENCE);
+    }
+
+    /** Like {@link #close}, but does not wait. */
+    void end() {
         stopping = true;
         tasks.add(() -> {
             Term led = term;
@@ -470,7 +511,6 @@ public final class Election implements AutoCloseable {
                 release(led);
             }
         });
-        await(RELEASE_PATIENCE);
     }
 
     /** Blocks after {@link #stop} until this process neither leads nor campaigns, for {@code patience} at most. */
@@ -536,12 +576,16 @@ public final class Election implements AutoCloseable {
         if (stopping) {
             return;
         }
+        if (!isWanted) {
+            contender = null;
+            return;
+        }
         Campaign next = new Campaign();
         Contender contending = redlock.contend(lock, Contender.FOREVER, next);
         campaign = next;
         contender = contending;
         // One that only watches must not look like a better candidate to others.
-        contending.stand(mayCampaign() ? standing : Standing.LEAVING);
+        contending.stand(mayCampaign() ? standing : Standing.LEAVING, preference);
         Duration left = standDown.minusNanos(redlock.now().leastSince(standDownSince));
         contending.start(mayCampaign() ? left : Contender.FOREVER);
     }

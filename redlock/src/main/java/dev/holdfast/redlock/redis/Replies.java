@@ -10,8 +10,10 @@ import dev.holdfast.redlock.Reply;
 import dev.holdfast.redlock.Request;
 import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -36,7 +38,8 @@ final class Replies {
     static Reply done(Request request) {
         return switch (request) {
             case Request.Acquire acquire -> new Reply.Granted(acquire.hint(), false);
-            case Request.Observe _, Request.Status _ -> throw new IllegalArgumentException("the answer is too short");
+            case Request.Observe _, Request.Enlist _, Request.Status _ ->
+                throw new IllegalArgumentException("the answer is too short");
             case Request.Renew _,
                     Request.Commit _,
                     Request.Release _,
@@ -57,6 +60,7 @@ final class Replies {
                 new Reply.Granted(number(answer, 1), text(answer, 2).equals("1"));
             case "HELD" -> new Reply.Held(record(answer), number(answer, 4));
             case "OBSERVED" -> new Reply.Observed(record(answer), number(answer, 4), (int) number(answer, 5));
+            case "LISTED" -> listed(answer);
             case "STALE" -> new Reply.Stale();
             case "GONE" -> new Reply.Gone();
             case "OVERTAKEN" -> new Reply.Overtaken(number(answer, 1));
@@ -72,6 +76,14 @@ final class Replies {
         };
     }
 
+    private static Reply listed(List<?> answer) {
+        Map<String, Long> entries = new TreeMap<>();
+        for (int at = 1; at < answer.size(); at += 2) {
+            entries.put(text(answer, at), number(answer, at + 1));
+        }
+        return new Reply.Listed(entries);
+    }
+
     /** The answers of the scripts to a request, apart from the short one. */
     private static List<String> kindsOf(Request request) {
         return switch (request) {
@@ -80,6 +92,7 @@ final class Replies {
             case Request.Commit _ -> List.of("OVERTAKEN", "STALE", "GONE");
             case Request.Release _, Request.Keep _ -> List.of("GONE");
             case Request.Observe _ -> List.of("OBSERVED");
+            case Request.Enlist _ -> List.of("LISTED");
             case Request.Withdraw _ -> List.of();
             case Request.Status _ -> List.of("ADMITTED", "FORGOTTEN", "REFUSED");
             case Request.Readmit _, Request.Admit _ -> List.of("REFUSED");

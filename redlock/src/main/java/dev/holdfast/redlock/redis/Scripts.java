@@ -167,8 +167,12 @@ final class Scripts {
                         "",
                         0));
             case Request.Observe observe -> Optional.of(new Request.Observe(observe.lock(), "", 0));
-            case Request.Acquire _, Request.Withdraw _, Request.Status _, Request.Readmit _, Request.Admit _ ->
-                Optional.empty();
+            case Request.Acquire _,
+                    Request.Withdraw _,
+                    Request.Enlist _,
+                    Request.Status _,
+                    Request.Readmit _,
+                    Request.Admit _ -> Optional.empty();
         };
     }
 
@@ -205,7 +209,7 @@ final class Scripts {
         return switch (request) {
             case Request.Acquire acquire -> isOfWaiterOrWitness(acquire);
             case Request.Observe observe -> !observe.waiter().isEmpty();
-            case Request.Withdraw _ -> true;
+            case Request.Withdraw _, Request.Enlist _ -> true;
             case Request.Release release -> !release.successor().isEmpty();
             case Request.Renew _, Request.Commit _, Request.Keep _ -> false;
         };
@@ -263,6 +267,7 @@ final class Scripts {
                     command.add("P").add(observe.waiter()).add(observe.waiterMillis());
                 }
             }
+            case Request.Enlist enlist -> command.add("M").add(enlist.entry()).add(enlist.millis());
             case Request.Withdraw withdraw -> command.add("W").add(withdraw.waiter());
         }
     }

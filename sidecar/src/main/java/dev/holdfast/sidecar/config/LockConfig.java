@@ -16,6 +16,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 
 /**
@@ -23,8 +24,17 @@ import java.util.Optional;
  *
  * @param appHealth the health check that must succeed while this pod leads; absent: none
  * @param suspend whether this pod does not campaign
+ * @param shards how many the lock has; 0 unless its mode is {@code Shards}
+ * @param prefer the labels of the pods that go first, the best first
  */
-public record LockConfig(LockMode mode, Lock lock, NodeSet nodeSet, Optional<AppHealth> appHealth, boolean suspend) {
+public record LockConfig(
+        LockMode mode,
+        Lock lock,
+        NodeSet nodeSet,
+        Optional<AppHealth> appHealth,
+        boolean suspend,
+        int shards,
+        List<Map<String, String>> prefer) {
 
     /** The clusters that share the lock; empty if only this one uses it. */
     public Optional<Sharing> sharing() {
@@ -66,7 +76,14 @@ public record LockConfig(LockMode mode, Lock lock, NodeSet nodeSet, Optional<App
 
     static LockConfig of(Path directory, LockFile file) {
         Lock lock = new Lock(file.lock(), file.leaseDuration(), file.lockDelay(), file.maxHold(), file.holders(), true);
-        return new LockConfig(file.mode(), lock, nodeSet(directory, file.nodeSet()), file.appHealth(), file.suspend());
+        return new LockConfig(
+                file.mode(),
+                lock,
+                nodeSet(directory, file.nodeSet()),
+                file.appHealth(),
+                file.suspend(),
+                file.shards(),
+                file.prefer());
     }
 
     private static NodeSet nodeSet(Path directory, LockFile.Nodes nodes) {

@@ -198,7 +198,7 @@ final class LeaseMetrics {
         public void answered(int slot, Request request, Reply reply, long took) {
             String node = Integer.toString(slot);
             String answer = switch (reply) {
-                case Reply.Granted _, Reply.Done _ -> "granted";
+                case Reply.Granted _, Reply.Listed _, Reply.Done _ -> "granted";
                 case Reply.Held _ -> "held";
                 case Reply.Stale _, Reply.Overtaken _, Reply.Gone _ -> "outdated";
                 case Reply.NoVote _, Reply.Forgotten _ -> "no-vote";

@@ -43,7 +43,9 @@ class SettingsReachTheSidecarTest {
                         List.of("redis-" + number + ":6379"),
                         flag,
                         Optional.empty()),
-                flag);
+                flag,
+                number + 1,
+                List.of(Map.of("size", "size-" + number)));
     }
 
     @Test
@@ -82,7 +84,18 @@ class SettingsReachTheSidecarTest {
         LockFile.Nodes nodes =
                 new LockFile.Nodes("eu", "uid", lease, false, false, false, List.of("a:6379"), true, sharing);
         return new LockFile(
-                "payments", "", LockMode.Leader, 1, lease, lease, Optional.empty(), Optional.empty(), nodes, false);
+                "payments",
+                "",
+                LockMode.Leader,
+                1,
+                lease,
+                lease,
+                Optional.empty(),
+                Optional.empty(),
+                nodes,
+                false,
+                0,
+                List.of());
     }
 
     /** Without the addresses of lambdas, which always differ. */

@@ -120,6 +120,23 @@ while ARGV[a] do
       answer={'OBSERVED',att,seq,ttl,number,rank}
       k,a=k+1,a+1
 
+    elseif kind=='M' then
+      -- ENLIST, with waiters, which are a roster here. entry or '', ms for which it stays. It replaces entries with the same first word.
+      local roster,t,name=KEYS[k],call('TIME'),match(me,'^%S+ ')
+      local now=t[1]*1000+math.floor(t[2]/1000)
+      call('ZREMRANGEBYSCORE',roster,'-inf','('..string.format('%.0f',now))
+      if name then
+        if call('ZADD',roster,now+ARGV[a],me)==1 then call('PUBLISH',lock,'') end
+        call('PEXPIRE',roster,1800000)
+      end
+      local all=call('ZRANGE',roster,0,-1,'WITHSCORES')
+      answer={'LISTED'}
+      for i=1,#all,2 do
+        if name and all[i]~=me and sub(all[i],1,#name)==name then call('ZREM',roster,all[i])
+        else answer[#answer+1]=all[i] answer[#answer+1]=all[i+1]-now end
+      end
+      k,a=k+1,a+1
+
     else
       -- W, WITHDRAW, with waiters. waiter
       call('ZREM',KEYS[k],me)

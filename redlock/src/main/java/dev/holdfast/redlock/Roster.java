@@ -1,0 +1,91 @@
+package dev.holdfast.redlock;
+
+import dev.holdfast.redlock.LockNode.Subscription;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.function.Consumer;
+
+/**
+ * A list on all nodes in which processes say that they are there. Of two processes that write at the same time, at least
+ * one reads the other's entry. No lease depends on a roster. Thread-safe, and never blocks.
+ */
+public final class Roster implements AutoCloseable {
+
+    private final Engine engine;
+    private final String name;
+
+    /** Only tasks of the engine use it. */
+    private final List<Subscription> subscriptions = new ArrayList<>();
+
+    Roster(Engine engine, String name) {
+        this.engine = engine;
+        this.name = name;
+    }
+
+    /**
+     * Writes this process's entry, and reads all entries from a quorum of nodes. Nodes may differ, so the result may have
+     * several entries of one process.
+     *
+     * @param entry its first word names the process; empty to read only
+     * @param stays how long nodes keep the entry; at most half an hour
+     * @param onRead receives for each entry how many more milliseconds it stays, or nothing if too few nodes answered.
+     *     It runs once, as a callback of the {@link Environment}, within about half a second
+     */
+    public void enlist(String entry, Duration stays, Consumer<Optional<Map<String, Long>>> onRead) {
+        Request request = new Request.Enlist(name, entry, stays.toMillis());
+        engine.run(() -> {
+            Reading reading = new Reading(onRead);
+            for (int node = 0; node < engine.nodes(); node++) {
+                engine.ask(node, request, reading::add);
+            }
+        });
+    }
+
+    /** Calls back whenever an entry may be new, until {@link #close}. Entries that lapse cause no call. */
+    public void watch(Runnable onChange) {
+        Runnable notify = () -> engine.callBack(onChange);
+        engine.run(() -> {
+            for (int node = 0; node < engine.nodes(); node++) {
+                subscriptions.add(engine.subscribe(node, name, notify, _ -> notify.run()));
+            }
+        });
+    }
+
+    /** Stops watching. This process's entry stays until it lapses. */
+    @Override
+    public void close() {
+        engine.run(() -> {
+            subscriptions.forEach(Subscription::cancel);
+            subscriptions.clear();
+        });
+    }
+
+    /** Collects answers until a quorum has given one, or cannot any more. */
+    private final class Reading {
+        private final Consumer<Optional<Map<String, Long>>> onRead;
+        private final Map<String, Long> entries = new TreeMap<>();
+        private int answers;
+        private int failures;
+
+        Reading(Consumer<Optional<Map<String, Long>>> onRead) {
+            this.onRead = onRead;
+        }
+
+        void add(Reply reply) {
+            if (!(reply instanceof Reply.Listed listed)) {
+                if (++failures == engine.nodes() - engine.quorum + 1) {
+                    engine.callBack(() -> onRead.accept(Optional.empty()));
+                }
+            } else if (answers < engine.quorum) {
+                listed.entries().forEach((entry, left) -> entries.merge(entry, left, Math::max));
+                if (++answers == engine.quorum) {
+                    engine.callBack(() -> onRead.accept(Optional.of(entries)));
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,17 @@
+package dev.holdfast.redlock.election;
+
+/** Whether this process takes part in sharing a lock's {@link Shards}, at one instant. */
+public sealed interface Participation {
+
+    /** Its application has not asked lately, or has resigned. */
+    record Absent() implements Participation {}
+
+    /** Its application asks, and no quorum of nodes has listed it yet. */
+    record Joining() implements Participation {}
+
+    /** It is in the roster. It may have no shard, if there are more pods than shards. */
+    record Enlisted() implements Participation {}
+
+    /** It takes no shard, because {@code pod} divides the same work into another number of {@code shards}. */
+    record OtherCount(String pod, int shards) implements Participation {}
+}

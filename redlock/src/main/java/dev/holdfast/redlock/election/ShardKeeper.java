@@ -1,0 +1,297 @@
+package dev.holdfast.redlock.election;
+
+import dev.holdfast.redlock.Environment;
+import dev.holdfast.redlock.Roster;
+import dev.holdfast.redlock.Tick;
+import dev.holdfast.redlock.election.ElectionEvent.Reason;
+import dev.holdfast.redlock.election.RosterEntry.Stance;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BiConsumer;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Keeps this pod in the roster of a lock while its application asks, and moves shards by what the roster says. While no
+ * quorum answers, the last plan stays. Thread-safe, and never blocks.
+ *
+ * <p>A pod reads the roster before it writes, and again when it writes. It stays out if it finds another number of shards,
+ * so of two such pods at most one gets in.
+ */
+final class ShardKeeper {
+
+    /** Shards level out after the same pods have been there for this long. A rollout changes them sooner. */
+    private static final Duration SETTLING = Duration.ofSeconds(5);
+
+    private static final Duration BETWEEN_LOOKS = Duration.ofMillis(100);
+    private static final Duration SHORTEST_PERIOD = Duration.ofMillis(250);
+    private static final Duration LONGEST_PERIOD = Duration.ofSeconds(2);
+    private static final int LOOKS_PER_LEASE = 8;
+
+    /** A pod that misses so many looks is no member any more. */
+    private static final int LOOKS_TO_STAY = 3;
+
+    private final Environment environment;
+    private final Roster roster;
+    private final Supplier<Duration> lease;
+    private final Runnable onParticipation;
+    private final Presence presence = new Presence();
+    private final CompletableFuture<Void> gone = new CompletableFuture<>();
+    private volatile Participation participation = new Participation.Absent();
+
+    private @Nullable ShardMoves moves;
+    private RosterEntry own;
+    private List<RosterEntry> others = List.of();
+    private Tick othersSince;
+
+    /** Whether the last look showed no other number of shards, so that this pod may write its entry. */
+    private boolean mayEnlist;
+
+    /** Whether nodes may have an entry of this pod that it has not taken back. */
+    private boolean isListed;
+
+    private @Nullable Tick enlistedAt;
+    private @Nullable Tick lookedAt;
+    private boolean isLooking;
+    private boolean hasNews;
+    private Environment.Timer nextLook = () -> {};
+
+    /**
+     * @param self the pod, its machine and its number of shards
+     * @param onParticipation runs after each change of {@link #participation}
+     */
+    ShardKeeper(Environment environment, Roster roster, Self self, Supplier<Duration> lease, Runnable onParticipation) {
+        this.environment = environment;
+        this.roster = roster;
+        this.lease = lease;
+        this.onParticipation = onParticipation;
+        this.own = new RosterEntry(self.pod, self.machine, 0, 0, self.count, Stance.GONE, 0, 0, 0);
+        this.othersSince = environment.now();
+    }
+
+    record Self(String pod, String machine, int count) {}
+
+    /** Call it before the locks campaign. A shard that is held already counts as a question of the application. */
+    void start(List<? extends ShardLock> locks) {
+        synchronized (this) {
+            moves = new ShardMoves(locks);
+            if (moves.owns() != 0) {
+                presence.asked(environment.now(), presence.takes());
+            }
+            hasNews = true;
+            schedule();
+        }
+        roster.watch(this::lookSoon);
+    }
+
+    Participation participation() {
+        return participation;
+    }
+
+    /** Completes after {@link Presence#stop}, when this pod holds nothing and has tried to say so in the roster. */
+    CompletableFuture<Void> gone() {
+        return gone;
+    }
+
+    /** Changes what the application wants, and acts on it without waiting for the nodes. */
+    synchronized void change(BiConsumer<Presence, Tick> change) {
+        Tick now = environment.now();
+        ShardMoves started = moves;
+        if (started != null && presence.hasResigned() && !started.holdsAny()) {
+            presence.onNothingHeld(now);
+        }
+        boolean wasPresent = isPresent(now);
+        boolean took = presence.takes();
+        change.accept(presence, now);
+        if (wasPresent != isPresent(now) || took != presence.takes() || presence.isStopped()) {
+            onHoldings();
+        }
+    }
+
+    /** This pod has acquired a shard, or holds one no more. */
+    synchronized void onHoldings() {
+        if (moves != null) {
+            holdBack(moves, environment.now());
+            lookSoon();
+        }
+    }
+
+    private boolean isPresent(Tick now) {
+        return presence.left(now, lease.get()) > 0;
+    }
+
+    /** Gives up what the application does not want. That needs no fresh roster. */
+    private void holdBack(ShardMoves started, Tick now) {
+        if (!isPresent(now)) {
+            started.leave(others, presence.whyAbsent());
+        } else if (!presence.takes()) {
+            started.takeNoMore();
+        }
+    }
+
+    private synchronized void lookSoon() {
+        if (!hasNews) {
+            hasNews = true;
+            schedule();
+        }
+    }
+
+    private void schedule() {
+        if (isLooking || moves == null) {
+            return;
+        }
+        Tick now = environment.now();
+        // The jitter parts two pods with different numbers of shards that have refused each other.
+        double apart = (hasNews ? BETWEEN_LOOKS : period()).toNanos()
+                * (1 + environment.random().nextDouble() / 8);
+        long due = lookedAt == null ? 0 : Math.max(0, (long) apart - now.leastSince(lookedAt));
+        long present = presence.left(now, lease.get());
+        nextLook.cancel();
+        nextLook = environment.after(present > 0 ? Math.min(due, present) : due, this::look);
+    }
+
+    private Duration period() {
+        return Duration.ofNanos(Math.clamp(
+                lease.get().toNanos() / LOOKS_PER_LEASE, SHORTEST_PERIOD.toNanos(), LONGEST_PERIOD.toNanos()));
+    }
+
+    /** Calls the engine and the observer outside the monitor, because they may run the code of other locks. */
+    private void look() {
+        Participation before = participation;
+        prepareLook().run();
+        if (!before.equals(participation)) {
+            onParticipation.run();
+        }
+    }
+
+    private synchronized Runnable prepareLook() {
+        ShardMoves started = moves;
+        if (isLooking || started == null) {
+            return () -> {};
+        }
+        Tick now = environment.now();
+        hasNews = false;
+        if (!started.holdsAny()) {
+            presence.onNothingHeld(now);
+        }
+        holdBack(started, now);
+        if (!isPresent(now)) {
+            participation = new Participation.Absent();
+            mayEnlist = false;
+            enlistedAt = null;
+            if (!isListed && !started.holdsAny() && !presence.hasResigned()) {
+                lookedAt = null;
+                return presence.isStopped() ? () -> gone.complete(null) : () -> {};
+            }
+        } else if (participation instanceof Participation.Absent) {
+            participation = new Participation.Joining();
+        }
+        update(started);
+        isListed |= own.isMember();
+        isLooking = true;
+        lookedAt = now;
+        String text = isListed ? own.text() : "";
+        Stance written = isListed ? own.stance() : Stance.GONE;
+        Duration stays = period().multipliedBy(LOOKS_TO_STAY).plusMillis(own.spareMillis());
+        return () -> roster.enlist(text, stays, read -> {
+            Participation before = participation;
+            onRead(started, read, written, now);
+            if (!before.equals(participation)) {
+                onParticipation.run();
+            }
+        });
+    }
+
+    private void update(ShardMoves started) {
+        Stance stance = mayEnlist
+                ? (presence.takes() ? Stance.TAKES : Stance.FULL)
+                : (started.holdsAny() ? Stance.LEAVES : Stance.GONE);
+        boolean joins = mayEnlist && !own.isMember();
+        // One lease for which this pod counts itself as listed, and one for its last promises.
+        long spare = stance == Stance.GONE ? 0 : 2 * lease.get().toMillis();
+        RosterEntry now = new RosterEntry(
+                own.pod(),
+                own.machine(),
+                joins ? Math.max(environment.wallMicros(), own.since() + 1) : own.since(),
+                own.sequence(),
+                own.count(),
+                stance,
+                started.owns(),
+                started.awaits(),
+                spare);
+        own = now.equals(own) ? own : now.next();
+    }
+
+    private synchronized void onRead(ShardMoves started, Optional<Map<String, Long>> read, Stance written, Tick sent) {
+        isLooking = false;
+        if (written == Stance.GONE && (read.isPresent() || presence.isStopped())) {
+            isListed = false;
+            hasNews |= presence.isStopped();
+        }
+        read.map(RosterEntry::newest).ifPresent(entries -> onEntries(started, entries, written, sent));
+        schedule();
+    }
+
+    private void onEntries(ShardMoves started, List<RosterEntry> entries, Stance written, Tick sent) {
+        Tick now = environment.now();
+        see(entries, now);
+        if (!isPresent(now)) {
+            holdBack(started, now);
+            return;
+        }
+        boolean isEnlisted =
+                enlistedAt != null && now.mostSince(enlistedAt) < lease.get().toNanos();
+        Optional<RosterEntry> stranger = entries.stream()
+                .filter(entry -> entry.count() != own.count() && entry.stance() != Stance.GONE)
+                .findFirst();
+        if (stranger.isPresent() && !isEnlisted) {
+            participation = new Participation.OtherCount(
+                    stranger.get().pod(), stranger.get().count());
+            hasNews |= mayEnlist;
+            mayEnlist = false;
+            enlistedAt = null;
+            started.leave(others, Reason.HANDED_OVER);
+        } else if (written == Stance.TAKES || written == Stance.FULL) {
+            if (enlistedAt == null) {
+                othersSince = now;
+            }
+            participation = new Participation.Enlisted();
+            enlistedAt = sent;
+            follow(started, now);
+        } else {
+            mayEnlist = true;
+            hasNews = true;
+            lookedAt = null;
+        }
+    }
+
+    private void see(List<RosterEntry> entries, Tick now) {
+        List<RosterEntry> members = entries.stream()
+                .filter(entry -> entry.isMember()
+                        && entry.count() == own.count()
+                        && !entry.pod().equals(own.pod()))
+                .toList();
+        if (!names(members).equals(names(others))) {
+            othersSince = now;
+        }
+        others = members;
+    }
+
+    private static List<String> names(List<RosterEntry> members) {
+        return members.stream()
+                .map(member -> member.pod() + ' ' + member.since())
+                .toList();
+    }
+
+    private void follow(ShardMoves started, Tick now) {
+        RosterEntry listed = own;
+        update(started);
+        boolean levels = now.leastSince(othersSince) >= SETTLING.toNanos();
+        started.follow(own, others, levels, now, period().toNanos() * (LOOKS_TO_STAY + 2));
+        update(started);
+        hasNews |= !own.equals(listed);
+    }
+}

@@ -1,0 +1,26 @@
+package dev.holdfast.redlock.election;
+
+import dev.holdfast.redlock.election.ElectionEvent.Reason;
+
+/** The lock of one shard, as the plan steers it. No method blocks. */
+interface ShardLock {
+
+    enum Tenure {
+        NONE,
+        HELD,
+        /** Held until the last promise has run out. */
+        LEAVING
+    }
+
+    Tenure tenure();
+
+    /** Contends for the shard from now on, also after each loss. */
+    void want();
+
+    /**
+     * Hands the shard over if this process holds it, and contends no more. A later call may name another successor.
+     *
+     * @param successor empty for any
+     */
+    void giveUp(Reason reason, String successor);
+}

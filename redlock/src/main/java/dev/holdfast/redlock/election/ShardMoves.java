@@ -1,0 +1,149 @@
+package dev.holdfast.redlock.election;
+
+import static dev.holdfast.redlock.election.Plan.NOBODY;
+
+import dev.holdfast.redlock.Tick;
+import dev.holdfast.redlock.election.ElectionEvent.Reason;
+import dev.holdfast.redlock.election.ShardLock.Tenure;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.List;
+import java.util.function.IntPredicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Carries out this pod's part of the {@link Plan}: which shards it contends for, and which it hands to whom. Not
+ * thread-safe.
+ */
+final class ShardMoves {
+
+    private final List<? extends ShardLock> locks;
+    private final boolean[] wanted;
+    private final String[] successors;
+
+    /** When the plan last gave each shard to this pod, or made it an heir. */
+    private final @Nullable Tick[] calledAt;
+
+    /** Takes over the shards that are held already, and leaves all others alone. */
+    ShardMoves(List<? extends ShardLock> locks) {
+        this.locks = locks;
+        this.wanted = new boolean[locks.size()];
+        this.successors = new String[locks.size()];
+        this.calledAt = new Tick[locks.size()];
+        Arrays.fill(successors, NOBODY);
+        for (int shard = 0; shard < wanted.length; shard++) {
+            wanted[shard] = locks.get(shard).tenure() == Tenure.HELD;
+            if (!wanted[shard]) {
+                locks.get(shard).giveUp(Reason.HANDED_OVER, NOBODY);
+            }
+        }
+    }
+
+    /** See {@link RosterEntry#owns}. */
+    long owns() {
+        return bits(shard -> wanted[shard] && locks.get(shard).tenure() == Tenure.HELD);
+    }
+
+    /** See {@link RosterEntry#awaits}. */
+    long awaits() {
+        return bits(shard -> wanted[shard] && locks.get(shard).tenure() == Tenure.NONE);
+    }
+
+    boolean holdsAny() {
+        return locks.stream().anyMatch(lock -> lock.tenure() != Tenure.NONE);
+    }
+
+    private long bits(IntPredicate isSet) {
+        long bits = 0;
+        for (int shard = 0; shard < wanted.length; shard++) {
+            bits |= isSet.test(shard) ? 1L << shard : 0;
+        }
+        return bits;
+    }
+
+    /**
+     * Follows the plan, as a member.
+     *
+     * @param levels whether shards move from fuller pods to emptier ones
+     * @param lingers in nanoseconds, how long it takes until a dead owner shows in the roster. A former heir waits on for
+     *     that long, because a new heir would have to watch the owner for a whole lease again
+     */
+    void follow(RosterEntry own, List<RosterEntry> others, boolean levels, Tick now, long lingers) {
+        List<RosterEntry> members = new ArrayList<>(others);
+        members.add(own);
+        Plan plan = plan(members);
+        List<String> planned = levels ? plan.levelled() : plan.filled();
+        List<String> heirs = plan.heirs();
+        List<String> secondHeirs = plan.secondHeirs();
+        for (int shard = 0; shard < wanted.length; shard++) {
+            if (List.of(planned.get(shard), heirs.get(shard), secondHeirs.get(shard))
+                    .contains(own.pod())) {
+                calledAt[shard] = now;
+            }
+            Tick called = calledAt[shard];
+            boolean isCalled = called != null && now.leastSince(called) < lingers;
+            if (locks.get(shard).tenure() != Tenure.NONE) {
+                handToWaiting(shard, planned.get(shard), others);
+            } else if (own.sharer().takes()
+                    && (isCalled || (wanted[shard] && plan.owners().get(shard).equals(NOBODY)))) {
+                want(shard);
+            } else {
+                giveUp(shard, Reason.HANDED_OVER, NOBODY);
+            }
+        }
+    }
+
+    /** A shard leaves only for a pod that waits for it already. Otherwise an heir would take it, and pass it on. */
+    private void handToWaiting(int shard, String planned, List<RosterEntry> others) {
+        if (others.stream().anyMatch(other -> other.pod().equals(planned) && other.awaits(shard))) {
+            giveUp(shard, Reason.HANDED_OVER, planned);
+        }
+    }
+
+    /** Contends for nothing, and keeps what it holds. */
+    void takeNoMore() {
+        for (int shard = 0; shard < wanted.length; shard++) {
+            if (locks.get(shard).tenure() == Tenure.NONE) {
+                giveUp(shard, Reason.HANDED_OVER, NOBODY);
+            }
+        }
+    }
+
+    /** Hands all shards to their heirs. Without a name, the pod that has waited longest would get most of them. */
+    void leave(List<RosterEntry> others, Reason reason) {
+        List<String> planned = plan(others).filled();
+        for (int shard = 0; shard < wanted.length; shard++) {
+            giveUp(shard, reason, locks.get(shard).tenure() == Tenure.NONE ? NOBODY : planned.get(shard));
+        }
+    }
+
+    /** A shard that is leaving has no owner, so that it counts for its next one. Of two claims, the later one counts. */
+    private Plan plan(List<RosterEntry> members) {
+        List<String> owners = new ArrayList<>(Collections.nCopies(wanted.length, NOBODY));
+        for (RosterEntry member : members) {
+            for (int shard = 0; shard < wanted.length; shard++) {
+                if (member.owns(shard)) {
+                    owners.set(shard, member.pod());
+                }
+            }
+        }
+        return new Plan(members.stream().map(RosterEntry::sharer).toList(), owners);
+    }
+
+    private void want(int shard) {
+        if (!wanted[shard]) {
+            wanted[shard] = true;
+            successors[shard] = NOBODY;
+            locks.get(shard).want();
+        }
+    }
+
+    private void giveUp(int shard, Reason reason, String successor) {
+        if (wanted[shard] || !(successor.equals(NOBODY) || successor.equals(successors[shard]))) {
+            wanted[shard] = false;
+            successors[shard] = successor;
+            locks.get(shard).giveUp(reason, successor);
+        }
+    }
+}

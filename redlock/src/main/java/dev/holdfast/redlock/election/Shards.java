@@ -1,0 +1,208 @@
+package dev.holdfast.redlock.election;
+
+import dev.holdfast.redlock.Environment;
+import dev.holdfast.redlock.Lock;
+import dev.holdfast.redlock.Redlock;
+import dev.holdfast.redlock.Roster;
+import dev.holdfast.redlock.Tick;
+import dev.holdfast.redlock.election.ElectionEvent.Reason;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Supplier;
+import java.util.stream.IntStream;
+
+/**
+ * Divides the shards of a lock with the other processes whose applications ask for them. Each shard is a lock with an
+ * {@link Election} and fencing tokens of its own, so it never has two owners. Thread-safe; only {@link #close} blocks.
+ *
+ * <ol>
+ *   <li>Each process writes into a roster on the nodes what it owns, and computes the same plan from it.
+ *   <li>Owners keep their shards, and a shard without one goes to the process with the fewest.
+ *   <li>When the same processes have been there for five seconds, the fullest ones hand some over.
+ *   <li>Each shard has an heir that waits for it, so a crash costs one lease at most, and a stop no time.
+ * </ol>
+ */
+public final class Shards implements AutoCloseable {
+
+    /** An entry of the roster has one bit for each shard. */
+    public static final int MOST = Long.SIZE;
+
+    private static final Duration STAND_DOWN = Duration.ofSeconds(1);
+
+    private final String name;
+    private final Redlock redlock;
+    private final List<Election> elections;
+    private final Roster roster;
+    private final ShardKeeper keeper;
+    private final List<Runnable> observers = new CopyOnWriteArrayList<>();
+    private volatile Duration lease;
+    private volatile boolean isStarted;
+
+    /**
+     * Shards that take no part yet.
+     *
+     * @param count from 2 to {@link #MOST}
+     * @param machine on which this process runs; empty if unknown. A shard whose heir is on its owner's machine gets a
+     *     second heir
+     * @param environment that of {@code redlock}
+     * @throws IllegalArgumentException for another count, or if the lock's lease duration does not fit the node set
+     */
+    public Shards(Redlock redlock, Lock lock, int count, String machine, Environment environment) {
+        if (count < 2 || count > MOST) {
+            throw new IllegalArgumentException("shards is " + count + "; set 2 to " + MOST);
+        }
+        this.name = lock.name();
+        this.redlock = redlock;
+        this.lease = lock.leaseDuration();
+        this.elections = IntStream.range(0, count)
+                .mapToObj(shard -> new Election(redlock, lock.shard(shard)))
+                .toList();
+        this.roster = redlock.roster(lock);
+        // A hash keeps the entry short. Two machines with the same one only cause a needless second heir.
+        String place = Integer.toHexString((machine.isEmpty() ? redlock.holder() : machine).hashCode());
+        this.keeper = new ShardKeeper(
+                environment,
+                roster,
+                new ShardKeeper.Self(redlock.holder(), place, count),
+                () -> lease,
+                () -> observers.forEach(Runnable::run));
+    }
+
+    /** The lock's name. */
+    public String lock() {
+        return name;
+    }
+
+    /**
+     * The election of each shard, by its number. Use them to observe, to promise, to resign and to resume. This class starts
+     * them, and decides which of them campaign.
+     */
+    public List<Election> elections() {
+        return elections;
+    }
+
+    /** Whether this process takes part. */
+    public Participation participation() {
+        return keeper.participation();
+    }
+
+    /** Adds an observer of {@link #participation}. It runs on any thread after each change, and must not block. */
+    public void observe(Runnable observer) {
+        observers.add(observer);
+    }
+
+    /** Goes on with resumed shards, and waits for the application to ask. Call once, after {@link Election#resume}. */
+    public void start() {
+        for (Election election : elections) {
+            election.observe(event -> {
+                if (event instanceof ElectionEvent.Acquired
+                        || event instanceof ElectionEvent.HandingOver
+                        || event instanceof ElectionEvent.Lost) {
+                    keeper.onHoldings();
+                }
+            });
+        }
+        keeper.start(elections.stream().map(ElectedShard::new).toList());
+        elections.forEach(Election::start);
+        isStarted = true;
+    }
+
+    /**
+     * The application has asked for its shards. This process takes part for ten seconds from now, or for one lease if that
+     * is longer.
+     *
+     * @param more false if it keeps its shards and wants no more, until it asks again
+     */
+    public void asked(boolean more) {
+        keeper.change((presence, now) -> presence.asked(now, more));
+    }
+
+    /** The application follows its shards. This process takes part until the result is run, which counts as a question. */
+    public Runnable follow() {
+        keeper.change((presence, _) -> presence.follow());
+        AtomicBoolean follows = new AtomicBoolean(true);
+        return () -> {
+            if (follows.getAndSet(false)) {
+                keeper.change(Presence::unfollow);
+            }
+        };
+    }
+
+    /**
+     * Leaves the roster, and hands all shards over. Each stays until its last promise has run out, or until the application
+     * {@linkplain Election#resign resigns} it.
+     *
+     * @param standDown how long at least questions do not join again; one second if absent
+     */
+    public void handOver(Optional<Duration> standDown) {
+        keeper.change((presence, now) -> presence.resign(now, standDown.orElse(STAND_DOWN)));
+    }
+
+    /** This process ends soon, so it takes no more shards. */
+    public void takeNoMore() {
+        keeper.change((presence, _) -> presence.end());
+    }
+
+    /**
+     * Changes the lease duration and the lock delay of later acquisitions.
+     *
+     * @throws IllegalArgumentException as {@link Election#change}
+     */
+    public void change(Lock terms) {
+        redlock.check(terms);
+        IntStream.range(0, elections.size())
+                .forEach(shard -> elections.get(shard).change(terms.shard(shard)));
+        lease = terms.leaseDuration();
+    }
+
+    /**
+     * Leaves the roster for good, and names the heir of each shard. Call it before you stop or close an election.
+     *
+     * @return completes when no shard is held, and the roster says so or does not answer. Never before {@link #start}
+     */
+    public CompletableFuture<Void> stop() {
+        keeper.change((presence, _) -> presence.stop());
+        return keeper.gone().copy();
+    }
+
+    /** Stops, and releases all shards at once, because the application has stopped. Blocks for two seconds at most. */
+    @Override
+    public void close() {
+        CompletableFuture<Void> gone = stop();
+        elections.forEach(Election::end);
+        Tick began = redlock.now();
+        Supplier<Duration> left =
+                () -> Election.RELEASE_PATIENCE.minusNanos(redlock.now().mostSince(began));
+        elections.forEach(election -> election.await(left.get()));
+        if (isStarted) {
+            gone.orTimeout(left.get().toNanos(), TimeUnit.NANOSECONDS)
+                    .handle((_, _) -> true)
+                    .join();
+        }
+        roster.close();
+    }
+
+    private record ElectedShard(Election election) implements ShardLock {
+        @Override
+        public Tenure tenure() {
+            return election.leadership() instanceof Leadership.Leading leading
+                    ? (leading.handingOver() ? Tenure.LEAVING : Tenure.HELD)
+                    : Tenure.NONE;
+        }
+
+        @Override
+        public void want() {
+            election.want();
+        }
+
+        @Override
+        public void giveUp(Reason reason, String successor) {
+            election.giveUp(reason, successor);
+        }
+    }
+}
