@@ -114,7 +114,7 @@ class LockFileTest {
     @Test
     void errorNamesTheField() {
         Map<String, Object> health = Map.of("path", "healthz", "port", 80, "period", "5s", "failureThreshold", 3);
-        Map.<String, Object>of("mode", "Shards", "holders", "2", "maxHold", 30, "nodeSet", "own", "appHealth", health)
+        Map.<String, Object>of("mode", "Queue", "holders", "2", "maxHold", 30, "nodeSet", "own", "appHealth", health)
                 .forEach((field, value) -> assertThatThrownBy(() -> LockFile.ofJson(with(field, value)))
                         .isInstanceOf(IllegalArgumentException.class)
                         .hasMessageStartingWith(field));
@@ -122,8 +122,8 @@ class LockFileTest {
 
     @Test
     void findsTheNodesInAFileOfAnUnknownMode() {
-        assertThat(LockFile.uidIn(with("mode", "Shards"))).contains("u-1");
-        assertThat(LockFile.maxLeaseIn(with("mode", "Shards"))).contains(Duration.ofMinutes(1));
+        assertThat(LockFile.uidIn(with("mode", "Queue"))).contains("u-1");
+        assertThat(LockFile.maxLeaseIn(with("mode", "Queue"))).contains(Duration.ofMinutes(1));
         assertThat(LockFile.uidIn(with("nodeSet", "own"))).isEmpty();
     }
 

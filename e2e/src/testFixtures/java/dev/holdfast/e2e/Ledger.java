@@ -25,11 +25,7 @@ record Ledger(Kube kube) {
     }
 
     List<String> sql(String statement) {
-        // Connects through the socket, because the image needs no password there.
-        String psql = "env -u PGHOST psql -XAtq -U \"$POSTGRES_USER\" -d \"$POSTGRES_DB\" -c \"$1\"";
-        return kube.exec(DATABASE, "postgres", "sh", "-c", psql, "sql", statement)
-                .lines()
-                .toList();
+        return new Psql(kube, DATABASE).rows(statement);
     }
 
     List<Entry> entries() {

@@ -1,0 +1,238 @@
+package dev.holdfast.e2e;
+
+import static dev.holdfast.e2e.Outbox.SENDER;
+import static dev.holdfast.e2e.Outbox.soon;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.fabric8.kubernetes.api.model.Pod;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.MethodOrderer.OrderAnnotation;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.TestInstance.Lifecycle;
+import org.junit.jupiter.api.TestMethodOrder;
+
+/** Runs the example outbox. Each message must be sent once and in order, whatever happens to the owners of the shards. */
+@OnCluster
+@TestInstance(Lifecycle.PER_CLASS)
+@TestMethodOrder(OrderAnnotation.class)
+class OutboxE2eTest {
+
+    private static final int SHARDS = 16;
+    private static final Duration LEASE = Duration.ofSeconds(10);
+
+    /** A message also waits for the last round of the old sender and the first of the new one, and the cores are busy. */
+    private static final Duration TAKEOVER = LEASE.plusSeconds(5);
+
+    private final Measurements waits = new Measurements();
+    private final Installation installation;
+    private final Kube kube;
+    private final NodeShell shell;
+    private final Outbox outbox;
+
+    OutboxE2eTest(Installation installation) {
+        this.installation = installation;
+        kube = installation.namespace("outbox");
+        shell = NodeShell.start(kube, Images.app());
+        outbox = new Outbox(kube);
+    }
+
+    @BeforeAll
+    void install() {
+        installation.install();
+        Example.named("outbox").applyTo(kube);
+        outbox.awaitEven(3, SHARDS);
+        outbox.awaitSent();
+    }
+
+    @AfterAll
+    void printResults() {
+        System.out.printf("%nlongest wait of a message; lease %s%n%s%n", LEASE, waits);
+        kube.end();
+    }
+
+    @Test
+    @Order(1)
+    void statusShowsEachShardWithItsOwner() {
+        JsonNode status = outbox.status();
+
+        assertThat(status.path("heldBy").asText()).matches("(outbox-sender-\\S+ \\([56]\\)(, )?){3}");
+        assertThat(status.path("holders").findValuesAsText("slot"))
+                .hasSize(SHARDS)
+                .doesNotHaveDuplicates();
+        assertThat(outbox.number("SELECT count(DISTINCT shard) FROM sent")).isEqualTo(SHARDS);
+        assertThat(outbox.number("SELECT count(*) FROM sent WHERE hashtext(customer) < 0"))
+                .isPositive();
+    }
+
+    @Test
+    @Order(2)
+    void rolloutMovesEachShardAboutOnce() {
+        List<String> old = outbox.names();
+        long turns = outbox.turns();
+
+        Duration wait = longestWait("rollout of three pods", 3, () -> {
+            outbox.patch("{\"spec\":{\"template\":{\"metadata\":{\"annotations\":{\"revision\":\"2\"}}}}}");
+            soon("only new pods").untilAsserted(() -> assertThat(outbox.names()).doesNotContainAnyElementsOf(old));
+        });
+
+        long moves = outbox.turns() - turns;
+        System.out.printf("moves of %d shards in a rollout: %d%n", SHARDS, moves);
+        assertThat(moves).isBetween((long) SHARDS, (long) (1.2 * SHARDS));
+        assertThat(wait).as("a lease that was not released would last longer").isLessThan(LEASE.dividedBy(2));
+    }
+
+    @Test
+    @Order(3)
+    void shardsOfAKilledPodHaveNewOwnersWithinTheLease() {
+        Pod killed = outbox.senders().getFirst();
+
+        assertThat(longestWait("kill -9 of a sender and its sidecar", 3, () -> {
+                    shell.killSidecarForGood(killed);
+                    shell.signal("KILL", killed, SENDER);
+                    outbox.awaitSent();
+                }))
+                .isLessThan(TAKEOVER);
+    }
+
+    @Test
+    @Order(4)
+    @Tag("nightly")
+    void frozenPodLosesItsShardsWithoutOperatorAndApiServer() throws InterruptedException {
+        Pod frozen = outbox.senders().getFirst();
+        String processes = shell.processes(frozen, SENDER) + ' ' + shell.processes(frozen, "holdfast");
+        Duration outage = TAKEOVER.plusSeconds(5);
+        try (Kube system = installation.operator()) {
+            new Operator(system).scale(0);
+            long before = outbox.newestMessage();
+
+            shell.freezeApiServer(outage, frozen, "kill -STOP " + processes);
+            Thread.sleep(outage);
+            outbox.awaitSent();
+            shell.run(frozen, "kill -CONT " + processes + " || true");
+            new Operator(system).scale(2);
+
+            assertThat(settled("a pod freezes while operator and API server are down", 3, before))
+                    .isBetween(LEASE.dividedBy(2), TAKEOVER);
+        }
+    }
+
+    @Test
+    @Order(5)
+    @Tag("nightly")
+    void podThatIsCutOffLosesItsShardsWithinTheLease() {
+        Pod cut = outbox.senders().getFirst();
+
+        assertThat(longestWait("a pod is cut off", 3, () -> {
+                    shell.connect(cut, SENDER, false);
+                    awaitOwnersBeside(cut);
+                    shell.connect(cut, SENDER, true);
+                }))
+                .isLessThan(TAKEOVER);
+    }
+
+    /** Its sidecar runs, and could renew the leases for ever. */
+    @Test
+    @Order(6)
+    @Tag("nightly")
+    void applicationThatHangsLosesItsShardsAfterTenSeconds() {
+        Pod hanging = outbox.senders().getFirst();
+
+        assertThat(longestWait("an application hangs", 3, () -> {
+                    shell.signal("STOP", hanging, SENDER);
+                    awaitOwnersBeside(hanging);
+                    shell.signal("CONT", hanging, SENDER);
+                }))
+                .isBetween(Duration.ofSeconds(8), TAKEOVER);
+    }
+
+    @Test
+    @Order(7)
+    void eightPodsGetTwoShardsEach() {
+        longestWait("scaling from 3 to 8 pods", 8, () -> outbox.scale(8));
+        long before = outbox.newestMessage();
+
+        soon("each pod sends")
+                .untilAsserted(() -> assertThat(outbox.sendersAfter(before)).hasSize(8));
+        outbox.awaitSent();
+    }
+
+    @Test
+    @Order(8)
+    @Tag("nightly")
+    void podGetsNoShardWhileItsContainerStarts() {
+        longestWait("scaling from 8 to 2 pods", 2, () -> outbox.scale(2));
+        Map<String, Long> loads = outbox.loads();
+
+        outbox.patch("""
+                {"spec": {"template": {"spec": {"containers": [
+                  {"name": "sender", "command": ["bash", "-c", "sleep 30; exec bash /app/sender.sh"]}]}}}}""");
+
+        soon("the sidecar of a third pod")
+                .until(() -> outbox.status().path("candidates").asInt() == 3);
+        soon("the old pods keep their shards")
+                .during(Duration.ofSeconds(15))
+                .atMost(Duration.ofSeconds(25))
+                .untilAsserted(() -> assertThat(outbox.loads()).isEqualTo(loads));
+        outbox.patch("""
+                {"spec": {"template": {"spec": {"containers": [{"name": "sender", "command": ["bash", "/app/sender.sh"]}]}}}}""");
+        outbox.awaitEven(2, SHARDS);
+    }
+
+    @Test
+    @Order(9)
+    @Tag("nightly")
+    void anotherNumberOfShardsWaitsUntilNoPodIsLeft() {
+        outbox.scale(1);
+        outbox.awaitEven(1, SHARDS);
+
+        kube.apply(
+                Project.read(Project.ROOT.resolve("examples/outbox/lock.yaml")).replace("shards: 16", "shards: 32"));
+        soon("Ready says why").untilAsserted(() -> assertThat(reasons()).contains("ShardCountChanging"));
+        outbox.scale(2);
+        outbox.awaitEven(2, SHARDS);
+        outbox.awaitSent();
+        assertThat(outbox.number("SELECT count(*) FROM fence")).isEqualTo(SHARDS);
+
+        outbox.scale(0);
+        soon("the new number").until(() -> outbox.status().path("shards").asInt() == 32);
+        outbox.scale(2);
+        outbox.awaitEven(2, 32);
+        outbox.awaitSent();
+        assertThat(reasons()).doesNotContain("ShardCountChanging");
+    }
+
+    private List<String> reasons() {
+        return outbox.status().path("conditions").findValuesAsText("reason");
+    }
+
+    private void awaitOwnersBeside(Pod pod) {
+        String name = pod.getMetadata().getName();
+        soon("all shards have other owners")
+                .untilAsserted(() -> assertThat(outbox.status().path("holders").findValuesAsText("pod"))
+                        .hasSize(SHARDS)
+                        .doesNotContain(name));
+    }
+
+    /** Returns how long a message has waited at most, until the shards were even again. */
+    private Duration longestWait(String what, int pods, Runnable event) {
+        long before = outbox.newestMessage();
+        event.run();
+        return settled(what, pods, before);
+    }
+
+    private Duration settled(String what, int pods, long before) {
+        outbox.awaitEven(pods, SHARDS);
+        outbox.awaitSent();
+        Duration longest = outbox.longestWaitAfter(before);
+        waits.add(what, longest);
+        return longest;
+    }
+}
