@@ -9,6 +9,7 @@ import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Election.Condition;
 import dev.holdfast.redlock.election.ElectionEvent;
 import dev.holdfast.redlock.election.Leadership;
+import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.sidecar.config.LockConfig;
 import dev.holdfast.sidecar.mutex.Mutex;
 import java.util.Comparator;
@@ -22,8 +23,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Applies the settings of this pod's locks to their elections and mutexes, at startup and after each change.
- * Thread-safe.
+ * Applies the settings of this pod's locks to their elections, mutexes and shards, at startup and after each
+ * change. Thread-safe.
  */
 final class LockSettings implements AutoCloseable {
 
@@ -31,6 +32,9 @@ final class LockSettings implements AutoCloseable {
 
     private final Map<String, Election> elections = new HashMap<>();
     private final Map<String, Mutex> mutexes = new HashMap<>();
+    private final Map<String, Shards> sharded = new HashMap<>();
+    private final Ranks ranks = new Ranks(
+            (lock, rank) -> Objects.requireNonNull(elections.get(lock)).prefer(rank));
     private final Map<String, ApplicationProbe> probes = new HashMap<>();
     private final Map<String, Sharing> sharings = new HashMap<>();
     private final Map<String, Redlock> engines;
@@ -44,6 +48,7 @@ final class LockSettings implements AutoCloseable {
     LockSettings(
             List<Election> elections,
             List<Mutex> mutexes,
+            List<Shards> sharded,
             Map<String, Redlock> engines,
             Start start,
             Runnable onHealthy) {
@@ -52,6 +57,7 @@ final class LockSettings implements AutoCloseable {
         this.startsWhenHeld = start == Start.WhenHeld;
         elections.forEach(election -> this.elections.put(election.lock(), election));
         mutexes.forEach(mutex -> this.mutexes.put(mutex.lock(), mutex));
+        sharded.forEach(shards -> this.sharded.put(shards.lock(), shards));
     }
 
     /**
@@ -70,6 +76,7 @@ final class LockSettings implements AutoCloseable {
             Election election = elections.get(lock.lock().name());
             if (election != null) {
                 election.suspend(lock.suspend());
+                ranks.onPrefer(election.lock(), lock.prefer());
             }
             if (election != null && lock.appHealth().isPresent()) {
                 boolean presumedHealthy = startsWhenHeld || resumed.contains(election.lock());
@@ -112,15 +119,20 @@ final class LockSettings implements AutoCloseable {
         String name = now.lock().name();
         Election election = elections.get(name);
         Mutex mutex = mutexes.get(name);
+        Shards shards = sharded.get(name);
         if (!now.sharing().equals(before.sharing())) {
             now.sharing().ifPresent(sharing -> share(now, sharing));
         }
         if (election != null) {
             // The operator requests the hand-over, because it knows which holders may be asked.
             election.suspend(now.suspend());
+            ranks.onPrefer(name, now.prefer());
         }
         if (election != null && !now.lock().equals(before.lock())) {
             election.change(now.lock());
+        }
+        if (shards != null && !now.lock().equals(before.lock())) {
+            shards.change(now.lock());
         }
         if (mutex != null) {
             mutex.change(now.lock());
@@ -138,6 +150,11 @@ final class LockSettings implements AutoCloseable {
                 .addKeyValue("appHealth", now.appHealth().isPresent())
                 .addKeyValue("suspend", now.suspend())
                 .log("settings have changed");
+    }
+
+    /** @param labels of this pod; empty if it has no file with them */
+    synchronized void onLabels(Optional<Map<String, String>> labels) {
+        ranks.onLabels(labels);
     }
 
     /** Locks of one node set have one engine. Each of their files brings the same list, and a repeated one has no effect. */

@@ -3,6 +3,7 @@ package dev.holdfast.sidecar;
 import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.SavedLeases;
 import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.sidecar.metrics.SidecarMetrics;
 import dev.holdfast.sidecar.mutex.Mutex;
 import java.nio.file.Path;
@@ -46,7 +47,7 @@ final class SavedState {
      *
      * @return the names of the locks that this pod leads
      */
-    Set<String> resume(List<Election> elections, List<Mutex> mutexes, SidecarMetrics metrics) {
+    Set<String> resume(List<Election> elections, List<Mutex> mutexes, List<Shards> sharded, SidecarMetrics metrics) {
         int found = 0;
         for (Redlock engine : engines) {
             found += engine.saved().size();
@@ -66,17 +67,27 @@ final class SavedState {
                 metrics.resumed(mutex.lock(), resumed);
                 keys += resumed;
             }
-            log(led, keys, found - led.size() - keys);
+            long shards = 0;
+            for (Shards lock : sharded) {
+                long resumed = lock.elections().stream()
+                        .map(Election::resume)
+                        .filter(CompletableFuture::join)
+                        .count();
+                metrics.resumed(lock.lock(), resumed);
+                shards += resumed;
+            }
+            log(led, keys, shards, found - led.size() - keys - shards);
         }
         engines.forEach(Redlock::dropSaved);
         return led;
     }
 
-    private static void log(Set<String> led, long keys, long lapsed) {
-        if (!led.isEmpty() || keys > 0) {
+    private static void log(Set<String> led, long keys, long shards, long lapsed) {
+        if (!led.isEmpty() || keys > 0 || shards > 0) {
             log.atInfo()
                     .addKeyValue("locks", String.join(",", led))
                     .addKeyValue("keys", keys)
+                    .addKeyValue("shards", shards)
                     .log("leases resumed");
         }
         if (lapsed > 0) {

@@ -6,6 +6,7 @@ import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.Tick;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Leadership;
+import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.sidecar.kubernetes.Containers;
 import dev.holdfast.sidecar.kubernetes.OwnPod;
 import dev.holdfast.sidecar.kubernetes.PodConditions;
@@ -18,16 +19,18 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What becomes of the locks and keys after SIGTERM. They stay in this pod if only the sidecar is replaced, and are handed
+ * What becomes of the locks, shards and keys after SIGTERM. They stay in this pod if only the sidecar is replaced, and are handed
  * over otherwise.
  */
 record Shutdown(
         Environment environment,
         List<Election> elections,
+        List<Shards> sharded,
         Leases leases,
         Collection<Redlock> engines,
         Optional<PodConditions> conditions,
@@ -43,6 +46,9 @@ record Shutdown(
     /** How long a shutdown waits for the Redis nodes after the releases. */
     private static final Duration NODES_PATIENCE = Duration.ofSeconds(2);
 
+    /** How long a shutdown waits until the rosters show that this pod has gone. Otherwise its entries expire. */
+    private static final Duration ROSTER_PATIENCE = Duration.ofMillis(500);
+
     private static final Duration FIRST_PAUSE = Duration.ofMillis(100);
 
     /** How long a restart waits for an election to leave its queue. */
@@ -56,7 +62,7 @@ record Shutdown(
      */
     void run(Tick signal, boolean hasAskedForRestart) {
         boolean holds =
-                elections.stream().anyMatch(Shutdown::leads) || !leases.held().isEmpty();
+                allElections().anyMatch(Shutdown::leads) || !leases.held().isEmpty();
         if (holds
                 && state.isInUse()
                 && conditions.isPresent()
@@ -65,6 +71,11 @@ record Shutdown(
         } else {
             handOver(signal);
         }
+    }
+
+    /** Those of the locks of mode Leader, and that of each shard. */
+    private Stream<Election> allElections() {
+        return Stream.concat(elections.stream(), sharded.stream().flatMap(shards -> shards.elections().stream()));
     }
 
     private static boolean leads(Election election) {
@@ -83,8 +94,9 @@ record Shutdown(
     private void leaveToNextProcess() {
         // What this process acquired in its last moment would be without a sidecar, while other pods could work.
         leases.refuseAll();
+        sharded.forEach(Shards::takeNoMore);
         List<Election> following =
-                elections.stream().filter(election -> !leads(election)).toList();
+                allElections().filter(election -> !leads(election)).toList();
         following.forEach(Election::stop);
         following.forEach(election -> election.await(QUEUE_PATIENCE));
         state.renew();
@@ -98,7 +110,10 @@ record Shutdown(
      */
     private void handOver(Tick signal) {
         CompletableFuture<Void> killed = new CompletableFuture<>();
-        elections.forEach(election -> election.stop(killed));
+        // First, so that each shard has its heir's name when it is released.
+        CompletableFuture<Void> gone =
+                CompletableFuture.allOf(sharded.stream().map(Shards::stop).toArray(CompletableFuture[]::new));
+        allElections().forEach(election -> election.stop(killed));
         CompletableFuture<Void> keysEnded = leases.stop();
         CompletableFuture<Boolean> hasEnded =
                 conditions.map(PodConditions::stop).orElseGet(() -> CompletableFuture.completedFuture(false));
@@ -115,8 +130,10 @@ record Shutdown(
                 }
             });
             conditions.ifPresent(pod -> readAgain(pod, FIRST_PAUSE));
-            elections.forEach(election -> election.await(LeaseTiming.LONGEST));
+            allElections().forEach(election -> election.await(LeaseTiming.LONGEST));
             keysEnded.join();
+            gone.completeOnTimeout(null, ROSTER_PATIENCE.toMillis(), TimeUnit.MILLISECONDS)
+                    .join();
         }
         // Also releases a lock that the nodes granted just as the signal arrived. Otherwise the next holder would wait
         // for that lease to expire.
@@ -132,6 +149,7 @@ record Shutdown(
         try (ExecutorService closing = Executors.newThreadPerTaskExecutor(
                 Thread.ofVirtual().name("release").factory())) {
             elections.forEach(election -> closing.execute(election::close));
+            sharded.forEach(shards -> closing.execute(shards::close));
         }
     }
 

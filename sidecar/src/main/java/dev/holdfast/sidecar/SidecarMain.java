@@ -8,6 +8,7 @@ import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.redlock.Tick;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.ElectionEvent;
+import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.sidecar.config.ConfigWatch;
 import dev.holdfast.sidecar.config.LockConfig;
@@ -79,6 +80,7 @@ public final class SidecarMain {
     private final Map<String, Redlock> nodeSets = new HashMap<>();
     private final List<Election> elections = new ArrayList<>();
     private final List<Mutex> mutexes = new ArrayList<>();
+    private final List<Shards> sharded = new ArrayList<>();
     private final Leases leases;
     private final SavedState state;
 
@@ -106,7 +108,7 @@ public final class SidecarMain {
             switch (lock.mode()) {
                 case Leader -> elections.add(election(lock));
                 case Mutex -> mutexes.add(mutex(lock));
-                case Shards -> throw new IllegalArgumentException("mode is \"Shards\"; use Leader or Mutex");
+                case Shards -> sharded.add(shards(lock));
             }
         }
         conditions.ifPresent(kept -> {
@@ -120,8 +122,8 @@ public final class SidecarMain {
                 .map(folder -> new UnstartedHolder(environment, pod, new UnstartedHolder.Elections(elections), folder));
         // With WhenHeld, Kubernetes restarts containers without asking again, so the pod keeps its locks.
         this.onSignOfLife = startsWhenHeld() || elections.isEmpty() ? () -> {} : candidacy(pod)::onSignOfLife;
-        this.settings = new LockSettings(elections, mutexes, nodeSets, config.start(), onSignOfLife);
-        this.watch = new ConfigWatch(config, settings::change, settings::resign);
+        this.settings = new LockSettings(elections, mutexes, sharded, nodeSets, config.start(), onSignOfLife);
+        this.watch = new ConfigWatch(config, settings::change, settings::resign, settings::onLabels);
     }
 
     public static void main(String[] arguments) throws InterruptedException {
@@ -205,6 +207,14 @@ public final class SidecarMain {
         return candidacy;
     }
 
+    private Shards shards(LockConfig lock) {
+        Shards shards = new Shards(nodes(lock.nodeSet()), lock.lock(), lock.shards(), config.machine(), environment);
+        conditions.ifPresent(kept -> kept.keep(shards));
+        metrics.add(shards);
+        ShardLog.follow(shards);
+        return shards;
+    }
+
     private Mutex mutex(LockConfig lock) {
         metrics.add(lock.lock().name());
         return new Mutex(
@@ -223,7 +233,7 @@ public final class SidecarMain {
     }
 
     private void serve() throws InterruptedException {
-        Set<String> resumed = state.resume(elections, mutexes, metrics);
+        Set<String> resumed = state.resume(elections, mutexes, sharded, metrics);
         ApiServer api = apiServer().onCall(onSignOfLife);
         HealthServer health = guarded(healthServer()).onEnding(end::onHook).serveHere(api);
         // The API comes first, because the first server adopts the early socket.
@@ -245,8 +255,10 @@ public final class SidecarMain {
             return;
         }
         serving.complete(null);
+        watch.readFirstLabels();
         settings.begin(config.locks(), resumed);
         elections.forEach(Election::start);
+        sharded.forEach(Shards::start);
         // Last, because TLS takes the event loop's time from the first callers.
         conditions.ifPresent(PodConditions::start);
         watch.start();
@@ -256,7 +268,7 @@ public final class SidecarMain {
     private ApiServer apiServer() {
         return config.isCopy()
                 ? ApiServer.withoutLocks(vertx, config.pod(), leases, COPY)
-                : new ApiServer(vertx, config.pod(), elections, mutexes, leases);
+                : new ApiServer(vertx, config.pod(), elections, mutexes, sharded, leases);
     }
 
     private HealthServer healthServer() {
@@ -287,9 +299,12 @@ public final class SidecarMain {
     /** The kubelet will kill the application after this time. */
     private void onEndKnown(Duration left) {
         nodeSets.values().forEach(nodes -> nodes.promiseNoMoreThan(left));
+        sharded.forEach(Shards::takeNoMore);
         // Otherwise a kubelet that hangs would leave the locks with an application that was told to stop.
         if (!startsWhenHeld()) {
             environment.after(left.plus(KUBELET_PATIENCE).toNanos(), () -> {
+                sharded.forEach(Shards::stop);
+                sharded.forEach(shards -> shards.elections().forEach(Election::stop));
                 elections.forEach(Election::stop);
                 leases.stop();
             });
@@ -300,7 +315,16 @@ public final class SidecarMain {
         Tick signal = environment.now();
         watch.close();
         settings.close();
-        new Shutdown(environment, elections, leases, nodeSets.values(), conditions, end, state, startsWhenHeld())
+        new Shutdown(
+                        environment,
+                        elections,
+                        sharded,
+                        leases,
+                        nodeSets.values(),
+                        conditions,
+                        end,
+                        state,
+                        startsWhenHeld())
                 .run(
                         signal,
                         unstarted.filter(UnstartedHolder::hasAskedForRestart).isPresent());

@@ -14,15 +14,17 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.function.BiConsumer;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Polls the mounted files every two seconds, on its own thread, and reads only files that changed. The kubelet updates
- * the locks within a minute, and the pod's annotations {@code resign.holdfast.dev/<lock>} within about a second. If a
- * new configuration is invalid, the watch logs that once and keeps the old one.
+ * the locks within a minute, and the pod's labels and its annotations {@code resign.holdfast.dev/<lock>} within about
+ * a second. If a new configuration is invalid, the watch logs that once and keeps the old one.
  */
 public final class ConfigWatch implements AutoCloseable {
 
@@ -33,6 +35,7 @@ public final class ConfigWatch implements AutoCloseable {
     private final Path lockFolder;
     private final BiConsumer<LockConfig, LockConfig> onChange;
     private final BiConsumer<String, ResignRequest> onResign;
+    private final Consumer<Optional<Map<String, String>>> onLabels;
     private final Map<String, LockConfig> known = new HashMap<>();
     private final Map<String, String> annotations = new HashMap<>();
     private final Map<Path, Version> versions = new HashMap<>();
@@ -47,16 +50,24 @@ public final class ConfigWatch implements AutoCloseable {
      * @param onChange receives the old and the new configuration of a lock whose settings or clusters changed. It
      *     throws an {@link IllegalArgumentException} if the new configuration is invalid
      * @param onResign receives the name of a lock that this pod must hand over, and the request
+     * @param onLabels receives the pod's labels whenever their file has changed; empty if it has gone
      */
     public ConfigWatch(
             SidecarConfig config,
             BiConsumer<LockConfig, LockConfig> onChange,
-            BiConsumer<String, ResignRequest> onResign) {
+            BiConsumer<String, ResignRequest> onResign,
+            Consumer<Optional<Map<String, String>>> onLabels) {
         this.directory = config.directory();
         this.lockFolder = config.lockFolder();
         this.onChange = onChange;
         this.onResign = onResign;
+        this.onLabels = onLabels;
         config.locks().forEach(lock -> known.put(lock.lock().name(), lock));
+    }
+
+    /** Reads the pod's labels now. Call it before {@link #start}. The first poll logs a mistake in them. */
+    public void readFirstLabels() {
+        readLabels(new ArrayList<>());
     }
 
     /** Starts to poll. */
@@ -75,6 +86,7 @@ public final class ConfigWatch implements AutoCloseable {
                 Thread.sleep(PERIOD);
                 List<String> mistakes = new ArrayList<>();
                 readLocks(mistakes);
+                readLabels(mistakes);
                 known.keySet().forEach(lock -> readAnnotation(lock, mistakes));
                 mistakes.stream()
                         .filter(mistake -> !logged.contains(mistake))
@@ -116,6 +128,11 @@ public final class ConfigWatch implements AutoCloseable {
             } else if (now.mode() != before.mode() || !now.hasTheNodesOf(before)) {
                 mistakes.add("the mode or nodes of lock " + now.lock().name()
                         + " changed; restart the workload's pods to apply the change");
+            } else if (now.shards() != before.shards()) {
+                mistakes.add("the number of shards of lock " + now.lock().name() + " changed from " + before.shards()
+                        + " to "
+                        + now.shards() + ", and this pod keeps " + before.shards()
+                        + "; scale the workload to zero and up again to apply the change");
             } else if (!now.cluster().equals(before.cluster())) {
                 mistakes.add("the name of this cluster in lock " + now.lock().name()
                         + " changed; restart the workload's pods to apply the change");
@@ -123,6 +140,7 @@ public final class ConfigWatch implements AutoCloseable {
                 if (!now.lock().equals(before.lock())
                         || !now.appHealth().equals(before.appHealth())
                         || !now.sharing().equals(before.sharing())
+                        || !now.prefer().equals(before.prefer())
                         || now.suspend() != before.suspend()) {
                     onChange.accept(before, now);
                     known.put(now.lock().name(), now);
@@ -133,6 +151,25 @@ public final class ConfigWatch implements AutoCloseable {
             mistakes.add(file + " cannot be read: " + e);
         } catch (RuntimeException e) {
             mistakes.add(String.valueOf(e.getMessage()));
+        }
+    }
+
+    private void readLabels(List<String> mistakes) {
+        Path file = directory.resolve(SidecarFiles.LABELS);
+        try {
+            Version version = Version.of(file);
+            if (!version.equals(versions.get(file))) {
+                onLabels.accept(Optional.of(PodLabels.parse(Files.readString(file))));
+                versions.put(file, version);
+            }
+        } catch (NoSuchFileException _) {
+            if (versions.remove(file) != null) {
+                onLabels.accept(Optional.empty());
+            }
+        } catch (IOException e) {
+            mistakes.add(file + " cannot be read: " + e);
+        } catch (IllegalArgumentException e) {
+            mistakes.add(file + ": " + e.getMessage());
         }
     }
 

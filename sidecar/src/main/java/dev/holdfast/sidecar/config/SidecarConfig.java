@@ -1,6 +1,7 @@
 package dev.holdfast.sidecar.config;
 
 import dev.holdfast.contract.LockFile;
+import dev.holdfast.contract.LockMode;
 import dev.holdfast.contract.SidecarFiles;
 import dev.holdfast.contract.SidecarVariables;
 import dev.holdfast.contract.Start;
@@ -20,6 +21,7 @@ import java.util.stream.Stream;
  * change.
  *
  * @param pod the name of this pod, which other pods see as the holder
+ * @param machine on which this pod runs; empty if unknown
  * @param port of the API, on 127.0.0.1
  * @param forContainers the address at which the containers of a developer's machine reach the API; empty in a pod
  * @param healthAddress of probes and metrics. In a pod the server listens on every address, because the kubelet calls
@@ -35,6 +37,7 @@ import java.util.stream.Stream;
  */
 public record SidecarConfig(
         String pod,
+        String machine,
         int port,
         Optional<InetAddress> forContainers,
         String healthAddress,
@@ -60,14 +63,16 @@ public record SidecarConfig(
         // Older webhooks do not set the variable, and there is no label outside Kubernetes.
         boolean isCopy =
                 !environment.getOrDefault(SidecarVariables.INJECT_LABEL, "true").equals("true");
+        List<LockConfig> locks = isCopy ? List.of() : locks(directory, lockFolder);
         return new SidecarConfig(
                 pod,
+                environment.getOrDefault(SidecarVariables.MACHINE, ""),
                 port,
                 forContainers(environment),
                 environment.getOrDefault(SidecarVariables.HEALTH_ADDRESS, "0.0.0.0"),
                 healthPort,
-                isCopy ? List.of() : locks(directory, lockFolder),
-                start(environment),
+                locks,
+                start(environment, locks),
                 isCopy,
                 isCopy ? new Cluster.None("this pod takes no lock") : cluster(environment, pod, directory),
                 directory,
@@ -120,11 +125,18 @@ public record SidecarConfig(
                 directory.resolve(SidecarFiles.API_AUTHORITY));
     }
 
-    private static Start start(Map<String, String> environment) {
+    private static Start start(Map<String, String> environment, List<LockConfig> locks) {
         String text = environment.getOrDefault(SidecarVariables.START, Start.Always.name());
-        return Start.parse(text)
+        Start start = Start.parse(text)
                 .orElseThrow(() -> new IllegalArgumentException(
                         SidecarVariables.START + " is \"" + text + "\"; set Always or WhenHeld"));
+        List<LockMode> modes = locks.stream().map(LockConfig::mode).toList();
+        if (start == Start.WhenHeld && modes.contains(LockMode.Shards) && !modes.contains(LockMode.Leader)) {
+            throw new IllegalArgumentException(
+                    SidecarVariables.START + " is WhenHeld, but no pod ever holds a lock of mode"
+                            + " Shards; set Always, and let the application ask for its shards");
+        }
+        return start;
     }
 
     private static int port(Map<String, String> environment, String name, int otherwise) {

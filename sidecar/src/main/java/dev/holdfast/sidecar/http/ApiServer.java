@@ -1,6 +1,7 @@
 package dev.holdfast.sidecar.http;
 
 import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.sidecar.mutex.KeyLease;
 import dev.holdfast.sidecar.mutex.Leases;
 import dev.holdfast.sidecar.mutex.Mutex;
@@ -46,26 +47,38 @@ public final class ApiServer {
      *
      * @param pod this pod's name
      */
-    public ApiServer(Vertx vertx, String pod, List<Election> elections, List<Mutex> mutexes, Leases leases) {
-        this(vertx, pod, elections, mutexes, leases, MOST_WAITING);
+    public ApiServer(
+            Vertx vertx,
+            String pod,
+            List<Election> elections,
+            List<Mutex> mutexes,
+            List<Shards> sharded,
+            Leases leases) {
+        this(vertx, pod, elections, mutexes, sharded, leases, MOST_WAITING);
     }
 
-    ApiServer(Vertx vertx, String pod, List<Election> elections, List<Mutex> mutexes, Leases leases, int mostWaiting) {
-        this(vertx, pod, elections, mutexes, leases, mostWaiting, _ -> Optional.empty());
+    ApiServer(
+            Vertx vertx,
+            String pod,
+            List<Election> elections,
+            List<Mutex> mutexes,
+            List<Shards> sharded,
+            Leases leases,
+            int mostWaiting) {
+        this(vertx, pod, Locks.of(elections, mutexes, sharded), elections, leases, mostWaiting, _ -> Optional.empty());
     }
 
     private ApiServer(
             Vertx vertx,
             String pod,
+            Locks locks,
             List<Election> elections,
-            List<Mutex> mutexes,
             Leases leases,
             int mostWaiting,
             Function<HttpServerRequest, Optional<Problem>> guard) {
         this.connections = new Connections(vertx, new Connections.Limits(2 * MOST_WAITING, mostWaiting, MOST_BYTES));
         this.routes =
                 new Routes(vertx, connections, request -> hosts.refusal(request).or(() -> guard.apply(request)));
-        Locks locks = Locks.of(elections, mutexes);
         new LeaderRoutes(locks).addTo(routes);
         this.here = new HereRoutes(locks);
         here.addTo(routes);
@@ -98,7 +111,7 @@ public final class ApiServer {
         return new ApiServer(
                 vertx,
                 pod,
-                List.of(),
+                Locks.of(List.of(), List.of(), List.of()),
                 List.of(),
                 leases,
                 MOST_WAITING,

@@ -16,6 +16,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
@@ -40,11 +41,13 @@ final class DaprRoutes {
 
     private final String pod;
     private final Map<String, Mutex> stores;
+    private final Set<String> sharded;
     private final Map<Digest, KeyLease> owned = new ConcurrentHashMap<>();
 
     DaprRoutes(String pod, Locks locks) {
         this.pod = pod;
         this.stores = locks.mutexes();
+        this.sharded = locks.sharded().keySet();
     }
 
     void addTo(Routes routes) {
@@ -148,7 +151,9 @@ final class DaprRoutes {
                 call.refuse(error(
                         400,
                         "ERR_LOCK_STORE_NOT_FOUND",
-                        "no lock \"" + name + "\" of mode Mutex here; this pod has " + stores.keySet()));
+                        sharded.contains(name)
+                                ? ShardRoutes.advice(name)
+                                : "no lock \"" + name + "\" of mode Mutex here; this pod has " + stores.keySet()));
                 return;
             }
             try {

@@ -70,6 +70,11 @@ final class EventStream {
          * @return empty if the change is not worth an event
          */
         Optional<String> event(@Nullable State before, State now);
+
+        /** Whether one change may need several events. */
+        default boolean mayHaveMore() {
+            return false;
+        }
     }
 
     /** @param isAtRisk whether it is held, but renewals fail and less than half of the lease is left */
@@ -95,12 +100,15 @@ final class EventStream {
     /** Writes an event if the state has changed. */
     void poke() {
         assert Context.isOnEventLoopThread();
-        if (mayWrite() && source.event(sent, source.state(false)).isPresent()) {
+        while (mayWrite() && source.event(sent, source.state(false)).isPresent()) {
             State now = source.state(true);
             Optional<String> event = source.event(sent, now);
             sent = now;
             event.ifPresent(name -> write(Buffer.buffer((name.isEmpty() ? "" : "event: " + name + "\n") + "data: "
                     + now.json().encode() + "\n\n")));
+            if (event.isEmpty() || !source.mayHaveMore()) {
+                return;
+            }
         }
     }
 

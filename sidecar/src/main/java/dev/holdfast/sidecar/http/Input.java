@@ -83,6 +83,15 @@ final class Input {
         };
     }
 
+    /** A query parameter that is {@code true} or {@code false}. */
+    Optional<Boolean> truth(String name) {
+        return text(name).map(text -> switch (text) {
+            case "true" -> true;
+            case "false" -> false;
+            default -> throw new IllegalArgumentException(name + " is \"" + text + "\"; allowed: true, false");
+        });
+    }
+
     /** Otherwise a message would call {@code "true"} wrong, and ask for {@code true}. */
     static String shown(Object value) {
         return value instanceof String text ? "the text \"" + text + "\"" : value.toString();

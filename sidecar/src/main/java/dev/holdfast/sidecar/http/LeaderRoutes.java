@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 final class LeaderRoutes {
 
     private static final Duration DEFAULT_TIMEOUT = Duration.ofSeconds(30);
-    private static final Duration LONGEST_STAND_DOWN = Duration.ofDays(1);
+    static final Duration LONGEST_STAND_DOWN = Duration.ofDays(1);
 
     private final Locks locks;
 
@@ -28,10 +28,12 @@ final class LeaderRoutes {
 
     void addTo(Routes routes) {
         routes.get("/v1/locks", this::list)
-                .get("/v1/locks/:lock", this::state)
+                .get("/v1/locks/:lock", locks.shardsOr(ShardRoutes::state, this::state))
                 .get("/v1/locks/:lock/held", locks.leader(LeaderRoutes::held))
-                .get("/v1/locks/:lock/events", locks.leader(LeaderRoutes::events))
-                .post("/v1/locks/:lock/resign", locks.leader(LeaderRoutes::resign));
+                .get("/v1/locks/:lock/events", locks.shardsOr(ShardRoutes::events, locks.leader(LeaderRoutes::events)))
+                .post(
+                        "/v1/locks/:lock/resign",
+                        locks.shardsOr(ShardRoutes::resign, locks.leader(LeaderRoutes::resign)));
     }
 
     private void list(Call call) {
@@ -40,10 +42,13 @@ final class LeaderRoutes {
         for (String name : locks.names()) {
             LockEvents leader = locks.leaders().get(name);
             Mutex mutex = locks.mutexes().get(name);
-            states.add(
-                    leader != null
-                            ? LockState.promise(leader.election())
-                            : LockState.of(Objects.requireNonNull(mutex)));
+            if (leader != null) {
+                states.add(LockState.promise(leader.election()));
+            } else if (mutex != null) {
+                states.add(LockState.of(mutex));
+            } else {
+                states.add(Objects.requireNonNull(locks.sharded().get(name)).look());
+            }
         }
         call.answer(states);
     }

@@ -77,14 +77,14 @@ final class LockState {
                 .put("holder", holder);
     }
 
-    private static JsonObject quorum(List<NodeStatus> nodes, int needed) {
+    static JsonObject quorum(List<NodeStatus> nodes, int needed) {
         return new JsonObject()
                 .put("nodes", nodes.size())
                 .put("reachable", voting(nodes))
                 .put("needed", needed);
     }
 
-    private static int voting(List<NodeStatus> nodes) {
+    static int voting(List<NodeStatus> nodes) {
         int voting = 0;
         for (NodeStatus node : nodes) {
             voting += node.state() == NodeStatus.State.VOTING ? 1 : 0;

@@ -1,6 +1,7 @@
 package dev.holdfast.sidecar.http;
 
 import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.sidecar.mutex.Mutex;
 import java.util.List;
 import java.util.Map;
@@ -16,20 +17,23 @@ import java.util.function.UnaryOperator;
  *
  * @param leaders of mode Leader
  * @param mutexes of mode Mutex
+ * @param sharded of mode Shards
  */
-record Locks(Map<String, LockEvents> leaders, Map<String, Mutex> mutexes) {
+record Locks(Map<String, LockEvents> leaders, Map<String, Mutex> mutexes, Map<String, ShardState> sharded) {
 
     /** Create it before the elections start, or it misses events. */
-    static Locks of(List<Election> elections, List<Mutex> mutexes) {
-        Locks locks = new Locks(new TreeMap<>(), new TreeMap<>());
+    static Locks of(List<Election> elections, List<Mutex> mutexes, List<Shards> sharded) {
+        Locks locks = new Locks(new TreeMap<>(), new TreeMap<>(), new TreeMap<>());
         elections.forEach(election -> locks.leaders.put(election.lock(), new LockEvents(election)));
         mutexes.forEach(mutex -> locks.mutexes.put(mutex.lock(), mutex));
+        sharded.forEach(shards -> locks.sharded.put(shards.lock(), new ShardState(shards)));
         return locks;
     }
 
     Set<String> names() {
         Set<String> names = new TreeSet<>(leaders.keySet());
         names.addAll(mutexes.keySet());
+        names.addAll(sharded.keySet());
         return names;
     }
 
@@ -50,6 +54,18 @@ record Locks(Map<String, LockEvents> leaders, Map<String, Mutex> mutexes) {
                 name -> "lock \"" + name + "\" is of mode Leader and has no keys; declare one with mode: Mutex");
     }
 
+    /** Runs an action if the path names a lock of mode Shards, and the other one if not. */
+    Consumer<Call> shardsOr(BiConsumer<Call, ShardState> action, Consumer<Call> otherwise) {
+        return call -> {
+            ShardState lock = sharded.get(call.parameter("lock"));
+            if (lock == null) {
+                otherwise.accept(call);
+            } else {
+                action.accept(call, lock);
+            }
+        };
+    }
+
     private <T> Consumer<Call> onLock(
             Map<String, T> locks, BiConsumer<Call, T> action, UnaryOperator<String> ofOtherMode) {
         return call -> {
@@ -57,6 +73,8 @@ record Locks(Map<String, LockEvents> leaders, Map<String, Mutex> mutexes) {
             T lock = locks.get(name);
             if (lock != null) {
                 action.accept(call, lock);
+            } else if (sharded.containsKey(name)) {
+                call.refuse(Problem.notFound(ShardRoutes.advice(name)));
             } else if (names().contains(name)) {
                 call.refuse(Problem.notFound(ofOtherMode.apply(name)));
             } else {

@@ -118,7 +118,7 @@ class DaprRoutesTest extends TwoPods {
         try (Redlock redlock = pods.cluster.client("pod-c");
                 Leases leases = new Leases(new SystemEnvironment(), Clock.systemUTC(), (_, _) -> {})) {
             Mutex orders = new Mutex(redlock, Lock.named("orders", ApiFixture.LEASE), leases);
-            new ApiServer(pods.vertx, "pod-c", List.of(), List.of(orders), leases)
+            new ApiServer(pods.vertx, "pod-c", List.of(), List.of(orders), List.of(), leases)
                     .listen(portOfC)
                     .await();
             List<Integer> ports = List.of(pods.portOfA, pods.portOfB, portOfC);

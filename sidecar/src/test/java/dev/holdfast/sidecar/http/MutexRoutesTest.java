@@ -107,7 +107,7 @@ class MutexRoutesTest extends TwoPods {
             held.set(leases);
             Mutex orders = new Mutex(redlock, Lock.named("orders", ApiFixture.LEASE), leases);
             int port = FreePorts.pair();
-            new ApiServer(pods.vertx, "pod-c", List.of(), List.of(orders), leases)
+            new ApiServer(pods.vertx, "pod-c", List.of(), List.of(orders), List.of(), leases)
                     .listen(port)
                     .toCompletionStage()
                     .toCompletableFuture()

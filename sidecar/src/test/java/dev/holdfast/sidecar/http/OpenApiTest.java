@@ -42,7 +42,7 @@ class OpenApiTest {
         pods = new ApiFixture();
         api = new OpenApi(pods.get(pods.portOfA, "/openapi.yaml").body());
         portWithoutLocks = FreePorts.pair();
-        new ApiServer(pods.vertx, "pod-c", List.of(), List.of(), pods.leases)
+        new ApiServer(pods.vertx, "pod-c", List.of(), List.of(), List.of(), pods.leases)
                 .listen(portWithoutLocks)
                 .toCompletionStage()
                 .toCompletableFuture()

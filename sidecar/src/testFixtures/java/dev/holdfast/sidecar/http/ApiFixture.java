@@ -99,6 +99,7 @@ final class ApiFixture {
                         new Mutex(redlock, orders, held, longest),
                         new Mutex(redlock, bounded, held, longest),
                         new Mutex(redlock, shared, held, longest)),
+                List.of(),
                 held,
                 waiting);
         server.listen(port).toCompletionStage().toCompletableFuture().get(10, TimeUnit.SECONDS);

@@ -1,0 +1,87 @@
+package dev.holdfast.sidecar.http;
+
+import dev.holdfast.redlock.election.Election;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+
+/** The calls on locks of mode Shards. They have the paths of {@link LeaderRoutes}. */
+final class ShardRoutes {
+
+    private static final String ONE_SHARD = "{\"shard\":7,\"fencingToken\":1795464394776221}";
+
+    private ShardRoutes() {}
+
+    /** What to call instead, for the refusal of a call that is for another mode. */
+    static String advice(String lock) {
+        return "lock \"" + lock
+                + "\" has mode Shards, so no pod holds all of it, and it has no keys; ask for this pod's"
+                + " shards with GET /v1/locks/" + lock;
+    }
+
+    /** Asking is joining. A refused call does not count, so it checks its input first. */
+    static void state(Call call, ShardState lock) {
+        if (call.request().query() != null && call.request().params().contains("until")) {
+            throw new IllegalArgumentException(
+                    "until is for mode Leader; " + advice(lock.shards().lock()));
+        }
+        Input query = Input.ofQuery(call, "finished", "more");
+        boolean isFinished = query.truth("finished").orElse(false);
+        lock.shards().asked(query.truth("more").orElse(true));
+        call.answer(200, isFinished ? lock.finishAndPromise() : lock.promise());
+    }
+
+    static void events(Call call, ShardState lock) {
+        Input.ofQuery(call);
+        if (call.mayWait()) {
+            EventStream stream = new EventStream(call, new ShardStream(lock));
+            lock.events().listen(call, stream::poke);
+            call.atEnd(lock.shards().follow());
+            stream.start();
+        }
+    }
+
+    static void resign(Call call, ShardState lock) {
+        Input.ofQuery(call);
+        Input body = Input.ofBody(call, "{} or " + ONE_SHARD, "shard", "fencingToken", "standDown");
+        Optional<Long> shard = body.number("shard");
+        Optional<Long> token = body.number("fencingToken");
+        Optional<Duration> standDown = body.duration("standDown", Input.SHORTEST, LeaderRoutes.LONGEST_STAND_DOWN);
+        if (shard.isPresent() && token.isPresent()) {
+            release(call, lock, shard.get(), token.get(), standDown);
+        } else if (shard.isEmpty() && token.isEmpty()) {
+            handOver(call, lock, standDown);
+        } else {
+            throw new IllegalArgumentException((shard.isEmpty() ? "shard" : "fencingToken") + " is missing; send "
+                    + ONE_SHARD + " to release one shard, or {} to hand over all");
+        }
+    }
+
+    private static void release(Call call, ShardState lock, long shard, long token, Optional<Duration> standDown) {
+        List<Election> elections = lock.shards().elections();
+        if (shard < 0 || shard >= elections.size()) {
+            throw new IllegalArgumentException("shard is " + shard + "; allowed: 0 to " + (elections.size() - 1));
+        }
+        call.when(elections.get((int) shard).resign(token, standDown), wasHeld -> {
+            if (wasHeld) {
+                call.answer(200, lock.promise());
+            } else {
+                call.refuse(new Problem(
+                        409,
+                        "Conflict",
+                        "this pod does not hold shard " + shard + " of "
+                                + lock.shards().lock() + " with fencing token " + token));
+            }
+        });
+    }
+
+    private static void handOver(Call call, ShardState lock, Optional<Duration> standDown) {
+        lock.shards().handOver(standDown);
+        // Waits until each election has begun. Otherwise this answer would promise its shard for another lease.
+        CompletableFuture<?>[] begun = lock.shards().elections().stream()
+                .map(election -> election.handOver(Optional.of(Duration.ZERO)))
+                .toArray(CompletableFuture[]::new);
+        call.when(CompletableFuture.allOf(begun).thenApply(_ -> lock), left -> call.answer(202, left.promise()));
+    }
+}

@@ -1,0 +1,109 @@
+package dev.holdfast.sidecar.http;
+
+import dev.holdfast.redlock.NodeStatus;
+import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.election.Leadership;
+import dev.holdfast.redlock.election.Participation;
+import dev.holdfast.redlock.election.Shards;
+import io.vertx.core.json.JsonArray;
+import io.vertx.core.json.JsonObject;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+
+/** The state of a lock of mode Shards as JSON, computed at the time of the call. Use it on the event loop only. */
+final class ShardState {
+
+    private final Shards shards;
+    private final ShardEvents events;
+    private final List<String> selectors;
+
+    /** For each shard, the token that the application has finished. Its release is on the way, so it gets no promise. */
+    private final long[] finished;
+
+    /** Create it before the shards start, or it misses events. */
+    ShardState(Shards shards) {
+        this.shards = shards;
+        this.events = new ShardEvents(shards);
+        this.selectors = ShardSelectors.of(shards.elections().size());
+        this.finished = new long[selectors.size()];
+    }
+
+    Shards shards() {
+        return shards;
+    }
+
+    ShardEvents events() {
+        return events;
+    }
+
+    /** The state for an answer. A hand-over of a shard waits until its {@code validForMs} has passed. */
+    JsonObject promise() {
+        return json(true, false);
+    }
+
+    /** Like {@link #promise}, for an application that works on no shard now. Releases those that must go. */
+    JsonObject finishAndPromise() {
+        return json(true, true);
+    }
+
+    /** The state without a promise, so each {@code validForMs} is 0. */
+    JsonObject look() {
+        return json(false, false);
+    }
+
+    private JsonObject json(boolean promises, boolean finishes) {
+        JsonArray kept = new JsonArray();
+        JsonArray leaving = new JsonArray();
+        long least = Long.MAX_VALUE;
+        boolean isStopping = events.isStopping();
+        for (int shard = 0; shard < finished.length; shard++) {
+            Election election = shards.elections().get(shard);
+            Leadership now = promises ? election.promise() : election.leadership();
+            isStopping |= now instanceof Leadership.Stopping;
+            if (!(now instanceof Leadership.Leading leading) || leading.fencingToken() == finished[shard]) {
+                continue;
+            }
+            if (finishes && leading.handingOver()) {
+                finished[shard] = leading.fencingToken();
+                election.resign(leading.fencingToken(), Optional.of(Duration.ZERO));
+                continue;
+            }
+            long validFor = promises ? leading.validFor().toMillis() : 0;
+            least = Math.min(least, validFor);
+            JsonArray list = leading.handingOver() ? leaving : kept;
+            list.add(new JsonObject()
+                    .put("shard", shard)
+                    .put("fencingToken", leading.fencingToken())
+                    .put("validForMs", validFor)
+                    .put("shardSelector", selectors.get(shard)));
+        }
+        Election any = shards.elections().getFirst();
+        List<NodeStatus> nodes = any.nodes();
+        JsonObject json = new JsonObject().put("lock", shards.lock()).put("mode", "Shards");
+        putState(json, isStopping, nodes, any.quorum());
+        return json.put("held", false)
+                .put("of", finished.length)
+                .put("validForMs", least == Long.MAX_VALUE ? 0 : least)
+                .put("shards", kept)
+                .put("leaving", leaving)
+                .put("quorum", LockState.quorum(nodes, any.quorum()));
+    }
+
+    private void putState(JsonObject json, boolean isStopping, List<NodeStatus> nodes, int needed) {
+        if (isStopping) {
+            json.put("state", "Stopping");
+        } else if (LockState.voting(nodes) < needed) {
+            json.put("state", "NoQuorum");
+        } else if (shards.participation() instanceof Participation.OtherCount other) {
+            json.put("state", "OtherShardCount")
+                    .put(
+                            "message",
+                            "this pod has " + finished.length + " shards of " + shards.lock() + ", and " + other.pod()
+                                    + " has " + other.shards()
+                                    + "; it takes none until all pods with another number have ended");
+        } else {
+            json.put("state", "Serving");
+        }
+    }
+}
