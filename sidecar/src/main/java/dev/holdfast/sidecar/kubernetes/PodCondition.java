@@ -3,13 +3,19 @@ package dev.holdfast.sidecar.kubernetes;
 import dev.holdfast.contract.ConditionReasons;
 import dev.holdfast.contract.HoldReport;
 import dev.holdfast.contract.PodContract;
+import dev.holdfast.contract.ShardReport;
+import dev.holdfast.contract.ShardReport.OwnedShard;
 import dev.holdfast.redlock.Acquisition.Holder;
 import dev.holdfast.redlock.NodeStatus;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Leadership;
+import dev.holdfast.redlock.election.Participation;
+import dev.holdfast.redlock.election.Shards;
 import io.vertx.core.json.JsonObject;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
@@ -19,8 +25,20 @@ import org.jspecify.annotations.Nullable;
  * @param reason one of {@link ConditionReasons}
  * @param fencingToken 0 if this pod does not hold the lock
  * @param slot this pod's slot among the lock's holders, from 0 on
+ * @param shards null unless the lock has mode Shards. Then the tokens are in here
  */
-record PodCondition(String lock, boolean held, String reason, String message, long fencingToken, int slot) {
+record PodCondition(
+        String lock,
+        boolean held,
+        String reason,
+        String message,
+        long fencingToken,
+        int slot,
+        @Nullable ShardReport shards) {
+
+    PodCondition(String lock, boolean held, String reason, String message, long fencingToken, int slot) {
+        this(lock, held, reason, message, fencingToken, slot, null);
+    }
 
     static PodCondition of(Election election) {
         String lock = election.lock();
@@ -44,9 +62,55 @@ record PodCondition(String lock, boolean held, String reason, String message, lo
             case Leadership.Following following ->
                 notHeld(lock, whyNot(election) + ", so it does not campaign; " + following(following.holder()));
             case Leadership.NoQuorum _ -> withoutQuorum(lock, noQuorum(election));
-            case Leadership.Starting _ -> withoutQuorum(lock, "starting: no quorum of nodes has answered yet");
+            case Leadership.Starting _ -> starting(lock);
             case Leadership.Stopping _ -> stopping(lock);
         };
+    }
+
+    /** A shard that is leaving counts until its release, because no other pod has it before. */
+    static PodCondition of(Shards shards) {
+        String lock = shards.lock();
+        List<Election> elections = shards.elections();
+        List<OwnedShard> owned = new ArrayList<>();
+        for (int shard = 0; shard < elections.size(); shard++) {
+            if (elections.get(shard).leadership() instanceof Leadership.Leading leading) {
+                owned.add(new OwnedShard(shard, leading.fencingToken(), leading.since()));
+            }
+        }
+        ShardReport report = new ShardReport(elections.size(), List.copyOf(owned));
+        if (!owned.isEmpty()) {
+            return held(lock, report);
+        }
+        // All shards are on the same nodes, so the first one speaks for them.
+        PodCondition without = switch (elections.getFirst().leadership()) {
+            case Leadership.NoQuorum _ -> withoutQuorum(lock, noQuorum(elections.getFirst()));
+            case Leadership.Starting _ -> starting(lock);
+            case Leadership.Stopping _ -> stopping(lock);
+            case Leadership.Following _, Leadership.Leading _ ->
+                withoutShard(lock, shards.participation(), report.of());
+        };
+        return without.withNoneOf(report.of());
+    }
+
+    private static PodCondition withoutShard(String lock, Participation participation, int of) {
+        return switch (participation) {
+            case Participation.Absent _ ->
+                notHeld(
+                        lock,
+                        "its application does not ask for shards, or has resigned; it takes part after GET /v1/locks/"
+                                + lock);
+            case Participation.Joining _, Participation.Enlisted _ ->
+                campaigning(lock, "takes part, and has none of " + of + " shards");
+            case Participation.OtherCount(String pod, int other) ->
+                notHeld(
+                        lock,
+                        "pod " + pod + " has " + other + " shards and this pod has " + of
+                                + ", so it takes none until all pods with " + other + " have ended");
+        };
+    }
+
+    static PodCondition held(String lock, ShardReport shards) {
+        return new PodCondition(lock, true, ConditionReasons.HELD, shards.message(lock), 0, 0, shards);
     }
 
     static PodCondition held(String lock, int slot, long fencingToken) {
@@ -60,6 +124,10 @@ record PodCondition(String lock, boolean held, String reason, String message, lo
 
     static PodCondition stopping(String lock) {
         return notHeld(lock, "stopping");
+    }
+
+    private static PodCondition starting(String lock) {
+        return withoutQuorum(lock, "starting: no quorum of nodes has answered yet");
     }
 
     private static PodCondition notHeld(String lock, String message) {
@@ -87,15 +155,27 @@ record PodCondition(String lock, boolean held, String reason, String message, lo
         return "no quorum: " + voting + " of " + election.nodes().size() + " nodes, " + election.quorum() + " needed";
     }
 
+    /** What replaces this condition when the process stops. It removes the same annotation. */
+    PodCondition atStop() {
+        return shards == null ? stopping(lock) : stopping(lock).withNoneOf(shards.of());
+    }
+
+    private PodCondition withNoneOf(int of) {
+        return new PodCondition(lock, false, reason, message, 0, 0, new ShardReport(of, List.of()));
+    }
+
     /** The annotation that this pod has while it holds the lock. The operator reads the token and the slot from it. */
     String annotation() {
-        return PodContract.fencingTokenAnnotation(lock);
+        return shards == null ? PodContract.fencingTokenAnnotation(lock) : PodContract.shardsAnnotation(lock);
     }
 
     /** The value of the annotation; null if this pod does not hold the lock. */
     @Nullable
     String annotated() {
-        return held ? new HoldReport(fencingToken, slot).annotation() : null;
+        if (!held) {
+            return null;
+        }
+        return shards == null ? new HoldReport(fencingToken, slot).annotation() : shards.annotation();
     }
 
     /** @param since when {@code held} last changed */

@@ -3,6 +3,8 @@ package dev.holdfast.sidecar.kubernetes;
 import dev.holdfast.redlock.Environment;
 import dev.holdfast.redlock.Tick;
 import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.election.ElectionEvent;
+import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.sidecar.config.SidecarConfig.Cluster;
 import dev.holdfast.sidecar.kubernetes.PodStatus.Answer;
 import io.vertx.core.Vertx;
@@ -28,7 +30,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Maintains one condition of this pod for each of its elections. {@link #next} sends what is due, or sets a timer for
+ * Maintains one condition of this pod for each of its Leader and Shards locks. {@link #next} sends what is due, or sets a timer for
  * it. Every change, answer and timer calls it again. Only one request is under way at a time, and it contains the state
  * at the time of sending. The answers also show whether the application runs. Thread-safe, and never blocks.
  */
@@ -45,6 +47,9 @@ public final class PodConditions implements OwnPod {
      * new message, and those requests would delay the one of the new holder.
      */
     static final Duration MESSAGE_DELAY = Duration.ofSeconds(1);
+
+    /** Shards come and go in bursts, and no Service waits for them. So a change waits this long for further ones. */
+    static final Duration SHARDS_DELAY = Duration.ofMillis(500);
 
     /**
      * How often all conditions are sent again while this pod holds a lock or key. Another client may have changed them,
@@ -130,6 +135,19 @@ public final class PodConditions implements OwnPod {
     public void keep(Election election) {
         keep(election.lock(), () -> PodCondition.of(election));
         election.observe(_ -> next());
+    }
+
+    /** Maintains one condition for all shards of a lock. Call it before {@link #start}, and before the shards start. */
+    public void keep(Shards shards) {
+        keep(shards.lock(), () -> PodCondition.of(shards));
+        shards.observe(this::next);
+        for (Election election : shards.elections()) {
+            election.observe(event -> {
+                if (!(event instanceof ElectionEvent.HolderChanged)) {
+                    next();
+                }
+            });
+        }
     }
 
     synchronized void keep(String lock, Supplier<PodCondition> source) {
@@ -226,7 +244,7 @@ public final class PodConditions implements OwnPod {
 
     private void readElections() {
         sources.forEach((lock, source) -> {
-            PodCondition now = isStopping ? PodCondition.stopping(lock) : source.get();
+            PodCondition now = isStopping ? source.get().atStop() : source.get();
             PodCondition before = wanted.put(lock, now);
             if (before == null || before.held() != now.held()) {
                 since.put(lock, wallClock.instant());
@@ -257,6 +275,8 @@ public final class PodConditions implements OwnPod {
         }
         if (changes.isEmpty()) {
             messagesAt = NEVER;
+        } else if (changes.stream().anyMatch(condition -> condition.shards() != null)) {
+            messagesAt = Math.min(messagesAt, now + SHARDS_DELAY.toNanos());
         } else if (messagesAt == NEVER) {
             messagesAt = now + randomly(MESSAGE_DELAY.multipliedBy(2));
         }
@@ -271,7 +291,7 @@ public final class PodConditions implements OwnPod {
 
     private boolean isAboutTheHolder(PodCondition condition) {
         PodCondition known = patched.get(condition.lock());
-        return known == null || known.held() || condition.held();
+        return known == null || (condition.shards() == null && (known.held() || condition.held()));
     }
 
     /**

@@ -4,6 +4,7 @@ import dev.holdfast.contract.Sharing;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.ElectionEvent;
 import dev.holdfast.redlock.election.Leadership;
+import dev.holdfast.redlock.election.Shards;
 import io.prometheus.metrics.core.metrics.Counter;
 import java.util.List;
 import java.util.Locale;
@@ -69,16 +70,38 @@ final class ElectionMetrics {
     }
 
     void add(Election election) {
-        String lock = election.lock();
         elections.add(election);
+        addTransitions(election.lock());
+        election.observe(event -> count(election.lock(), event));
+    }
+
+    /** Counts the events of all shards together. They get none of the gauges, which describe a lock with holders. */
+    void add(Shards shards) {
+        addTransitions(shards.lock());
+        Election first = shards.elections().getFirst();
+        for (Election election : shards.elections()) {
+            boolean isFirst = election.equals(first);
+            election.observe(event -> {
+                // Each shard reports the same change of the quorum.
+                if (isFirst
+                        || !(event instanceof ElectionEvent.NoQuorum
+                                || event instanceof ElectionEvent.QuorumRegained)) {
+                    count(shards.lock(), event);
+                }
+            });
+        }
+    }
+
+    private void addTransitions(String lock) {
         EVENTS.forEach(event -> transitions.initLabelValues(lock, event, NO_REASON));
         for (ElectionEvent.Reason reason : ElectionEvent.Reason.values()) {
             transitions.initLabelValues(lock, "lost", name(reason));
         }
-        election.observe(event -> {
-            String reason = event instanceof ElectionEvent.Lost lost ? name(lost.reason()) : NO_REASON;
-            transitions.labelValues(lock, name(event), reason).inc();
-        });
+    }
+
+    private void count(String lock, ElectionEvent event) {
+        String reason = event instanceof ElectionEvent.Lost lost ? name(lost.reason()) : NO_REASON;
+        transitions.labelValues(lock, name(event), reason).inc();
     }
 
     /** The last holder that this pod saw may be long gone, if it has no quorum or does not campaign. */

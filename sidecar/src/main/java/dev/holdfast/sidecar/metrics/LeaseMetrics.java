@@ -15,7 +15,7 @@ import java.util.stream.Stream;
 
 /**
  * Metrics of this process's lock engines, with leases by lock and answers by node. The keys of a Mutex lock share the
- * series of their lock, because their number is unbounded. Thread-safe.
+ * series of their lock, because their number is unbounded. So do the shards of a Shards lock. Thread-safe.
  */
 final class LeaseMetrics {
 
@@ -107,7 +107,7 @@ final class LeaseMetrics {
     }
 
     void resumed(String lock, long leases) {
-        resumptions.labelValues(lock).inc(leases);
+        resumptions.labelValues(lock(lock)).inc(leases);
     }
 
     /** The observer for the engine of a node set with {@code size} nodes. */
@@ -121,10 +121,11 @@ final class LeaseMetrics {
         return new OfNodeSet(nodeSet);
     }
 
-    /** The name of the lock, from a name on the nodes that may also contain a key. */
+    /** The name of the lock, from a name on the nodes that may also contain a key or the number of a shard. */
     private static String lock(String name) {
         int slash = name.indexOf('/');
-        return slash < 0 ? name : name.substring(0, slash);
+        int end = slash < 0 ? name.indexOf('#') : slash;
+        return end < 0 ? name : name.substring(0, end);
     }
 
     private final class OfNodeSet implements RedlockObserver {
@@ -183,7 +184,7 @@ final class LeaseMetrics {
         public void ended(String name, Ending ending, long held) {
             String lock = lock(name);
             // Only this process knows why it released a key, so it counts the endings of keys itself.
-            if (lock.equals(name)) {
+            if (name.indexOf('/') < 0) {
                 String reason = switch (ending) {
                     case RELEASED -> "released";
                     case LOST -> "lost";

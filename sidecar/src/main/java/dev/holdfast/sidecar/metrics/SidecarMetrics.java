@@ -4,6 +4,7 @@ import dev.holdfast.redlock.NodeStatus;
 import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.RedlockObserver;
 import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.sidecar.mutex.KeyLease;
 import dev.holdfast.sidecar.mutex.KeyLease.Ending;
 import java.util.List;
@@ -23,6 +24,7 @@ public final class SidecarMetrics {
     private final Registry registry;
     private final LeaseMetrics leases;
     private final ElectionMetrics elections;
+    private final ShardMetrics shards;
     private final Map<String, Redlock> nodeSets = new ConcurrentHashMap<>();
 
     /** Creates the metrics, without any locks or nodes. */
@@ -35,6 +37,7 @@ public final class SidecarMetrics {
         this.registry = new Registry(cluster);
         this.leases = new LeaseMetrics(registry);
         this.elections = new ElectionMetrics(registry);
+        this.shards = new ShardMetrics(registry);
         Runtime runtime = Runtime.getRuntime();
         registry.gauge(
                 "jvm_memory_used_bytes",
@@ -109,6 +112,13 @@ public final class SidecarMetrics {
         elections.add(election);
     }
 
+    /** Adds a Shards lock, whose shards share its series and have a few of their own. Call it before they start. */
+    public void add(Shards lock) {
+        leases.add(lock.lock());
+        elections.add(lock);
+        shards.add(lock);
+    }
+
     /** Adds a Mutex lock, whose keys share its series. */
     public void add(String mutex) {
         leases.add(mutex);
@@ -120,7 +130,7 @@ public final class SidecarMetrics {
         leases.ended(key, why);
     }
 
-    /** Counts the leases of a lock, or of its keys, that this process resumed at its start. */
+    /** Counts the leases of a lock, or of its keys or shards, that this process resumed at its start. */
     public void resumed(String lock, long count) {
         leases.resumed(lock, count);
     }

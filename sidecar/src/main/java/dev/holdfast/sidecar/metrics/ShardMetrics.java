@@ -1,0 +1,83 @@
+package dev.holdfast.sidecar.metrics;
+
+import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.election.ElectionEvent;
+import dev.holdfast.redlock.election.ElectionEvent.Reason;
+import dev.holdfast.redlock.election.Leadership;
+import dev.holdfast.redlock.election.Participation;
+import dev.holdfast.redlock.election.Shards;
+import io.prometheus.metrics.core.datapoints.CounterDataPoint;
+import io.prometheus.metrics.core.metrics.Counter;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+
+/** Metrics of this pod's part in each Shards lock. A pod has few series for each shard, and all from its start on. */
+final class ShardMetrics {
+
+    private static final List<String> STATES = List.of("Absent", "Joining", "TakesPart", "OtherShardCount");
+
+    private final List<Shards> locks = new CopyOnWriteArrayList<>();
+    private final Counter acquisitions;
+    private final Counter abandonments;
+
+    ShardMetrics(Registry registry) {
+        registry.gauge(
+                "holdfast_lock_shards",
+                "Into how many shards this pod divides the lock",
+                callback -> locks.forEach(lock -> callback.call(lock.elections().size(), lock.lock())),
+                "lock");
+        registry.gauge(
+                "holdfast_lock_participation",
+                "Whether this pod takes part in the shards: 1 for the current state, 0 for the others",
+                callback -> locks.forEach(lock -> {
+                    String now = name(lock.participation());
+                    STATES.forEach(state -> callback.call(state.equals(now) ? 1 : 0, lock.lock(), state));
+                }),
+                "lock",
+                "state");
+        registry.gauge(
+                "holdfast_shard_held",
+                "Whether this pod owns the shard now: 1 or 0",
+                callback -> locks.forEach(lock -> {
+                    for (int shard = 0; shard < lock.elections().size(); shard++) {
+                        boolean owns = lock.elections().get(shard).leadership() instanceof Leadership.Leading;
+                        callback.call(owns ? 1 : 0, lock.lock(), Integer.toString(shard));
+                    }
+                }),
+                "lock",
+                "shard");
+        acquisitions = registry.counter(
+                "holdfast_shard_acquisitions_total", "How often this pod became the shard's owner", "lock", "shard");
+        abandonments = registry.counter(
+                "holdfast_shard_abandonments_total",
+                "How often the shard left this pod because its application stopped asking, or its lease was lost",
+                "lock",
+                "shard");
+    }
+
+    void add(Shards lock) {
+        locks.add(lock);
+        for (int shard = 0; shard < lock.elections().size(); shard++) {
+            Election election = lock.elections().get(shard);
+            CounterDataPoint acquired = acquisitions.labelValues(lock.lock(), Integer.toString(shard));
+            CounterDataPoint abandoned = abandonments.labelValues(lock.lock(), Integer.toString(shard));
+            election.observe(event -> {
+                if (event instanceof ElectionEvent.Acquired) {
+                    acquired.inc();
+                } else if (event instanceof ElectionEvent.Lost lost
+                        && (lost.reason() == Reason.UNHEALTHY || lost.reason() == Reason.LOST)) {
+                    abandoned.inc();
+                }
+            });
+        }
+    }
+
+    private static String name(Participation participation) {
+        return switch (participation) {
+            case Participation.Absent _ -> "Absent";
+            case Participation.Joining _ -> "Joining";
+            case Participation.Enlisted _ -> "TakesPart";
+            case Participation.OtherCount _ -> "OtherShardCount";
+        };
+    }
+}
