@@ -45,8 +45,10 @@ groups:
             Then compare the nodes that its pods use.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfasttoomanyholders
       - alert: HoldfastLeadershipFlaps
+        # One frozen pod loses many shards at once. Locks of mode Shards have HoldfastShardChangesOwner instead.
         expr: |-
           sum by (namespace, lock) (increase(holdfast_lock_transitions_total{event="lost", reason="lost"}[15m])) >= 3
+          unless on (namespace, lock) max_over_time(holdfast_lock_shards[15m])
         labels:
           severity: critical
         annotations:
@@ -69,10 +71,11 @@ groups:
             resource checks fencing tokens. Check the pod's log and its machine at that time.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastleaselost
       - alert: HoldfastMutexLeaseLost
-        # Locks of mode Leader have the alert above.
+        # Locks of modes Leader and Shards have the alert above.
         expr: |-
           sum by (namespace, lock, reason) (increase(holdfast_lock_leases_ended_total{reason=~"lost|max-hold"}[10m])) > 0
           unless on (namespace, lock) holdfast_lock_held
+          unless on (namespace, lock) max_over_time(holdfast_lock_shards[10m])
         labels:
           severity: warning
         annotations:
@@ -96,6 +99,88 @@ groups:
             quorum. A lease is at risk when a renewal has failed and less than half of the lease is left. It is lost if no renewal succeeds
             before it ends. Compare the round trips of the nodes with the time-out, which is a tenth of leaseDuration and at most 0.5 s.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastrenewalsmissed
+  - name: holdfast-shards
+    rules:
+      - alert: HoldfastShardsWithoutOwner
+        # Counts shards that have had no owner for a minute. In a rollout, each scrape may miss the new owner of another shard.
+        # Only shards that all pods know count, in case their numbers differ. Without a quorum, HoldfastNoQuorum fires instead.
+        expr: |-
+          count by (namespace, lock) (
+            max by (namespace, lock, shard) (max_over_time(holdfast_shard_held[1m])) == 0
+            and on (namespace, lock, shard) holdfast_shard_held offset 1m
+            and on (namespace, lock, shard) (
+              count by (namespace, lock, shard) (holdfast_shard_held)
+              == on (namespace, lock) group_left () count by (namespace, lock) (holdfast_lock_shards)
+            )
+          )
+          unless on (namespace, lock)
+          min by (namespace, lock) (holdfast_lock_participation{state="NoQuorum"}) == 1
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $value }} shards of lock {{ $labels.namespace }}/{{ $labels.lock }} have no owner'
+          description: >-
+            {{ $value }} shards of lock {{ $labels.lock }} in namespace {{ $labels.namespace }} have had no owner for more than a minute, so
+            their work has stopped. The condition Held of the lock names them. No application asks for shards, or all that ask want no more.
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastshardswithoutowner
+      - alert: HoldfastShardChangesOwner
+        # increase() misses what a new pod acquired before its first scrape, so the whole count of a new pod is taken.
+        # Rollouts and scaling move shards too. While pods come or go, owners must also have abandoned the shard three times.
+        expr: |-
+          floor(sum by (namespace, lock, shard) (
+            (
+              (max_over_time(holdfast_shard_acquisitions_total[10m]) unless holdfast_shard_acquisitions_total offset 10m)
+              and on (namespace, pod) max_over_time(process_start_time_seconds[10m]) > time() - 600
+            )
+            or increase(holdfast_shard_acquisitions_total[10m])
+          )) > 5
+          unless on (namespace, lock, shard)
+          (
+            sum by (namespace, lock, shard) (floor(increase(holdfast_shard_abandonments_total[10m]))) < 3
+            and on (namespace, lock) (
+              (max_over_time(holdfast_lock_shards[10m]) unless holdfast_lock_shards)
+              or (holdfast_lock_shards unless holdfast_lock_shards offset 10m)
+            )
+          )
+        labels:
+          severity: critical
+        annotations:
+          summary: Shard {{ $labels.shard }} of lock {{ $labels.namespace }}/{{ $labels.lock }} changes its owner again and again
+          description: >-
+            Shard {{ $labels.shard }} of lock {{ $labels.lock }} in namespace {{ $labels.namespace }} has changed its owner {{ $value }} times in 10
+            minutes. Probably a poison message in it crashes one owner after the other. The other shards of those pods move too, so begin
+            with the shard that moved most often. The logs of the crashed applications show their last work.
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastshardchangesowner
+      - alert: HoldfastShardHasTwoOwners
+        # As HoldfastTooManyHolders.
+        expr: |-
+          count by (namespace, lock, shard) (
+            min_over_time(holdfast_shard_held[1m]) == 1 and holdfast_shard_held == 1
+          ) > 1
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $value }} pods report that they own shard {{ $labels.shard }} of lock {{ $labels.namespace }}/{{ $labels.lock }}'
+          description: >-
+            {{ $value }} pods report at every scrape that they own shard {{ $labels.shard }} of lock {{ $labels.lock }} in namespace
+            {{ $labels.namespace }}. The pods use different nodes, or nodes have lost data. Scale the workload of the lock to one pod. Then
+            compare the nodes that its pods use.
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastshardhastwoowners
+      - alert: HoldfastShardCountsDiffer
+        expr: |-
+          max by (namespace, lock) (holdfast_lock_shards) != min by (namespace, lock) (holdfast_lock_shards)
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The pods of lock {{ $labels.namespace }}/{{ $labels.lock }} have different numbers of shards
+          description: >-
+            Some pods divide lock {{ $labels.lock }} in namespace {{ $labels.namespace }} into {{ $value }} shards, and others into fewer. Only
+            the pods that came first get shards, and the others do no work. Scale the workload to zero, wait until the lock is Ready, and
+            scale up.
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastshardcountsdiffer
   - name: holdfast-nodes
     rules:
       - alert: HoldfastNoQuorum

@@ -989,3 +989,342 @@ tests:
         exp_samples:
           - labels: 'ALERTS{alertname="HoldfastLockWithoutHolder", alertstate="firing", severity="critical", namespace="shop", lock="payments"}'
             value: 1
+
+  - name: a pod has crashed, and the other one wants no more shards
+    interval: 15s
+    input_series:
+      - series: 'holdfast_lock_shards{namespace="shop", lock="orders", pod="a"}'
+        values: '2x8 stale'
+      - series: 'holdfast_shard_held{namespace="shop", lock="orders", pod="a", shard="0"}'
+        values: '1x8 stale'
+      - series: 'holdfast_shard_held{namespace="shop", lock="orders", pod="a", shard="1"}'
+        values: '0x8 stale'
+      - series: 'holdfast_lock_shards{namespace="shop", lock="orders", pod="b"}'
+        values: '2x40'
+      - series: 'holdfast_shard_held{namespace="shop", lock="orders", pod="b", shard="0"}'
+        values: '0x40'
+      - series: 'holdfast_shard_held{namespace="shop", lock="orders", pod="b", shard="1"}'
+        values: '1x40'
+      - series: 'holdfast_lock_participation{namespace="shop", lock="orders", pod="b", state="NoQuorum"}'
+        values: '0x40'
+    promql_expr_test:
+      - expr: 'ALERTS{alertname="HoldfastShardsWithoutOwner", alertstate="firing"}'
+        eval_time: 3m45s
+        exp_samples:
+          - labels: 'ALERTS{alertname="HoldfastShardsWithoutOwner", alertstate="firing", severity="critical", namespace="shop", lock="orders"}'
+            value: 1
+
+  - name: one shard after the other has no owner for a minute
+    interval: 15s
+    input_series:
+      - series: 'holdfast_lock_shards{namespace="shop", lock="orders", pod="a"}'
+        values: '3x40'
+      - series: 'holdfast_shard_held{namespace="shop", lock="orders", pod="a", shard="0"}'
+        values: '1x8 0x3 1x28'
+      - series: 'holdfast_shard_held{namespace="shop", lock="orders", pod="a", shard="1"}'
+        values: '1x11 0x3 1x25'
+      - series: 'holdfast_shard_held{namespace="shop", lock="orders", pod="a", shard="2"}'
+        values: '1x7 1x7 1 0x3 1x20'
+    promql_expr_test:
+      - expr: 'count_over_time(ALERTS{alertname="HoldfastShardsWithoutOwner", alertstate="firing"}[2h])'
+        eval_time: 10m
+
+  - name: the first application asks for shards 75 seconds after its start
+    interval: 15s
+    input_series:
+      - series: 'holdfast_lock_shards{namespace="shop", lock="orders", pod="a"}'
+        values: '2x20'
+      - series: 'holdfast_shard_held{namespace="shop", lock="orders", pod="a", shard="0"}'
+        values: '0x4 1x15'
+      - series: 'holdfast_shard_held{namespace="shop", lock="orders", pod="a", shard="1"}'
+        values: '0x4 1x15'
+    promql_expr_test:
+      - expr: 'count_over_time(ALERTS{alertname="HoldfastShardsWithoutOwner", alertstate="firing"}[2h])'
+        eval_time: 5m
+
+  - name: the workload with shards is scaled to zero
+    interval: 15s
+    input_series:
+      - series: 'holdfast_lock_shards{namespace="shop", lock="orders", pod="a"}'
+        values: '2x10 stale'
+      - series: 'holdfast_shard_held{namespace="shop", lock="orders", pod="a", shard="0"}'
+        values: '1x6 0x3 stale'
+    promql_expr_test:
+      - expr: 'count_over_time(ALERTS{alertname="HoldfastShardsWithoutOwner", alertstate="firing"}[2h])'
+        eval_time: 10m
+
+  - name: shards have no owner because there is no quorum, which is another alert
+    interval: 15s
+    input_series:
+      - series: 'holdfast_lock_shards{namespace="shop", lock="orders", pod="a"}'
+        values: '2x20'
+      - series: 'holdfast_shard_held{namespace="shop", lock="orders", pod="a", shard="0"}'
+        values: '1x4 0x15'
+      - series: 'holdfast_lock_participation{namespace="shop", lock="orders", pod="a", state="NoQuorum"}'
+        values: '0x4 1x15'
+    promql_expr_test:
+      - expr: 'count_over_time(ALERTS{alertname="HoldfastShardsWithoutOwner", alertstate="firing"}[2h])'
+        eval_time: 5m
+
+  - name: only a waiting pod with another number knows the shard, which is another alert
+    interval: 15s
+    input_series:
+      - series: 'holdfast_lock_shards{namespace="shop", lock="orders", pod="a"}'
+        values: '2x20'
+      - series: 'holdfast_shard_held{namespace="shop", lock="orders", pod="a", shard="0"}'
+        values: '1x20'
+      - series: 'holdfast_shard_held{namespace="shop", lock="orders", pod="a", shard="1"}'
+        values: '1x20'
+      - series: 'holdfast_lock_shards{namespace="shop", lock="orders", pod="b"}'
+        values: '3x20'
+      - series: 'holdfast_shard_held{namespace="shop", lock="orders", pod="b", shard="0"}'
+        values: '0x20'
+      - series: 'holdfast_shard_held{namespace="shop", lock="orders", pod="b", shard="1"}'
+        values: '0x20'
+      - series: 'holdfast_shard_held{namespace="shop", lock="orders", pod="b", shard="2"}'
+        values: '0x20'
+    promql_expr_test:
+      - expr: 'count_over_time(ALERTS{alertname="HoldfastShardsWithoutOwner", alertstate="firing"}[2h])'
+        eval_time: 5m
+
+  - name: two pods pass one shard back and forth
+    interval: 15s
+    input_series:
+      - series: 'holdfast_lock_shards{namespace="shop", lock="orders", pod="a"}'
+        values: '16x90'
+      - series: 'holdfast_lock_shards{namespace="shop", lock="orders", pod="b"}'
+        values: '16x90'
+      - series: 'holdfast_shard_acquisitions_total{namespace="shop", lock="orders", pod="a", shard="7"}'
+        values: '1x49 2x3 3x3 4x30'
+      - series: 'holdfast_shard_abandonments_total{namespace="shop", lock="orders", pod="a", shard="7"}'
+        values: '0x90'
+      - series: 'holdfast_shard_acquisitions_total{namespace="shop", lock="orders", pod="b", shard="7"}'
+        values: '0x51 1x3 2x3 3x30'
+      - series: 'holdfast_shard_abandonments_total{namespace="shop", lock="orders", pod="b", shard="7"}'
+        values: '0x90'
+      - series: 'holdfast_shard_acquisitions_total{namespace="shop", lock="orders", pod="a", shard="3"}'
+        values: '1x90'
+      - series: 'holdfast_shard_abandonments_total{namespace="shop", lock="orders", pod="a", shard="3"}'
+        values: '0x90'
+    promql_expr_test:
+      - expr: 'ALERTS{alertname="HoldfastShardChangesOwner", alertstate="firing"}'
+        eval_time: 17m
+        exp_samples:
+          - labels: 'ALERTS{alertname="HoldfastShardChangesOwner", alertstate="firing", severity="critical", namespace="shop", lock="orders", shard="7"}'
+            value: 1
+
+  - name: a shard changes its owner five times
+    interval: 15s
+    input_series:
+      - series: 'holdfast_lock_shards{namespace="shop", lock="orders", pod="a"}'
+        values: '16x90'
+      - series: 'holdfast_lock_shards{namespace="shop", lock="orders", pod="b"}'
+        values: '16x90'
+      - series: 'holdfast_shard_acquisitions_total{namespace="shop", lock="orders", pod="a", shard="7"}'
+        values: '1x49 2x3 3x3 4x32'
+      - series: 'holdfast_shard_abandonments_total{namespace="shop", lock="orders", pod="a", shard="7"}'
+        values: '0x51 1x3 2x34'
+      - series: 'holdfast_shard_acquisitions_total{namespace="shop", lock="orders", pod="b", shard="7"}'
+        values: '0x51 1x3 2x34'
+      - series: 'holdfast_shard_abandonments_total{namespace="shop", lock="orders", pod="b", shard="7"}'
+        values: '0x53 1x3 2x32'
+    promql_expr_test:
+      - expr: 'count_over_time(ALERTS{alertname="HoldfastShardChangesOwner", alertstate="firing"}[2h])'
+        eval_time: 22m
+
+  - name: a poison message crashes applications while pods come and go, and each pod has the shard before its first scrape
+    interval: 15s
+    input_series:
+      - series: 'holdfast_lock_shards{namespace="shop", lock="orders", pod="b"}'
+        values: '_x44 16x7 stale'
+      - series: 'process_start_time_seconds{namespace="shop", pod="b"}'
+        values: '_x44 655x7 stale'
+      - series: 'holdfast_shard_acquisitions_total{namespace="shop", lock="orders", pod="b", shard="7"}'
+        values: '_x44 1x3 2x3 stale'
+      - series: 'holdfast_shard_abandonments_total{namespace="shop", lock="orders", pod="b", shard="7"}'
+        values: '_x44 0x1 1x5 stale'
+      - series: 'holdfast_lock_shards{namespace="shop", lock="orders", pod="c"}'
+        values: '_x52 16x7 stale'
+      - series: 'process_start_time_seconds{namespace="shop", pod="c"}'
+        values: '_x52 775x7 stale'
+      - series: 'holdfast_shard_acquisitions_total{namespace="shop", lock="orders", pod="c", shard="7"}'
+        values: '_x52 1x3 2x3 stale'
+      - series: 'holdfast_shard_abandonments_total{namespace="shop", lock="orders", pod="c", shard="7"}'
+        values: '_x52 0x1 1x5 stale'
+      - series: 'holdfast_lock_shards{namespace="shop", lock="orders", pod="d"}'
+        values: '_x60 16x30'
+      - series: 'process_start_time_seconds{namespace="shop", pod="d"}'
+        values: '_x60 895x30'
+      - series: 'holdfast_shard_acquisitions_total{namespace="shop", lock="orders", pod="d", shard="7"}'
+        values: '_x60 1x3 2x26'
+      - series: 'holdfast_shard_abandonments_total{namespace="shop", lock="orders", pod="d", shard="7"}'
+        values: '_x60 0x1 1x28'
+    promql_expr_test:
+      - expr: 'ALERTS{alertname="HoldfastShardChangesOwner", alertstate="firing"}'
+        eval_time: 17m
+        exp_samples:
+          - labels: 'ALERTS{alertname="HoldfastShardChangesOwner", alertstate="firing", severity="critical", namespace="shop", lock="orders", shard="7"}'
+            value: 1
+
+  - name: a rollout moves a shard six times
+    interval: 15s
+    input_series:
+      - series: 'holdfast_lock_shards{namespace="shop", lock="orders", pod="b"}'
+        values: '_x44 16x7 stale'
+      - series: 'process_start_time_seconds{namespace="shop", pod="b"}'
+        values: '_x44 655x7 stale'
+      - series: 'holdfast_shard_acquisitions_total{namespace="shop", lock="orders", pod="b", shard="7"}'
+        values: '_x44 1x3 2x3 stale'
+      - series: 'holdfast_shard_abandonments_total{namespace="shop", lock="orders", pod="b", shard="7"}'
+        values: '_x44 0x7 stale'
+      - series: 'holdfast_lock_shards{namespace="shop", lock="orders", pod="c"}'
+        values: '_x52 16x7 stale'
+      - series: 'process_start_time_seconds{namespace="shop", pod="c"}'
+        values: '_x52 775x7 stale'
+      - series: 'holdfast_shard_acquisitions_total{namespace="shop", lock="orders", pod="c", shard="7"}'
+        values: '_x52 1x3 2x3 stale'
+      - series: 'holdfast_shard_abandonments_total{namespace="shop", lock="orders", pod="c", shard="7"}'
+        values: '_x52 0x7 stale'
+      - series: 'holdfast_lock_shards{namespace="shop", lock="orders", pod="d"}'
+        values: '_x60 16x30'
+      - series: 'process_start_time_seconds{namespace="shop", pod="d"}'
+        values: '_x60 895x30'
+      - series: 'holdfast_shard_acquisitions_total{namespace="shop", lock="orders", pod="d", shard="7"}'
+        values: '_x60 1x3 2x26'
+      - series: 'holdfast_shard_abandonments_total{namespace="shop", lock="orders", pod="d", shard="7"}'
+        values: '_x60 0x30'
+    promql_expr_test:
+      - expr: 'count_over_time(ALERTS{alertname="HoldfastShardChangesOwner", alertstate="firing"}[2h])'
+        eval_time: 22m
+
+  - name: scaling down moves a shard six times
+    interval: 15s
+    input_series:
+      - series: 'holdfast_lock_shards{namespace="shop", lock="orders", pod="a"}'
+        values: '16x52 stale'
+      - series: 'holdfast_shard_acquisitions_total{namespace="shop", lock="orders", pod="a", shard="7"}'
+        values: '0x50 1x1 stale'
+      - series: 'holdfast_shard_abandonments_total{namespace="shop", lock="orders", pod="a", shard="7"}'
+        values: '0x52 stale'
+      - series: 'holdfast_lock_shards{namespace="shop", lock="orders", pod="b"}'
+        values: '16x54 stale'
+      - series: 'holdfast_shard_acquisitions_total{namespace="shop", lock="orders", pod="b", shard="7"}'
+        values: '0x52 1x1 stale'
+      - series: 'holdfast_shard_abandonments_total{namespace="shop", lock="orders", pod="b", shard="7"}'
+        values: '0x54 stale'
+      - series: 'holdfast_lock_shards{namespace="shop", lock="orders", pod="c"}'
+        values: '16x56 stale'
+      - series: 'holdfast_shard_acquisitions_total{namespace="shop", lock="orders", pod="c", shard="7"}'
+        values: '0x54 1x1 stale'
+      - series: 'holdfast_shard_abandonments_total{namespace="shop", lock="orders", pod="c", shard="7"}'
+        values: '0x56 stale'
+      - series: 'holdfast_lock_shards{namespace="shop", lock="orders", pod="d"}'
+        values: '16x58 stale'
+      - series: 'holdfast_shard_acquisitions_total{namespace="shop", lock="orders", pod="d", shard="7"}'
+        values: '0x56 1x1 stale'
+      - series: 'holdfast_shard_abandonments_total{namespace="shop", lock="orders", pod="d", shard="7"}'
+        values: '0x58 stale'
+      - series: 'holdfast_lock_shards{namespace="shop", lock="orders", pod="e"}'
+        values: '16x60 stale'
+      - series: 'holdfast_shard_acquisitions_total{namespace="shop", lock="orders", pod="e", shard="7"}'
+        values: '0x58 1x1 stale'
+      - series: 'holdfast_shard_abandonments_total{namespace="shop", lock="orders", pod="e", shard="7"}'
+        values: '0x60 stale'
+      - series: 'holdfast_lock_shards{namespace="shop", lock="orders", pod="f"}'
+        values: '16x62 stale'
+      - series: 'holdfast_shard_acquisitions_total{namespace="shop", lock="orders", pod="f", shard="7"}'
+        values: '0x60 1x1 stale'
+      - series: 'holdfast_shard_abandonments_total{namespace="shop", lock="orders", pod="f", shard="7"}'
+        values: '0x62 stale'
+    promql_expr_test:
+      - expr: 'count_over_time(ALERTS{alertname="HoldfastShardChangesOwner", alertstate="firing"}[2h])'
+        eval_time: 22m
+
+  - name: a new Prometheus finds the old counters of a pod
+    interval: 15s
+    input_series:
+      - series: 'holdfast_lock_shards{namespace="shop", lock="orders", pod="a"}'
+        values: '_x50 16x40'
+      - series: 'process_start_time_seconds{namespace="shop", pod="a"}'
+        values: '_x50 0x40'
+      - series: 'holdfast_shard_acquisitions_total{namespace="shop", lock="orders", pod="a", shard="7"}'
+        values: '_x50 40x40'
+    promql_expr_test:
+      - expr: 'count_over_time(ALERTS{alertname="HoldfastShardChangesOwner", alertstate="firing"}[2h])'
+        eval_time: 22m
+
+  - name: two pods own one shard
+    interval: 15s
+    input_series:
+      - series: 'holdfast_shard_held{namespace="shop", lock="orders", pod="a", shard="7"}'
+        values: '1x20'
+      - series: 'holdfast_shard_held{namespace="shop", lock="orders", pod="b", shard="7"}'
+        values: '0x2 1x18'
+      - series: 'holdfast_shard_held{namespace="shop", lock="orders", pod="a", shard="3"}'
+        values: '1x20'
+      - series: 'holdfast_shard_held{namespace="shop", lock="orders", pod="b", shard="3"}'
+        values: '0x20'
+    promql_expr_test:
+      - expr: 'ALERTS{alertname="HoldfastShardHasTwoOwners", alertstate="firing"}'
+        eval_time: 5m
+        exp_samples:
+          - labels: 'ALERTS{alertname="HoldfastShardHasTwoOwners", alertstate="firing", severity="critical", namespace="shop", lock="orders", shard="7"}'
+            value: 1
+
+  - name: a shard moves to a new pod, which is scraped before the old one
+    interval: 15s
+    input_series:
+      - series: 'holdfast_shard_held{namespace="shop", lock="orders", pod="a", shard="7"}'
+        values: '1x9 0x10'
+      - series: 'holdfast_shard_held{namespace="shop", lock="orders", pod="b", shard="7"}'
+        values: '_x8 1x12'
+    promql_expr_test:
+      - expr: 'count_over_time(ALERTS{alertname="HoldfastShardHasTwoOwners", alertstate="firing"}[2h])'
+        eval_time: 5m
+
+  - name: a new pod has more shards
+    interval: 15s
+    input_series:
+      - series: 'holdfast_lock_shards{namespace="shop", lock="orders", pod="a"}'
+        values: '16x40'
+      - series: 'holdfast_lock_shards{namespace="shop", lock="orders", pod="b"}'
+        values: '_x4 32x36'
+    promql_expr_test:
+      - expr: 'ALERTS{alertname="HoldfastShardCountsDiffer", alertstate="firing"}'
+        eval_time: 7m
+        exp_samples:
+          - labels: 'ALERTS{alertname="HoldfastShardCountsDiffer", alertstate="firing", severity="warning", namespace="shop", lock="orders"}'
+            value: 1
+
+  - name: the last pod with the old number is still scraped for a moment
+    interval: 15s
+    input_series:
+      - series: 'holdfast_lock_shards{namespace="shop", lock="orders", pod="a"}'
+        values: '16x6 stale'
+      - series: 'holdfast_lock_shards{namespace="shop", lock="orders", pod="b"}'
+        values: '_x4 32x36'
+    promql_expr_test:
+      - expr: 'count_over_time(ALERTS{alertname="HoldfastShardCountsDiffer", alertstate="firing"}[2h])'
+        eval_time: 10m
+
+  - name: one frozen pod loses six shards, and is then deleted
+    interval: 15s
+    input_series:
+      - series: 'holdfast_lock_shards{namespace="shop", lock="orders", pod="a"}'
+        values: '16x12 stale'
+      - series: 'holdfast_lock_transitions_total{namespace="shop", lock="orders", pod="a", event="lost", reason="lost"}'
+        values: '0x8 6x3 stale'
+    promql_expr_test:
+      - expr: 'count_over_time(ALERTS{alertname="HoldfastLeadershipFlaps", alertstate="firing"}[2h])'
+        eval_time: 20m
+
+  - name: lost shards are no keys
+    interval: 15s
+    input_series:
+      - series: 'holdfast_lock_shards{namespace="shop", lock="orders", pod="a"}'
+        values: '16x12 stale'
+      - series: 'holdfast_lock_leases_ended_total{namespace="shop", lock="orders", pod="a", reason="lost"}'
+        values: '0x8 6x3 stale'
+    promql_expr_test:
+      - expr: 'count_over_time(ALERTS{alertname="HoldfastMutexLeaseLost", alertstate="firing"}[2h])'
+        eval_time: 15m

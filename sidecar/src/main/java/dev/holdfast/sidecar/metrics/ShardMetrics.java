@@ -14,7 +14,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 /** Metrics of this pod's part in each Shards lock. A pod has few series for each shard, and all from its start on. */
 final class ShardMetrics {
 
-    private static final List<String> STATES = List.of("Absent", "Joining", "TakesPart", "OtherShardCount");
+    private static final List<String> STATES = List.of("Absent", "Joining", "TakesPart", "OtherShardCount", "NoQuorum");
 
     private final List<Shards> locks = new CopyOnWriteArrayList<>();
     private final Counter acquisitions;
@@ -30,7 +30,7 @@ final class ShardMetrics {
                 "holdfast_lock_participation",
                 "Whether this pod takes part in the shards: 1 for the current state, 0 for the others",
                 callback -> locks.forEach(lock -> {
-                    String now = name(lock.participation());
+                    String now = state(lock);
                     STATES.forEach(state -> callback.call(state.equals(now) ? 1 : 0, lock.lock(), state));
                 }),
                 "lock",
@@ -72,8 +72,12 @@ final class ShardMetrics {
         }
     }
 
-    private static String name(Participation participation) {
-        return switch (participation) {
+    private static String state(Shards lock) {
+        // A pod keeps its last plan without a quorum, so its participation does not show that.
+        if (lock.elections().getFirst().leadership() instanceof Leadership.NoQuorum) {
+            return "NoQuorum";
+        }
+        return switch (lock.participation()) {
             case Participation.Absent _ -> "Absent";
             case Participation.Joining _ -> "Joining";
             case Participation.Enlisted _ -> "TakesPart";

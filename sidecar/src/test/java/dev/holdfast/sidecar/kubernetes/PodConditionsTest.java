@@ -2,16 +2,20 @@ package dev.holdfast.sidecar.kubernetes;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.holdfast.contract.ShardReport;
+import dev.holdfast.contract.ShardReport.OwnedShard;
 import dev.holdfast.sidecar.FakeTime;
 import dev.holdfast.sidecar.kubernetes.PodStatus.Answer;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 /** Which conditions are sent, and when. Uses a fake API server and a fake clock. */
@@ -454,6 +458,53 @@ class PodConditionsTest {
         pod.answer(PATCHED);
         assertThat(stopped).isDone();
         assertThat(pod.patches).hasSize(2);
+    }
+
+    private static PodCondition owns(int count) {
+        List<OwnedShard> shards = IntStream.range(0, count)
+                .mapToObj(shard -> new OwnedShard(shard, 100L + shard, Instant.ofEpochSecond(5)))
+                .toList();
+        return PodCondition.held("payments", new ShardReport(64, shards));
+    }
+
+    @Test
+    void burstOfShardsIsOnePatch() {
+        condition = owns(1).atStop();
+        start();
+        pod.answer(PATCHED);
+        for (int count = 1; count <= 64; count++) {
+            become(owns(count));
+            time.pass(Duration.ofMillis(5));
+        }
+        assertThat(pod.patches).hasSize(1);
+        time.pass(PodConditions.SHARDS_DELAY.minusMillis(64 * 5L));
+        assertThat(pod.last().message()).isEqualTo("holds 64 of 64 shards of payments");
+        assertThat(pod.onlyPatch().annotations().getMap()).containsOnlyKeys("shards.holdfast.dev/payments");
+        assertThat(pod.onlyPatch().annotations().getString("shards.holdfast.dev/payments"))
+                .startsWith("64 0:100:5 1:101:5 ")
+                .endsWith(" 63:163:5");
+        pod.answer(PATCHED);
+        time.pass(Duration.ofSeconds(5));
+        assertThat(pod.patches).hasSize(2);
+    }
+
+    @Test
+    void stoppingRemovesTheShardsAtOnce() {
+        condition = owns(3);
+        start();
+        pod.answer(PATCHED);
+        assertThat(conditions.stop()).isNotDone();
+        assertThat(pod.last()).isEqualTo(STOPPING);
+        assertThat(pod.onlyPatch().annotations()).isEqualTo(new JsonObject().putNull("shards.holdfast.dev/payments"));
+    }
+
+    @Test
+    void conditionOfShardsIsSentAloneIfAPolicyDeniesTheAnnotation() {
+        condition = owns(3);
+        start();
+        pod.answer(DENIED);
+        assertThat(pod.last().message()).isEqualTo("holds 3 of 64 shards of payments");
+        assertThat(pod.onlyPatch().annotations().getMap()).isEmpty();
     }
 
     /** Allows one request at a time, and fails the test if there is a second one. */

@@ -8,6 +8,7 @@ import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.RedlockObserver;
 import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.redlock.redis.RedisCluster;
 import java.nio.file.Files;
@@ -34,7 +35,7 @@ class MetricsTableTest {
     private static final Duration LEASE = Duration.ofSeconds(2);
 
     /** Labels whose values depend on the installation. */
-    private static final Set<String> OPEN_LABELS = Set.of("lock", "node_set", "node");
+    private static final Set<String> OPEN_LABELS = Set.of("lock", "node_set", "node", "shard");
 
     private static RedisCluster cluster;
     private static Scraped exported;
@@ -46,12 +47,14 @@ class MetricsTableTest {
         Redlock redlock = cluster.client("pod-a", metrics.observer("default", 3));
         metrics.add("default", redlock);
         metrics.addPodConditionFailures(() -> 0);
-        try (Election election = new Election(redlock, Lock.named("payments", LEASE))) {
+        try (Election election = new Election(redlock, Lock.named("payments", LEASE));
+                Shards shards = new Shards(redlock, Lock.named("outbox", LEASE), 4, "", new SystemEnvironment())) {
             metrics.add(election);
             election.start();
             await().until(() ->
                     Scraped.of(metrics.scrape()).value("holdfast_lock_renewals_total", "outcome", "renewed") > 0);
             metrics.add("orders"); // A Mutex lock.
+            metrics.add(shards);
             exported = Scraped.of(metrics.scrape());
         }
         exported = withSeriesOfASharedLock(exported);
@@ -171,7 +174,8 @@ class MetricsTableTest {
                                 .distinct())
                         .hasSizeLessThanOrEqualTo(12));
         assertThat(exported.samples())
-                .filteredOn(sample -> !"orders".equals(sample.labels().get("lock")))
+                .filteredOn(sample ->
+                        sample.labels().getOrDefault("lock", "payments").equals("payments"))
                 .as("series of a pod with one lock")
                 .hasSizeLessThan(200);
     }
