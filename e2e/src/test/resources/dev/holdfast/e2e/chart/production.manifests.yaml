@@ -495,7 +495,7 @@ data:
                 "type": "prometheus",
                 "uid": "${datasource}"
               },
-              "expr": "sum(increase(holdfast_lock_transitions_total{namespace=~\"$namespace\", lock=~\"$lock\", event=\"acquired\"}[$__range]))",
+              "expr": "sum(increase(holdfast_lock_transitions_total{namespace=~\"$namespace\", lock=~\"$lock\", event=\"acquired\"}[$__range]) unless on (namespace, lock) max_over_time(holdfast_lock_shards{namespace=~\"$namespace\", lock=~\"$lock\"}[$__range]))",
               "legendFormat": "",
               "format": "time_series",
               "instant": true
@@ -559,7 +559,7 @@ data:
                 "type": "prometheus",
                 "uid": "${datasource}"
               },
-              "expr": "sum(increase(holdfast_lock_transitions_total{namespace=~\"$namespace\", lock=~\"$lock\", event=\"lost\", reason=\"lost\"}[$__range]))",
+              "expr": "sum(increase(holdfast_lock_transitions_total{namespace=~\"$namespace\", lock=~\"$lock\", event=\"lost\", reason=\"lost\"}[$__range]) unless on (namespace, lock) max_over_time(holdfast_lock_shards{namespace=~\"$namespace\", lock=~\"$lock\"}[$__range]))",
               "legendFormat": "",
               "format": "time_series",
               "instant": true
@@ -738,7 +738,7 @@ data:
           "id": 10,
           "type": "timeseries",
           "title": "Ended leaderships",
-          "description": "By lock and reason. lost: not renewed in time. For other reasons, the pod released it.",
+          "description": "By lock and reason. lost: not renewed in time. For other reasons, the pod released it. In mode Shards, each shard counts.",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -1177,9 +1177,9 @@ data:
           }
         },
         {
-          "id": 17,
+          "id": 43,
           "type": "row",
-          "title": "Waiting and holding",
+          "title": "Shards",
           "collapsed": false,
           "gridPos": {
             "h": 1,
@@ -1190,10 +1190,334 @@ data:
           "panels": []
         },
         {
+          "id": 44,
+          "type": "stat",
+          "title": "Shards without owner",
+          "description": "Shards that no pod owns now. This is normal for some seconds after a crash, and for one scrape after a move.",
+          "datasource": {
+            "type": "prometheus",
+            "uid": "${datasource}"
+          },
+          "fieldConfig": {
+            "defaults": {
+              "unit": "none",
+              "thresholds": {
+                "mode": "absolute",
+                "steps": [
+                  {
+                    "color": "green",
+                    "value": null
+                  },
+                  {
+                    "color": "red",
+                    "value": 1
+                  }
+                ]
+              },
+              "color": {
+                "mode": "thresholds"
+              },
+              "decimals": 0
+            },
+            "overrides": []
+          },
+          "options": {
+            "reduceOptions": {
+              "calcs": [
+                "lastNotNull"
+              ],
+              "fields": "",
+              "values": false
+            },
+            "colorMode": "value",
+            "graphMode": "none",
+            "textMode": "value"
+          },
+          "targets": [
+            {
+              "refId": "A",
+              "datasource": {
+                "type": "prometheus",
+                "uid": "${datasource}"
+              },
+              "expr": "count(max by (namespace, lock, shard) (holdfast_shard_held{namespace=~\"$namespace\", lock=~\"$lock\"}) == 0) or vector(0)",
+              "legendFormat": "",
+              "format": "time_series",
+              "instant": true
+            }
+          ],
+          "gridPos": {
+            "h": 7,
+            "w": 4,
+            "x": 0,
+            "y": 28
+          }
+        },
+        {
+          "id": 45,
+          "type": "timeseries",
+          "title": "Shards of each pod",
+          "description": "How many shards each pod owns. Five seconds after pods came or went, those that take part level out until they differ by one at most.",
+          "datasource": {
+            "type": "prometheus",
+            "uid": "${datasource}"
+          },
+          "fieldConfig": {
+            "defaults": {
+              "unit": "none",
+              "custom": {
+                "drawStyle": "line",
+                "lineWidth": 1,
+                "fillOpacity": 10,
+                "showPoints": "auto",
+                "spanNulls": false,
+                "stacking": {
+                  "mode": "none",
+                  "group": "A"
+                }
+              },
+              "min": 0,
+              "decimals": 0
+            },
+            "overrides": []
+          },
+          "options": {
+            "legend": {
+              "displayMode": "list",
+              "placement": "bottom",
+              "showLegend": true
+            },
+            "tooltip": {
+              "mode": "multi",
+              "sort": "desc"
+            }
+          },
+          "targets": [
+            {
+              "refId": "A",
+              "datasource": {
+                "type": "prometheus",
+                "uid": "${datasource}"
+              },
+              "expr": "sum by (namespace, lock, pod) (holdfast_shard_held{namespace=~\"$namespace\", lock=~\"$lock\"})",
+              "legendFormat": "{{lock}} · {{pod}}",
+              "format": "time_series",
+              "range": true
+            }
+          ],
+          "gridPos": {
+            "h": 7,
+            "w": 10,
+            "x": 4,
+            "y": 28
+          }
+        },
+        {
+          "id": 46,
+          "type": "timeseries",
+          "title": "Pods that take part",
+          "description": "Pods by state, and the number of shards. Absent: the application does not ask for shards. OtherShardCount: another pod has another number. Pods beyond the number of shards get none.",
+          "datasource": {
+            "type": "prometheus",
+            "uid": "${datasource}"
+          },
+          "fieldConfig": {
+            "defaults": {
+              "unit": "none",
+              "custom": {
+                "drawStyle": "line",
+                "lineWidth": 1,
+                "fillOpacity": 10,
+                "showPoints": "auto",
+                "spanNulls": false,
+                "stacking": {
+                  "mode": "none",
+                  "group": "A"
+                }
+              },
+              "min": 0,
+              "decimals": 0
+            },
+            "overrides": []
+          },
+          "options": {
+            "legend": {
+              "displayMode": "list",
+              "placement": "bottom",
+              "showLegend": true
+            },
+            "tooltip": {
+              "mode": "multi",
+              "sort": "desc"
+            }
+          },
+          "targets": [
+            {
+              "refId": "A",
+              "datasource": {
+                "type": "prometheus",
+                "uid": "${datasource}"
+              },
+              "expr": "sum by (namespace, lock, state) (holdfast_lock_participation{namespace=~\"$namespace\", lock=~\"$lock\"}) > 0",
+              "legendFormat": "{{lock}} {{state}}",
+              "format": "time_series",
+              "range": true
+            },
+            {
+              "refId": "B",
+              "datasource": {
+                "type": "prometheus",
+                "uid": "${datasource}"
+              },
+              "expr": "max by (namespace, lock) (holdfast_lock_shards{namespace=~\"$namespace\", lock=~\"$lock\"})",
+              "legendFormat": "{{lock}} shards",
+              "format": "time_series",
+              "range": true
+            }
+          ],
+          "gridPos": {
+            "h": 7,
+            "w": 10,
+            "x": 14,
+            "y": 28
+          }
+        },
+        {
+          "id": 47,
+          "type": "timeseries",
+          "title": "Moves of each shard",
+          "description": "The ten shards that got a new owner most often in the last 10 minutes. One that stands out may contain a poison message. What a pod acquired before its first scrape is missing.",
+          "datasource": {
+            "type": "prometheus",
+            "uid": "${datasource}"
+          },
+          "fieldConfig": {
+            "defaults": {
+              "unit": "none",
+              "custom": {
+                "drawStyle": "line",
+                "lineWidth": 1,
+                "fillOpacity": 10,
+                "showPoints": "auto",
+                "spanNulls": false,
+                "stacking": {
+                  "mode": "none",
+                  "group": "A"
+                }
+              },
+              "min": 0,
+              "decimals": 0
+            },
+            "overrides": []
+          },
+          "options": {
+            "legend": {
+              "displayMode": "list",
+              "placement": "bottom",
+              "showLegend": true
+            },
+            "tooltip": {
+              "mode": "multi",
+              "sort": "desc"
+            }
+          },
+          "targets": [
+            {
+              "refId": "A",
+              "datasource": {
+                "type": "prometheus",
+                "uid": "${datasource}"
+              },
+              "expr": "topk(10, sum by (namespace, lock, shard) (increase(holdfast_shard_acquisitions_total{namespace=~\"$namespace\", lock=~\"$lock\"}[10m])))",
+              "legendFormat": "{{lock}} #{{shard}}",
+              "format": "time_series",
+              "range": true
+            }
+          ],
+          "gridPos": {
+            "h": 7,
+            "w": 12,
+            "x": 0,
+            "y": 35
+          }
+        },
+        {
+          "id": 48,
+          "type": "timeseries",
+          "title": "Abandoned shards",
+          "description": "Shards that left a pod in the last 10 minutes because its application stopped asking, or the lease was lost. Should be 0, also in a rollout.",
+          "datasource": {
+            "type": "prometheus",
+            "uid": "${datasource}"
+          },
+          "fieldConfig": {
+            "defaults": {
+              "unit": "none",
+              "custom": {
+                "drawStyle": "line",
+                "lineWidth": 1,
+                "fillOpacity": 10,
+                "showPoints": "auto",
+                "spanNulls": false,
+                "stacking": {
+                  "mode": "none",
+                  "group": "A"
+                }
+              },
+              "min": 0,
+              "decimals": 0
+            },
+            "overrides": []
+          },
+          "options": {
+            "legend": {
+              "displayMode": "list",
+              "placement": "bottom",
+              "showLegend": true
+            },
+            "tooltip": {
+              "mode": "multi",
+              "sort": "desc"
+            }
+          },
+          "targets": [
+            {
+              "refId": "A",
+              "datasource": {
+                "type": "prometheus",
+                "uid": "${datasource}"
+              },
+              "expr": "sum by (namespace, lock, pod) (increase(holdfast_shard_abandonments_total{namespace=~\"$namespace\", lock=~\"$lock\"}[10m]))",
+              "legendFormat": "{{lock}} · {{pod}}",
+              "format": "time_series",
+              "range": true
+            }
+          ],
+          "gridPos": {
+            "h": 7,
+            "w": 12,
+            "x": 12,
+            "y": 35
+          }
+        },
+        {
+          "id": 17,
+          "type": "row",
+          "title": "Waiting and holding",
+          "collapsed": false,
+          "gridPos": {
+            "h": 1,
+            "w": 24,
+            "x": 0,
+            "y": 42
+          },
+          "panels": []
+        },
+        {
           "id": 18,
           "type": "timeseries",
           "title": "Waiters",
-          "description": "Places in the queue of each lock. In mode Leader, all followers wait. In mode Mutex, callers wait for keys.",
+          "description": "Places in the queue of each lock. In mode Leader, all followers wait. In mode Mutex, callers wait for keys. In mode Shards, the heir of each shard waits.",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -1245,14 +1569,14 @@ data:
             "h": 7,
             "w": 8,
             "x": 0,
-            "y": 28
+            "y": 43
           }
         },
         {
           "id": 19,
           "type": "timeseries",
           "title": "Wait time",
-          "description": "How long successful acquisitions took, with the wait. Quantiles of the last 15 minutes. In mode Leader, followers wait as long as others hold the lock.",
+          "description": "How long successful acquisitions took, with the wait. Quantiles of the last 15 minutes. In mode Leader, followers wait as long as others hold the lock. So do the heirs of shards.",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -1314,7 +1638,7 @@ data:
             "h": 7,
             "w": 8,
             "x": 8,
-            "y": 28
+            "y": 43
           }
         },
         {
@@ -1372,14 +1696,14 @@ data:
             "h": 7,
             "w": 8,
             "x": 16,
-            "y": 28
+            "y": 43
           }
         },
         {
           "id": 21,
           "type": "timeseries",
           "title": "Ended leases",
-          "description": "Locks and keys, by reason. lost: too few nodes renewed it in time. expired: the application did not renew it. max-hold: held longer than maxHold.",
+          "description": "Locks, keys and shards, by reason. lost: too few nodes renewed it in time. expired: the application did not renew it. max-hold: held longer than maxHold.",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -1430,7 +1754,7 @@ data:
             "h": 7,
             "w": 8,
             "x": 0,
-            "y": 35
+            "y": 50
           }
         },
         {
@@ -1499,7 +1823,7 @@ data:
             "h": 7,
             "w": 8,
             "x": 8,
-            "y": 35
+            "y": 50
           }
         },
         {
@@ -1558,7 +1882,7 @@ data:
             "h": 7,
             "w": 8,
             "x": 16,
-            "y": 35
+            "y": 50
           }
         },
         {
@@ -1570,7 +1894,7 @@ data:
             "h": 1,
             "w": 24,
             "x": 0,
-            "y": 42
+            "y": 57
           },
           "panels": []
         },
@@ -1645,7 +1969,7 @@ data:
             "h": 7,
             "w": 12,
             "x": 0,
-            "y": 43
+            "y": 58
           }
         },
         {
@@ -1715,7 +2039,7 @@ data:
             "h": 7,
             "w": 12,
             "x": 12,
-            "y": 43
+            "y": 58
           }
         },
         {
@@ -1773,7 +2097,7 @@ data:
             "h": 7,
             "w": 8,
             "x": 0,
-            "y": 50
+            "y": 65
           }
         },
         {
@@ -1831,7 +2155,7 @@ data:
             "h": 7,
             "w": 8,
             "x": 8,
-            "y": 50
+            "y": 65
           }
         },
         {
@@ -1889,7 +2213,7 @@ data:
             "h": 7,
             "w": 8,
             "x": 16,
-            "y": 50
+            "y": 65
           }
         },
         {
@@ -1901,7 +2225,7 @@ data:
             "h": 1,
             "w": 24,
             "x": 0,
-            "y": 57
+            "y": 72
           },
           "panels": []
         },
@@ -1966,7 +2290,7 @@ data:
             "h": 7,
             "w": 6,
             "x": 0,
-            "y": 58
+            "y": 73
           }
         },
         {
@@ -2024,7 +2348,7 @@ data:
             "h": 7,
             "w": 6,
             "x": 6,
-            "y": 58
+            "y": 73
           }
         },
         {
@@ -2082,7 +2406,7 @@ data:
             "h": 7,
             "w": 6,
             "x": 12,
-            "y": 58
+            "y": 73
           }
         },
         {
@@ -2140,7 +2464,7 @@ data:
             "h": 7,
             "w": 6,
             "x": 18,
-            "y": 58
+            "y": 73
           }
         },
         {
@@ -2152,7 +2476,7 @@ data:
             "h": 1,
             "w": 24,
             "x": 0,
-            "y": 65
+            "y": 80
           },
           "panels": []
         },
@@ -2221,7 +2545,7 @@ data:
             "h": 7,
             "w": 4,
             "x": 0,
-            "y": 66
+            "y": 81
           }
         },
         {
@@ -2285,7 +2609,7 @@ data:
             "h": 7,
             "w": 4,
             "x": 4,
-            "y": 66
+            "y": 81
           }
         },
         {
@@ -2354,7 +2678,7 @@ data:
             "h": 7,
             "w": 8,
             "x": 8,
-            "y": 66
+            "y": 81
           }
         },
         {
@@ -2412,7 +2736,7 @@ data:
             "h": 7,
             "w": 8,
             "x": 16,
-            "y": 66
+            "y": 81
           }
         },
         {
@@ -2482,7 +2806,7 @@ data:
             "h": 7,
             "w": 8,
             "x": 0,
-            "y": 73
+            "y": 88
           }
         },
         {
@@ -2541,7 +2865,7 @@ data:
             "h": 7,
             "w": 8,
             "x": 8,
-            "y": 73
+            "y": 88
           }
         },
         {
@@ -2610,7 +2934,7 @@ data:
             "h": 7,
             "w": 8,
             "x": 16,
-            "y": 73
+            "y": 88
           }
         }
       ]
@@ -3407,8 +3731,9 @@ spec:
               pods. A longer leaseDuration tolerates longer delays.
             runbook_url: https://wiki.example/holdfast/alerts#holdfastleadershipflaps
             summary: Lock {{ $labels.namespace }}/{{ $labels.lock }} is lost repeatedly
-          expr: sum by (namespace, lock) (increase(holdfast_lock_transitions_total{event="lost",
-            reason="lost"}[15m])) >= 3
+          expr: |-
+            sum by (namespace, lock) (increase(holdfast_lock_transitions_total{event="lost", reason="lost"}[15m])) >= 3
+            unless on (namespace, lock) max_over_time(holdfast_lock_shards[15m])
           labels:
             severity: critical
             team: platform
@@ -3441,6 +3766,7 @@ spec:
           expr: |-
             sum by (namespace, lock, reason) (increase(holdfast_lock_leases_ended_total{reason=~"lost|max-hold"}[10m])) > 0
             unless on (namespace, lock) holdfast_lock_held
+            unless on (namespace, lock) max_over_time(holdfast_lock_shards[10m])
           labels:
             severity: warning
             team: platform
@@ -3458,6 +3784,93 @@ spec:
             sum by (namespace, lock) (rate(holdfast_lock_renewals_total{outcome="missed"}[10m]))
             / sum by (namespace, lock) (rate(holdfast_lock_renewals_total[10m])) > 0.05
           for: 10m
+          labels:
+            severity: warning
+            team: platform
+    - name: holdfast-shards
+      rules:
+        - alert: HoldfastShardsWithoutOwner
+          annotations:
+            description: '{{ $value }} shards of lock {{ $labels.lock }} in namespace {{ $labels.namespace
+              }} have had no owner for more than a minute, so their work has stopped. The
+              condition Held of the lock names them. No application asks for shards, or all
+              that ask want no more.'
+            runbook_url: https://wiki.example/holdfast/alerts#holdfastshardswithoutowner
+            summary: '{{ $value }} shards of lock {{ $labels.namespace }}/{{ $labels.lock
+              }} have no owner'
+          expr: |-
+            count by (namespace, lock) (
+              max by (namespace, lock, shard) (max_over_time(holdfast_shard_held[1m])) == 0
+              and on (namespace, lock, shard) holdfast_shard_held offset 1m
+              and on (namespace, lock, shard) (
+                count by (namespace, lock, shard) (holdfast_shard_held)
+                == on (namespace, lock) group_left () count by (namespace, lock) (holdfast_lock_shards)
+              )
+            )
+            unless on (namespace, lock)
+            min by (namespace, lock) (holdfast_lock_participation{state="NoQuorum"}) == 1
+          for: 30s
+          labels:
+            severity: critical
+            team: platform
+        - alert: HoldfastShardChangesOwner
+          annotations:
+            description: Shard {{ $labels.shard }} of lock {{ $labels.lock }} in namespace
+              {{ $labels.namespace }} has changed its owner {{ $value }} times in 10 minutes.
+              Probably a poison message in it crashes one owner after the other. The other
+              shards of those pods move too, so begin with the shard that moved most often.
+              The logs of the crashed applications show their last work.
+            runbook_url: https://wiki.example/holdfast/alerts#holdfastshardchangesowner
+            summary: Shard {{ $labels.shard }} of lock {{ $labels.namespace }}/{{ $labels.lock
+              }} changes its owner again and again
+          expr: |-
+            floor(sum by (namespace, lock, shard) (
+              (
+                (max_over_time(holdfast_shard_acquisitions_total[10m]) unless holdfast_shard_acquisitions_total offset 10m)
+                and on (namespace, pod) max_over_time(process_start_time_seconds[10m]) > time() - 600
+              )
+              or increase(holdfast_shard_acquisitions_total[10m])
+            )) > 5
+            unless on (namespace, lock, shard)
+            (
+              sum by (namespace, lock, shard) (floor(increase(holdfast_shard_abandonments_total[10m]))) < 3
+              and on (namespace, lock) (
+                (max_over_time(holdfast_lock_shards[10m]) unless holdfast_lock_shards)
+                or (holdfast_lock_shards unless holdfast_lock_shards offset 10m)
+              )
+            )
+          labels:
+            severity: critical
+            team: platform
+        - alert: HoldfastShardHasTwoOwners
+          annotations:
+            description: '{{ $value }} pods report at every scrape that they own shard {{
+              $labels.shard }} of lock {{ $labels.lock }} in namespace {{ $labels.namespace
+              }}. The pods use different nodes, or nodes have lost data. Scale the workload
+              of the lock to one pod. Then compare the nodes that its pods use.'
+            runbook_url: https://wiki.example/holdfast/alerts#holdfastshardhastwoowners
+            summary: '{{ $value }} pods report that they own shard {{ $labels.shard }} of
+              lock {{ $labels.namespace }}/{{ $labels.lock }}'
+          expr: |-
+            count by (namespace, lock, shard) (
+              min_over_time(holdfast_shard_held[1m]) == 1 and holdfast_shard_held == 1
+            ) > 1
+          for: 2m
+          labels:
+            severity: critical
+            team: platform
+        - alert: HoldfastShardCountsDiffer
+          annotations:
+            description: Some pods divide lock {{ $labels.lock }} in namespace {{ $labels.namespace
+              }} into {{ $value }} shards, and others into fewer. Only the pods that came
+              first get shards, and the others do no work. Scale the workload to zero, wait
+              until the lock is Ready, and scale up.
+            runbook_url: https://wiki.example/holdfast/alerts#holdfastshardcountsdiffer
+            summary: The pods of lock {{ $labels.namespace }}/{{ $labels.lock }} have different
+              numbers of shards
+          expr: max by (namespace, lock) (holdfast_lock_shards) != min by (namespace, lock)
+            (holdfast_lock_shards)
+          for: 5m
           labels:
             severity: warning
             team: platform
