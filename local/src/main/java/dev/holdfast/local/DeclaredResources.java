@@ -9,8 +9,6 @@ import dev.holdfast.contract.DurationText;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockSpec;
-import dev.holdfast.crds.DistributedLockSpec.Exposure;
-import dev.holdfast.crds.DistributedLockSpec.Mode;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.crds.RedisNodeSetSpec;
 import dev.holdfast.local.LocalFailure.Usage;
@@ -218,12 +216,7 @@ record DeclaredResources(List<DeclaredNodeSet> nodeSets, List<DeclaredLock> lock
                     "spec.maxHold",
                     "is " + DurationText.format(maxHold) + "; write at least 1s, or leave it out for no limit");
         }
-        if (spec.mode() == Mode.Mutex && !spec.exposure().equals(Exposure.NONE)) {
-            throw document.wrong("spec.exposure", "is only for locks of mode Leader; remove it");
-        }
-        if (spec.mode() == Mode.Mutex && spec.appHealth() != null) {
-            throw document.wrong("spec.appHealth", "is only for locks of mode Leader; remove it");
-        }
+        ModeRules.require(document, spec);
         return spec;
     }
 

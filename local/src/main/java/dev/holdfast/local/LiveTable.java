@@ -1,5 +1,6 @@
 package dev.holdfast.local;
 
+import dev.holdfast.local.SidecarApi.ListedShard;
 import dev.holdfast.local.SidecarApi.LockAnswer;
 import java.time.LocalTime;
 import java.time.ZoneId;
@@ -28,6 +29,16 @@ final class LiveTable {
             if (state == null) {
                 return List.of(pod, lock, "no answer", "-", "-", "-");
             }
+            if (state.of() > 0) {
+                var count = state.shards().size() + " of " + state.of();
+                return List.of(
+                        pod,
+                        lock,
+                        state.state(),
+                        state.shards().isEmpty() ? "no shards" : count + ": " + shards(state),
+                        "-",
+                        "-");
+            }
             return List.of(
                     pod,
                     lock,
@@ -37,7 +48,20 @@ final class LiveTable {
                     state.held() ? Screen.seconds(state.validFor()) : "-");
         }
 
+        private static String shards(LockAnswer answer) {
+            var numbers = answer.shards().stream().map(ListedShard::shard).toList();
+            return numbers.isEmpty() ? "-" : ShardOwners.ranges(numbers);
+        }
+
+        private boolean holdsAnything() {
+            return state != null && (state.held() || !state.shards().isEmpty());
+        }
+
         private String asLine() {
+            if (state != null && state.of() > 0) {
+                return "%s  lock=%s  state=%s  shards=%s  of=%d"
+                        .formatted(pod, lock, state.state(), shards(state), state.of());
+            }
             var cells = cells();
             return "%s  lock=%s  state=%s  holder=%s  token=%s"
                     .formatted(pod, lock, cells.get(2).replace(' ', '-'), cells.get(3), cells.get(4));
@@ -85,8 +109,8 @@ final class LiveTable {
             // A line that wraps would spoil the next redraw.
             var cut = text.substring(0, Math.min(text.length(), screen.columns() - 1))
                     .stripTrailing();
-            var state = lines.isEmpty() ? null : rows.get(lines.size() - 1).state();
-            lines.add(lines.isEmpty() ? screen.bold(cut) : state != null && state.held() ? screen.green(cut) : cut);
+            boolean holds = !lines.isEmpty() && rows.get(lines.size() - 1).holdsAnything();
+            lines.add(lines.isEmpty() ? screen.bold(cut) : holds ? screen.green(cut) : cut);
         }
         return lines;
     }

@@ -67,6 +67,13 @@ final class Local {
         for (var lock : cluster.resources().locks()) {
             screen.line("  lock " + lock.name() + ", leaseDuration "
                     + DurationText.format(lock.spec().leaseDuration()));
+            if (lock.spec().shards() != null) {
+                screen.line("    " + lock.spec().shards()
+                        + " shards, for the pods that ask: curl $HOLDFAST_URL/v1/locks/" + lock.name());
+            }
+            if (!lock.spec().preferred().isEmpty()) {
+                screen.line("    prefer has no effect here, because these pods have no labels");
+            }
         }
         for (var pod : cluster.pods()) {
             screen.line("  " + pod.name() + "  HOLDFAST_URL=" + pod.api().url());

@@ -40,7 +40,7 @@ final class LocalObjects {
     private final ObjectMapper json = mapper();
     private final ObjectFeed locks = new ObjectFeed();
     private final ObjectFeed pods = new ObjectFeed();
-    private final Map<String, TurnLog> logs = new HashMap<>();
+    private final Map<String, LockTurns> logs = new HashMap<>();
     private final LocalCluster cluster;
     private final Instant started;
 
@@ -100,8 +100,8 @@ final class LocalObjects {
                 .toList();
     }
 
-    private TurnLog log(DeclaredLock lock) {
-        return logs.computeIfAbsent(lock.name(), _ -> new TurnLog());
+    private LockTurns log(DeclaredLock lock) {
+        return logs.computeIfAbsent(lock.name(), _ -> new LockTurns(lock.spec()));
     }
 
     private ObjectNode lock(DeclaredLock lock, List<TableRow> rows) {
@@ -127,8 +127,10 @@ final class LocalObjects {
         var conditions = status.putArray("conditions");
         condition(conditions, "Ready", quorum, quorum ? "Ready" : "NoQuorum", votes);
         condition(conditions, "NodeSetReady", quorum, quorum ? "QuorumAvailable" : "NoQuorum", votes);
-        condition(conditions, "Held", held, held ? "Held" : "NotHeld", held ? "" : "no pod holds the lock")
-                .put("lastTransitionTime", lastRelease(log).toString());
+        var heldCondition = lock.spec().mode() == Mode.Shards
+                ? addShards(status, conditions, owners(lock))
+                : condition(conditions, "Held", held, held ? "Held" : "NotHeld", held ? "" : "no pod holds the lock");
+        heldCondition.put("lastTransitionTime", lastRelease(log).toString());
         if (lock.spec().suspends()) {
             // The sidecars have had this setting since their start, so none has campaigned.
             condition(conditions, "Suspended", !held, "Suspended", "");
@@ -136,7 +138,29 @@ final class LocalObjects {
         return object;
     }
 
-    private Instant lastRelease(TurnLog log) {
+    private ShardOwners owners(DeclaredLock lock) {
+        return new ShardOwners(
+                Objects.requireNonNull(lock.spec().shards()), log(lock).holders());
+    }
+
+    /** Returns the condition Held. */
+    private ObjectNode addShards(ObjectNode status, ArrayNode conditions, ShardOwners owners) {
+        status.put("shards", owners.of());
+        if (!owners.holders().isEmpty()) {
+            status.put("heldBy", owners.heldBy());
+        }
+        var free = owners.withoutOwner();
+        return free.isEmpty()
+                ? condition(conditions, "Held", true, "Held", "")
+                : condition(
+                        conditions,
+                        "Held",
+                        false,
+                        "ShardsWithoutOwner",
+                        free.size() + " of " + owners.of() + " shards have no owner: " + ShardOwners.ranges(free));
+    }
+
+    private Instant lastRelease(LockTurns log) {
         return log.turns().stream()
                 .map(SeenTurn::until)
                 .filter(Objects::nonNull)
@@ -169,7 +193,17 @@ final class LocalObjects {
         }
         var conditions = status.putArray("conditions");
         for (var lock : named) {
-            if (lock.spec().mode() == Mode.Leader) {
+            var shards = lock.spec().mode() == Mode.Shards ? owners(lock).reportOf(pod.name()) : null;
+            if (shards != null && !shards.shards().isEmpty()) {
+                metadata.withObjectProperty("annotations")
+                        .put(PodContract.shardsAnnotation(lock.name()), shards.annotation());
+                condition(
+                        conditions,
+                        PodContract.conditionType(lock.name()),
+                        true,
+                        ConditionReasons.HELD,
+                        shards.message(lock.name()));
+            } else if (lock.spec().mode() != Mode.Mutex) {
                 rows.stream()
                         .filter(row -> row.lock().equals(lock.name()))
                         .forEach(row -> report(conditions, lock, row, now));
@@ -189,11 +223,19 @@ final class LocalObjects {
             condition(conditions, type, true, ConditionReasons.HELD, hold.message(lock.name()));
         } else if (answer.state().equals("Stopping")) {
             condition(conditions, type, false, ConditionReasons.NOT_HELD, "stopping");
-        } else if (!answer.state().equals("Following")) {
+        } else if (!answer.state().equals("Following") && !answer.state().equals("Serving")) {
             int nodes = cluster.sizeOf(lock.nodeSet());
             var message =
                     "no quorum: " + answer.nodesReachable() + " of " + nodes + " nodes, " + (nodes / 2 + 1) + " needed";
             condition(conditions, type, false, ConditionReasons.NO_QUORUM, message);
+        } else if (answer.of() > 0 && owners(lock).hasNoneToSpare()) {
+            condition(conditions, type, false, ConditionReasons.CAMPAIGNING, "has none of " + answer.of() + " shards");
+        } else if (answer.of() > 0) {
+            // The API does not say whether a pod takes part. One that does gets shards within seconds.
+            var message =
+                    "its application does not ask for shards, or has only just begun; it takes part after GET /v1/locks/"
+                            + lock.name();
+            condition(conditions, type, false, ConditionReasons.NOT_HELD, message);
         } else if (lock.spec().suspends()) {
             condition(conditions, type, false, ConditionReasons.SUSPENDED, "the lock is suspended");
         } else if (isUnhealthy(lock, now)) {

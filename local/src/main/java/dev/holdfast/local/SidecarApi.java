@@ -8,7 +8,9 @@ import java.net.Proxy;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.Comparator;
 import java.util.List;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -19,7 +21,15 @@ import org.jspecify.annotations.Nullable;
 record SidecarApi(int port) {
     private static final ObjectMapper JSON = new ObjectMapper();
 
-    /** The state of one lock, as a sidecar reports it. */
+    /** One of a pod's shards. One that is leaving is still its own. */
+    record ListedShard(int shard, long fencingToken, boolean leaving) {}
+
+    /**
+     * The state of one lock, as a sidecar reports it.
+     *
+     * @param of how many shards the lock has; 0 unless its mode is Shards
+     * @param shards those of this pod, in their order
+     */
     record LockAnswer(
             String lock,
             String state,
@@ -29,9 +39,25 @@ record SidecarApi(int port) {
             @Nullable String holder,
             int nodesReachable,
             @Nullable Integer slot,
-            boolean handingOver) {
+            boolean handingOver,
+            int of,
+            List<ListedShard> shards) {
 
-        private static LockAnswer of(JsonNode json) {
+        /** The answer about a lock without shards. */
+        LockAnswer(
+                String lock,
+                String state,
+                boolean held,
+                @Nullable Long fencingToken,
+                Duration validFor,
+                @Nullable String holder,
+                int nodesReachable,
+                @Nullable Integer slot,
+                boolean handingOver) {
+            this(lock, state, held, fencingToken, validFor, holder, nodesReachable, slot, handingOver, 0, List.of());
+        }
+
+        private static LockAnswer read(JsonNode json) {
             var token = json.path("fencingToken");
             var holder = json.path("holder").path("pod");
             return new LockAnswer(
@@ -43,7 +69,19 @@ record SidecarApi(int port) {
                     holder.isTextual() ? holder.asText() : null,
                     json.path("quorum").path("reachable").asInt(),
                     json.has("slot") ? Integer.valueOf(json.path("slot").asInt()) : null,
-                    json.path("handingOver").asBoolean());
+                    json.path("handingOver").asBoolean(),
+                    json.path("of").asInt(),
+                    Stream.concat(listed(json.path("shards"), false), listed(json.path("leaving"), true))
+                            .sorted(Comparator.comparingInt(ListedShard::shard))
+                            .toList());
+        }
+
+        private static Stream<ListedShard> listed(JsonNode shards, boolean leaving) {
+            return shards.valueStream()
+                    .map(each -> new ListedShard(
+                            each.path("shard").asInt(),
+                            each.path("fencingToken").asLong(),
+                            leaving));
         }
     }
 
@@ -51,13 +89,14 @@ record SidecarApi(int port) {
         return "http://127.0.0.1:" + port;
     }
 
+    /** Unlike {@link #lock}, this does not make the pod take part in shards. */
     List<LockAnswer> locks(Duration timeout) throws IOException {
         var answer = JSON.readTree(send("/v1/locks", null, timeout));
-        return answer.valueStream().map(LockAnswer::of).toList();
+        return answer.valueStream().map(LockAnswer::read).toList();
     }
 
     LockAnswer lock(String lock, Duration timeout) throws IOException {
-        return LockAnswer.of(JSON.readTree(send("/v1/locks/" + lock, null, timeout)));
+        return LockAnswer.read(JSON.readTree(send("/v1/locks/" + lock, null, timeout)));
     }
 
     /** Makes the pod hand over. It releases the lock when its last promise expires. */

@@ -44,6 +44,14 @@ class DashboardOnSidecarsTest {
           name: reports
         spec:
           mode: Mutex
+        ---
+        apiVersion: holdfast.dev/v1alpha1
+        kind: DistributedLock
+        metadata:
+          name: orders
+        spec:
+          mode: Shards
+          shards: 4
         """;
 
     /**
@@ -77,6 +85,7 @@ class DashboardOnSidecarsTest {
 
             var missing = new TreeSet<String>();
             await().atMost(SOON).untilAsserted(() -> {
+                cluster.pods().getFirst().api().lock("orders", REPLY);
                 missing.clear();
                 for (var panel : panels()) {
                     for (var query : panel.queries()) {

@@ -179,6 +179,21 @@ class DeclaredResourcesTest {
                 "mode: Mutex\\n"
                         + "  appHealth: {httpGet: {path: /, port: 1}} | f.yaml:7: spec.appHealth is only for locks of"
                         + " mode Leader",
+                "mode: Shards | f.yaml:6: spec.shards is missing, and mode Shards needs it; take 4 times as many",
+                "shards: 16 | f.yaml:6: spec.shards is only for locks of mode Shards; set mode: Shards",
+                "mode: Shards\\n  shards: 1 | f.yaml:7: spec.shards is 1; write a number from 2 to 64",
+                "mode: Shards\\n  shards: 65 | f.yaml:7: spec.shards is 65; write a number from 2 to 64",
+                "mode: Shards\\n  shards: 4\\n  holders: 2 | f.yaml:8: spec.holders is 2, but each shard has one holder",
+                "mode: Shards\\n  shards: 4\\n  maxHold: 1m | f.yaml:8: spec.maxHold is not for locks of mode Shards",
+                "mode: Shards\\n  shards: 4\\n  suspend: true | f.yaml:8: spec.suspend is only for locks of mode Leader",
+                "mode: Shards\\n  shards: 4\\n  exposure: {readinessGate: Holder} | f.yaml:8: spec.exposure is only for",
+                "mode: Shards\\n  shards: 4\\n  prefer: [{a: b}] | f.yaml:8: spec.prefer is only for locks of mode Leader",
+                "holders: 2\\n  prefer: [{a: b}] | f.yaml:7: spec.prefer is only for locks of mode Leader with one holder",
+                "prefer: [{a: b}, {}] | f.yaml:6: spec.prefer[1] is empty; write a label, such as size: large",
+                "prefer: [{a: b}, {a: c}, {a: d}, {a: e}, {a: f}] | f.yaml:6: spec.prefer has 5 entries; keep the best 4",
+                "prefer: {size: large} | f.yaml:6: spec.prefer is not a list",
+                "prefer: [large] | f.yaml:6: spec.prefer[0] is not a mapping",
+                "prefer: [{gpu: true}] | f.yaml:6: spec.prefer[0].gpu is true without quotes",
                 "nodeSet: other | f.yaml:6: spec.nodeSet is \"other\", but no file given declares that RedisNodeSet;"
                         + " add it",
                 "nodeSet: 5 | f.yaml:6: spec.nodeSet is 5 without quotes, which YAML does not read as text; write \"5\" in"

@@ -3,12 +3,14 @@ package dev.holdfast.local;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.local.LiveTable.TableRow;
+import dev.holdfast.local.SidecarApi.ListedShard;
 import dev.holdfast.local.SidecarApi.LockAnswer;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 class LiveTableTest {
@@ -38,6 +40,30 @@ class LiveTableTest {
 
         var drawing = "\r\u001b[Jpod    lock      sta\npod-0  payments  Lea\n";
         assertThat(shown()).isEqualTo(drawing + "\u001b[2A" + drawing);
+    }
+
+    @Test
+    void showsTheShardsOfEachPod() {
+        var rows = List.of(owning("pod-0", 0, 1, 2, 7), owning("pod-1"));
+
+        new LiveTable(screen(false, 100)).show(rows);
+        new LiveTable(screen(true, 100)).show(rows);
+
+        assertThat(shown())
+                .contains(
+                        "pod-0  lock=orders  state=Serving  shards=0-2,7  of=8",
+                        "pod-1  lock=orders  state=Serving  shards=-  of=8")
+                .contains("pod-0  orders  Serving  4 of 8: 0-2,7", "pod-1  orders  Serving  no shards");
+    }
+
+    private static TableRow owning(String pod, int... numbers) {
+        var shards = IntStream.of(numbers)
+                .mapToObj(shard -> new ListedShard(shard, 42, false))
+                .toList();
+        return new TableRow(
+                pod,
+                "orders",
+                new LockAnswer("orders", "Serving", false, null, Duration.ZERO, null, 3, null, false, 8, shards));
     }
 
     private static TableRow leading(String pod, long token, long validFor) {

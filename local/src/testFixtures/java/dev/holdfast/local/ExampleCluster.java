@@ -9,6 +9,7 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -55,6 +56,11 @@ final class ExampleCluster implements AutoCloseable {
             documents.add(new ObjectMapper().valueToTree(document));
         }
         return documents;
+    }
+
+    /** What the page of {@code ./holdfast local} would be served. */
+    LocalObjects objects() {
+        return new LocalObjects(cluster, Instant.now());
     }
 
     Path directory() {

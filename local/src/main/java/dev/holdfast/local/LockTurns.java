@@ -1,0 +1,75 @@
+package dev.holdfast.local;
+
+import dev.holdfast.crds.DistributedLockSpec;
+import dev.holdfast.local.LiveTable.TableRow;
+import dev.holdfast.local.SidecarApi.LockAnswer;
+import dev.holdfast.local.TurnLog.SeenTurn;
+import java.time.Instant;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Objects;
+import java.util.stream.Stream;
+
+/** The turns of a lock of any mode. Each shard is a lock of its own, so it has its own {@link TurnLog}. */
+final class LockTurns {
+    private final DistributedLockSpec spec;
+    private final List<TurnLog> logs;
+
+    LockTurns(DistributedLockSpec spec) {
+        this.spec = spec;
+        this.logs = Stream.generate(TurnLog::new)
+                .limit(Objects.requireNonNullElse(spec.shards(), 1))
+                .toList();
+    }
+
+    /** @param rows the answer of each pod about this lock */
+    void saw(List<TableRow> rows, Instant now) {
+        if (spec.shards() == null) {
+            logs.getFirst().saw(rows, now);
+            return;
+        }
+        for (int i = 0; i < logs.size(); i++) {
+            int shard = i;
+            logs.get(shard).saw(rows.stream().map(row -> about(shard, row)).toList(), now);
+        }
+    }
+
+    /** A listing promises no shard. A pod that stops answering may keep its own for a lease. */
+    private TableRow about(int shard, TableRow row) {
+        var answer = row.state();
+        if (answer == null) {
+            return row;
+        }
+        var own = answer.shards().stream().filter(each -> each.shard() == shard).findAny();
+        return new TableRow(
+                row.pod(),
+                row.lock(),
+                new LockAnswer(
+                        row.lock(),
+                        answer.state(),
+                        own.isPresent(),
+                        own.map(SidecarApi.ListedShard::fencingToken).orElse(null),
+                        spec.leaseDuration(),
+                        null,
+                        answer.nodesReachable(),
+                        shard,
+                        own.filter(SidecarApi.ListedShard::leaving).isPresent()));
+    }
+
+    /** The last turns of each shard, newest last. */
+    List<SeenTurn> turns() {
+        return logs.stream()
+                .flatMap(log -> log.turns().stream())
+                .sorted(Comparator.comparing(SeenTurn::since))
+                .toList();
+    }
+
+    /** Owners of shards come in the order of their shards. */
+    List<SeenTurn> holders() {
+        return logs.stream().flatMap(log -> log.holders().stream()).toList();
+    }
+
+    long transitions() {
+        return logs.stream().mapToLong(TurnLog::transitions).sum();
+    }
+}

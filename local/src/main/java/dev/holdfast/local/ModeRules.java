@@ -1,0 +1,70 @@
+package dev.holdfast.local;
+
+import dev.holdfast.contract.Preference;
+import dev.holdfast.crds.DistributedLockSpec;
+import dev.holdfast.crds.DistributedLockSpec.Exposure;
+import dev.holdfast.crds.DistributedLockSpec.Mode;
+import dev.holdfast.local.LocalFailure.Usage;
+
+/** Which fields of a lock go with which mode. In a cluster, the rules of {@link DistributedLockSpec} refuse the same. */
+final class ModeRules {
+    private ModeRules() {}
+
+    static void require(YamlDocument document, DistributedLockSpec spec) throws Usage {
+        if (spec.mode() != Mode.Leader) {
+            requireNoFieldOfLeader(document, spec);
+        }
+        if (spec.mode() == Mode.Shards) {
+            requireShards(document, spec);
+        } else if (spec.shards() != null) {
+            throw document.wrong("spec.shards", "is only for locks of mode Shards; set mode: Shards, or remove it");
+        }
+        requirePreference(document, spec);
+    }
+
+    private static void requireNoFieldOfLeader(YamlDocument document, DistributedLockSpec spec) throws Usage {
+        if (!spec.exposure().equals(Exposure.NONE)) {
+            throw document.wrong("spec.exposure", "is only for locks of mode Leader; remove it");
+        }
+        if (spec.appHealth() != null) {
+            throw document.wrong("spec.appHealth", "is only for locks of mode Leader; remove it");
+        }
+        if (spec.suspends()) {
+            throw document.wrong(
+                    "spec.suspend",
+                    "is only for locks of mode Leader; remove it, and stop the callers of this lock instead");
+        }
+    }
+
+    private static void requireShards(YamlDocument document, DistributedLockSpec spec) throws Usage {
+        if (spec.shards() == null) {
+            throw document.wrong(
+                    "spec.shards",
+                    "is missing, and mode Shards needs it; take 4 times as many as you will ever have pods, such as"
+                            + " shards: 16");
+        }
+        if (spec.holders() != 1) {
+            throw document.wrong("spec.holders", "is " + spec.holders() + ", but each shard has one holder; remove it");
+        }
+        if (spec.maxHold() != null) {
+            throw document.wrong(
+                    "spec.maxHold", "is not for locks of mode Shards, whose shards move with their pods; remove it");
+        }
+    }
+
+    private static void requirePreference(YamlDocument document, DistributedLockSpec spec) throws Usage {
+        var prefer = spec.preferred();
+        if (!prefer.isEmpty() && (spec.mode() != Mode.Leader || spec.holders() != 1)) {
+            throw document.wrong("spec.prefer", "is only for locks of mode Leader with one holder; remove it");
+        }
+        if (prefer.size() > Preference.MOST_ENTRIES) {
+            throw document.wrong(
+                    "spec.prefer", "has " + prefer.size() + " entries; keep the best " + Preference.MOST_ENTRIES);
+        }
+        for (int i = 0; i < prefer.size(); i++) {
+            if (prefer.get(i).isEmpty()) {
+                throw document.wrong("spec.prefer[" + i + "]", "is empty; write a label, such as size: large");
+            }
+        }
+    }
+}
