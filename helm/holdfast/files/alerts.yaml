@@ -126,7 +126,8 @@ groups:
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastshardswithoutowner
       - alert: HoldfastShardChangesOwner
         # increase() misses what a new pod acquired before its first scrape, so the whole count of a new pod is taken.
-        # Rollouts and scaling move shards too. While pods come or go, owners must also have abandoned the shard three times.
+        # Rollouts and scaling move shards too. While pods come or go, owners must also have abandoned a shard three times.
+        # That may be another one: a pod whose application has just crashed still hands its surplus over as planned.
         expr: |-
           floor(sum by (namespace, lock, shard) (
             (
@@ -135,9 +136,9 @@ groups:
             )
             or increase(holdfast_shard_acquisitions_total[10m])
           )) > 5
-          unless on (namespace, lock, shard)
+          unless on (namespace, lock)
           (
-            sum by (namespace, lock, shard) (floor(increase(holdfast_shard_abandonments_total[10m]))) < 3
+            max by (namespace, lock) (sum by (namespace, lock, shard) (floor(increase(holdfast_shard_abandonments_total[10m])))) < 3
             and on (namespace, lock) (
               (max_over_time(holdfast_lock_shards[10m]) unless holdfast_lock_shards)
               or (holdfast_lock_shards unless holdfast_lock_shards offset 10m)

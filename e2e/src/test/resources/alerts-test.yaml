@@ -1328,3 +1328,23 @@ tests:
     promql_expr_test:
       - expr: 'count_over_time(ALERTS{alertname="HoldfastMutexLeaseLost", alertstate="firing"}[2h])'
         eval_time: 15m
+
+  - name: soon after a rollout, crashed owners hand the poisoned shard over as planned, and abandon another one
+    interval: 15s
+    input_series:
+      - series: 'holdfast_lock_shards{namespace="shop", lock="orders", pod="a"}'
+        values: '16x20'
+      - series: 'process_start_time_seconds{namespace="shop", pod="a"}'
+        values: '0x20'
+      - series: 'holdfast_shard_acquisitions_total{namespace="shop", lock="orders", pod="a", shard="7"}'
+        values: '0+1x6 6x13'
+      - series: 'holdfast_shard_abandonments_total{namespace="shop", lock="orders", pod="a", shard="7"}'
+        values: '0x20'
+      - series: 'holdfast_shard_abandonments_total{namespace="shop", lock="orders", pod="a", shard="0"}'
+        values: '0+1x3 3x16'
+    promql_expr_test:
+      - expr: 'ALERTS{alertname="HoldfastShardChangesOwner", alertstate="firing"}'
+        eval_time: 4m
+        exp_samples:
+          - labels: 'ALERTS{alertname="HoldfastShardChangesOwner", alertstate="firing", severity="critical", namespace="shop", lock="orders", shard="7"}'
+            value: 1
