@@ -22,7 +22,7 @@ info:
     If only the sidecar restarts, after a crash or for an upgrade, your connections end and new ones are refused for a moment. Every
     `validForMs` still holds, so work on until it has passed, and repeat your call. The new process resumes before its first answer:
 
-    - Locks and keys keep their `fencingToken`. Keys also keep their `leaseId`, deadline, `requestId` and Dapr's `lockOwner`.
+    - Locks, shards and keys keep their `fencingToken`. Keys also keep their `leaseId`, deadline, `requestId` and Dapr's `lockOwner`.
     - A lease that has expired meanwhile is never resumed. Neither is one of a pod whose sidecar lacks the variable `HOLDFAST_STATE`.
     - A key of `hold` ends with its stream. The new process releases it when the last `validForMs` has certainly passed.
     - A key with `autoRenew` that is less than 5 seconds old, and whose `leaseId` you have not used yet, may be unknown to you. Use its
@@ -35,7 +35,7 @@ servers:
   - url: http://127.0.0.1:4040
 tags:
   - name: locks
-    description: The locks of this pod. The sidecar campaigns for those of mode Leader.
+    description: The locks of this pod. The sidecar campaigns for those of mode Leader, and for shards while you ask for them.
   - name: keys
     description: Keys of locks of mode Mutex. Each has one holder at a time.
   - name: leases
@@ -49,6 +49,7 @@ paths:
       operationId: listLocks
       tags: [locks]
       summary: The state of every lock of this pod
+      description: For mode Shards this call does not count as asking, and promises nothing. Each `validForMs` of such a lock is 0.
       responses:
         "200":
           description: One state per lock, by name.
@@ -56,7 +57,10 @@ paths:
             application/json:
               schema:
                 type: array
-                items: {$ref: "#/components/schemas/LockState"}
+                items:
+                  oneOf:
+                    - $ref: "#/components/schemas/LockState"
+                    - $ref: "#/components/schemas/ShardState"
         "400": {$ref: "#/components/responses/Mistake"}
         "403": {$ref: "#/components/responses/ForeignHost"}
   /v1/locks/{lock}:
@@ -66,10 +70,13 @@ paths:
       operationId: getLock
       tags: [locks]
       summary: The state of a lock, now or as soon as this pod holds it
+      description: |
+        For mode Shards the answer lists the shards of this pod, and asking is joining. The pod gets shards after your first question, so
+        the first answer has none. It hands them over 10 seconds after your last question, or after one lease if that is longer.
       parameters:
         - name: until
           in: query
-          description: Answers as soon as this pod holds the lock, or with the state when `timeout` has passed.
+          description: Answers as soon as this pod holds the lock, or with the state when `timeout` has passed. Only for mode Leader.
           schema: {type: string, enum: [held]}
           example: held
         - name: timeout
@@ -77,8 +84,25 @@ paths:
           description: From 1ms to 5m. Only with `until`.
           schema: {$ref: "#/components/schemas/Duration", default: 30s}
           example: 30s
+        - name: finished
+          in: query
+          description: |
+            Only for mode Shards. true: you work on no shard now. Shards that must go are released at once, so `leaving` is empty. Send
+            it only if one loop does all the work of this pod.
+          schema: {type: boolean, default: false}
+        - name: more
+          in: query
+          description: "Only for mode Shards. false: this pod gets no further shard, until you ask without it."
+          schema: {type: boolean, default: true}
       responses:
-        "200": {$ref: "#/components/responses/LockState"}
+        "200":
+          description: The state at the instant of the answer.
+          content:
+            application/json:
+              schema:
+                oneOf:
+                  - $ref: "#/components/schemas/LockState"
+                  - $ref: "#/components/schemas/ShardState"
         "400": {$ref: "#/components/responses/Mistake"}
         "403": {$ref: "#/components/responses/ForeignHost"}
         "404": {$ref: "#/components/responses/UnknownLock"}
@@ -90,7 +114,7 @@ paths:
       operationId: isHeld
       tags: [locks]
       summary: Whether this pod holds the lock, as a status code
-      description: For `curl -f`.
+      description: For `curl -f`. Only for mode Leader.
       x-curl: -f
       responses:
         "200": {$ref: "#/components/responses/LockState"}
@@ -161,6 +185,13 @@ paths:
 
         The data is the lock's state as JSON, computed when the event is written. There is a comment line at least every 5 seconds.
         A slow reader may get some old events before the latest state. After some hours without a reader, the stream ends.
+
+        For mode Shards an open stream counts as asking. Each event promises the shards that it lists, and a comment promises nothing,
+        so ask again before `validForMs` has passed. Besides `state` and `no-quorum`, the events are:
+
+        - `shards`: this pod has got a shard, must give one up, or has lost one. The data lists all its shards, and one event may bring
+          several changes. Stop the work on each shard that it does not list. It is written before that shard is released.
+        - `at-risk`: as above, once for each shard. The field `shard` names it. `state` follows when no shard is at risk any more.
       responses:
         "200":
           description: The stream.
@@ -182,6 +213,9 @@ paths:
         Without `fencingToken` this pod begins to hand over. It holds the lock until the last promised `validForMs` has passed, ten
         seconds at most, and promises no more time. With `fencingToken` the lock is released at once. Send it only when no process of
         this pod works under that token any more.
+
+        For mode Shards, `shard` with `fencingToken` releases that shard at once. Without both, this pod hands over all its shards, and
+        the answer is 202 even if it has none. Your questions join again when the shards have gone and `standDown` has passed.
       requestBody:
         required: false
         description: At most 4096 bytes.
@@ -191,6 +225,10 @@ paths:
               type: object
               additionalProperties: false
               properties:
+                shard:
+                  type: integer
+                  description: Only for mode Shards, together with `fencingToken`. The shard to release.
+                  minimum: 0
                 fencingToken:
                   type: integer
                   description: The token under which this pod has stopped its work.
@@ -202,20 +240,26 @@ paths:
             example: {standDown: 30s}
       responses:
         "200":
-          description: The lock is released.
+          description: The lock or the shard is released.
           content:
             application/json:
-              schema: {$ref: "#/components/schemas/LockState"}
+              schema:
+                oneOf:
+                  - $ref: "#/components/schemas/LockState"
+                  - $ref: "#/components/schemas/ShardState"
         "202":
           description: The hand-over has begun.
           content:
             application/json:
-              schema: {$ref: "#/components/schemas/LockState"}
+              schema:
+                oneOf:
+                  - $ref: "#/components/schemas/LockState"
+                  - $ref: "#/components/schemas/ShardState"
         "400": {$ref: "#/components/responses/Mistake"}
         "403": {$ref: "#/components/responses/ForeignHost"}
         "404": {$ref: "#/components/responses/UnknownLock"}
         "409":
-          description: This pod does not hold the lock, or holds it with another token.
+          description: This pod does not hold the lock or the shard, or holds it with another token.
           content:
             application/problem+json:
               schema: {$ref: "#/components/schemas/Problem"}
@@ -796,6 +840,68 @@ components:
           type: integer
           minimum: 0
           description: Only with `until`. How long this call has waited. Your deadline is your clock reading before the call, plus `waitedMs`, plus `validForMs`.
+    ShardState:
+      type: object
+      description: The state of a lock of mode [Shards](shards.md).
+      additionalProperties: false
+      required: [lock, mode, state, held, of, validForMs, shards, leaving, quorum]
+      properties:
+        lock: {type: string}
+        mode: {type: string, enum: [Shards]}
+        state:
+          type: string
+          enum: [Starting, Serving, NoQuorum, Stopping, OtherShardCount]
+          description: With OtherShardCount this pod takes no shard, because a pod with another number of shards lives.
+        message:
+          type: string
+          description: Only with OtherShardCount. It names that pod and its number.
+        held:
+          type: boolean
+          description: Always false, so that no program takes its shards for leadership.
+        of:
+          type: integer
+          minimum: 2
+          description: How many shards the lock has. Divide your work by this number, and not by a constant.
+        validForMs:
+          type: integer
+          minimum: 0
+          description: The least `validForMs` of `shards` and `leaving`, so one deadline is enough. 0 if both are empty.
+        shards:
+          type: array
+          items: {$ref: "#/components/schemas/Shard"}
+          description: The shards of this pod, by number.
+        leaving:
+          type: array
+          items: {$ref: "#/components/schemas/Shard"}
+          description: Shards that are yours until their `validForMs` has passed, which is not extended. Finish them, and begin nothing new.
+        quorum: {$ref: "#/components/schemas/Quorum"}
+        shard:
+          type: integer
+          minimum: 0
+          description: Only in the event `at-risk`. The shard that is at risk.
+    Shard:
+      type: object
+      additionalProperties: false
+      required: [shard, fencingToken, validForMs, shardSelector]
+      properties:
+        shard:
+          type: integer
+          minimum: 0
+          description: From 0 to `of` - 1.
+        fencingToken:
+          type: integer
+          description: Larger than that of any earlier owner of this shard. Tokens of two shards are not comparable.
+          minimum: 1
+          exclusiveMaximum: 9007199254740992
+        validForMs:
+          type: integer
+          minimum: 0
+          description: How long no other pod can own this shard, at most 10000.
+        shardSelector:
+          type: string
+          description: |
+            Selects this shard's part of the objects in a list or watch of Kubernetes, if the API server supports that. The selectors of
+            all shards cover each object exactly once.
     Here:
       type: object
       additionalProperties: false

@@ -61,6 +61,21 @@ class SidecarConfigTest {
     }
 
     @Test
+    void whenHeldIsRefusedForShardsBecauseNoPodHoldsThem() throws Exception {
+        assertThat(read(LOCK.replace("\"Leader\"", "\"Shards\",\"shards\":16"))
+                        .locks()
+                        .getFirst()
+                        .shards())
+                .isEqualTo(16);
+        Map<String, String> environment =
+                Map.of("HOLDFAST_CONFIG", directory.toString(), "HOLDFAST_POD", "pod-1", "HOLDFAST_START", "WhenHeld");
+
+        assertThatThrownBy(() -> SidecarConfig.read(environment))
+                .isInstanceOf(IllegalArgumentException.class)
+                .hasMessageContaining("no pod ever holds a lock of mode Shards; set Always");
+    }
+
+    @Test
     void eachConnectionTrustsTheAuthorityThatIsMountedThen() throws Exception {
         Path mounted = Files.createDirectories(directory.resolve("credentials/default"))
                 .resolve("ca.crt");
@@ -141,7 +156,7 @@ class SidecarConfigTest {
             delimiter = '|',
             value = {
                 "\"10s\",\"lockDelay\" | \"soon\",\"lockDelay\" | leaseDuration \"soon\" is not a duration",
-                "\"Leader\" | \"Boss\" | use Leader or Mutex",
+                "\"Leader\" | \"Boss\" | use Leader, Mutex or Shards",
                 "\"uid\":\"u-1\", | '' | uid is missing",
                 "redis-0:6379 | redis-0 | use host:port",
                 "\"payments\" | \"pay ments\" | without spaces",

@@ -9,7 +9,7 @@ final class CurlLine {
 
     private CurlLine() {}
 
-    /** @param parameters of path and query, each with an example */
+    /** @param parameters of path and query. The command leaves out those of the query that have no example */
     static String of(String server, String path, String method, JsonObject call, List<JsonObject> parameters) {
         String url = server + path;
         String query = "";
@@ -18,7 +18,7 @@ final class CurlLine {
             String name = parameter.getString("name");
             if (parameter.getString("in").equals("path")) {
                 url = url.replace("{" + name + "}", example);
-            } else {
+            } else if (example != null) {
                 query += (query.isEmpty() ? "?" : "&") + name + "=" + example;
             }
         }

@@ -1,0 +1,110 @@
+package dev.holdfast.sidecar.http;
+
+import dev.holdfast.redlock.Lock;
+import dev.holdfast.redlock.Redlock;
+import dev.holdfast.redlock.SystemEnvironment;
+import dev.holdfast.redlock.election.Shards;
+import dev.holdfast.redlock.redis.FreePorts;
+import io.vertx.core.Future;
+import io.vertx.core.json.JsonArray;
+import io.vertx.core.json.JsonObject;
+import java.net.http.HttpResponse;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
+import java.util.stream.IntStream;
+
+/** Another pod on the fixture's nodes, with one lock of mode Shards. It compares each answer with the API's description. */
+final class ShardedPod implements AutoCloseable {
+
+    final int port = FreePorts.pair();
+    final Shards shards;
+    final ApiServer api;
+    final String path;
+
+    private final ApiFixture pods;
+    private final OpenApi described;
+
+    ShardedPod(ApiFixture pods, String pod, String lock, int count, Duration lease) throws Exception {
+        Redlock redlock = pods.cluster.client(pod);
+        this.pods = pods;
+        this.path = "/v1/locks/" + lock;
+        this.shards = new Shards(redlock, Lock.named(lock, lease), count, "", new SystemEnvironment());
+        this.api = new ApiServer(pods.vertx, pod, List.of(), List.of(), List.of(shards), pods.leases);
+        HealthServer health = new HealthServer(pods.vertx, List.of(), () -> "").serveHere(api);
+        Future.all(api.listen(port), health.listen("127.0.0.1", port + 1))
+                .toCompletionStage()
+                .toCompletableFuture()
+                .get(10, TimeUnit.SECONDS);
+        this.described = new OpenApi(pods.get(port, "/openapi.yaml").body());
+        shards.start();
+    }
+
+    JsonObject ask(String query) throws Exception {
+        return new JsonObject(
+                checked("GET /v1/locks/{lock}", pods.get(port, path + query)).body());
+    }
+
+    /** Asks until the answer matches. */
+    JsonObject await(String query, Predicate<JsonObject> wanted) throws Exception {
+        JsonObject state = ask(query);
+        while (!wanted.test(state)) {
+            Thread.sleep(20);
+            state = ask(query);
+        }
+        return state;
+    }
+
+    /** Asks until this pod has all shards. */
+    JsonObject awaitAll() throws Exception {
+        return await("", ShardedPod::hasAll);
+    }
+
+    /** The lock in the list of all locks. */
+    JsonObject listed() throws Exception {
+        return new JsonArray(
+                        checked("GET /v1/locks", pods.get(port, "/v1/locks")).body())
+                .getJsonObject(0);
+    }
+
+    HttpResponse<String> resign(String body) throws Exception {
+        return checked("POST /v1/locks/{lock}/resign", pods.post(port, path + "/resign", body));
+    }
+
+    EventReader events() throws Exception {
+        return pods.events(port, path + "/events");
+    }
+
+    /** Fails unless an event has the fields of an answer. */
+    void check(EventReader.Event event) {
+        described.check(
+                "GET /v1/locks/{lock}", 200, "application/json", event.data().encode());
+    }
+
+    private HttpResponse<String> checked(String call, HttpResponse<String> answer) {
+        described.check(
+                call,
+                answer.statusCode(),
+                answer.headers().firstValue("content-type").orElse(""),
+                answer.body());
+        return answer;
+    }
+
+    static boolean hasAll(JsonObject state) {
+        return state.containsKey("of") && state.getJsonArray("shards").size() == state.getInteger("of");
+    }
+
+    /** One field of each shard in {@code shards} or {@code leaving}. */
+    static List<Long> each(JsonObject state, String list, String field) {
+        JsonArray shards = state.getJsonArray(list);
+        return IntStream.range(0, shards.size())
+                .mapToObj(at -> shards.getJsonObject(at).getLong(field))
+                .toList();
+    }
+
+    @Override
+    public void close() {
+        shards.close();
+    }
+}
