@@ -26,6 +26,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -85,6 +86,7 @@ public final class Election implements AutoCloseable {
     private volatile Lock lock;
     private volatile Standing standing = Standing.WORKS;
     private volatile CompletionStage<?> mayRelease = CompletableFuture.completedFuture(null);
+    private volatile BooleanSupplier mayBegin = () -> true;
     private int preference;
     private boolean isWanted = true;
     private @Nullable Campaign campaign;
@@ -395,6 +397,11 @@ public final class Election implements AutoCloseable {
         });
     }
 
+    /** For a shard: releases a new lease, before any listener learns of it, unless the test passes at that moment. */
+    void beginOnlyIf(BooleanSupplier test) {
+        mayBegin = test;
+    }
+
     /** For a shard: campaigns again after {@link #giveUp}. */
     void want() {
         tasks.add(() -> {
@@ -603,6 +610,10 @@ public final class Election implements AutoCloseable {
         assert isOwnThread();
         if (by != campaign) {
             return; // It has withdrawn, and the engine releases the lease.
+        }
+        if (!mayBegin.getAsBoolean()) {
+            standDown(ShardLock.AFTER_REFUSAL);
+            return;
         }
         term = Term.begin(lease, redlock.wallTime());
         campaign = null;

@@ -119,6 +119,20 @@ final class ShardKeeper {
         }
     }
 
+    /**
+     * Whether a shard that was just acquired may go to the application. A pod that was frozen or cut off still contends by
+     * its old plan, and pods with another number of shards may have begun meanwhile.
+     */
+    synchronized boolean mayBegin() {
+        Tick now = environment.now();
+        lookSoon();
+        return isEnlisted(now) && isPresent(now) && presence.takes();
+    }
+
+    private boolean isEnlisted(Tick now) {
+        return enlistedAt != null && now.mostSince(enlistedAt) < lease.get().toNanos();
+    }
+
     private boolean isPresent(Tick now) {
         return presence.left(now, lease.get()) > 0;
     }
@@ -182,7 +196,7 @@ final class ShardKeeper {
             participation = new Participation.Absent();
             mayEnlist = false;
             enlistedAt = null;
-            if (!isListed && !started.holdsAny() && !presence.hasResigned()) {
+            if (!isListed && !started.holdsAny() && (presence.isStopped() || !presence.hasResigned())) {
                 lookedAt = null;
                 return presence.isStopped() ? () -> gone.complete(null) : () -> {};
             }
@@ -242,12 +256,10 @@ final class ShardKeeper {
             holdBack(started, now);
             return;
         }
-        boolean isEnlisted =
-                enlistedAt != null && now.mostSince(enlistedAt) < lease.get().toNanos();
         Optional<RosterEntry> stranger = entries.stream()
                 .filter(entry -> entry.count() != own.count() && entry.stance() != Stance.GONE)
                 .findFirst();
-        if (stranger.isPresent() && !isEnlisted) {
+        if (stranger.isPresent() && !isEnlisted(now)) {
             participation = new Participation.OtherCount(
                     stranger.get().pod(), stranger.get().count());
             hasNews |= mayEnlist;

@@ -1,9 +1,13 @@
 package dev.holdfast.redlock.election;
 
 import dev.holdfast.redlock.election.ElectionEvent.Reason;
+import java.time.Duration;
 
 /** The lock of one shard, as the plan steers it. No method blocks. */
 interface ShardLock {
+
+    /** How long it does not contend after {@link ShardKeeper#mayBegin} has refused a lease. */
+    Duration AFTER_REFUSAL = Duration.ofMillis(250);
 
     enum Tenure {
         NONE,

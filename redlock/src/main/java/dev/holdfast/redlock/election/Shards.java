@@ -99,6 +99,7 @@ public final class Shards implements AutoCloseable {
     /** Goes on with resumed shards, and waits for the application to ask. Call once, after {@link Election#resume}. */
     public void start() {
         for (Election election : elections) {
+            election.beginOnlyIf(keeper::mayBegin);
             election.observe(event -> {
                 if (event instanceof ElectionEvent.Acquired
                         || event instanceof ElectionEvent.HandingOver
