@@ -1,0 +1,223 @@
+package dev.holdfast.sidecar.faults;
+
+import static java.util.stream.Collectors.groupingBy;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.holdfast.redlock.redis.CutProxy;
+import dev.holdfast.redlock.redis.NodeSet.Endpoint;
+import dev.holdfast.redlock.redis.RedisCluster;
+import dev.holdfast.sidecar.faults.ShardWorker.Turn;
+import io.vertx.core.json.JsonObject;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.awaitility.Awaitility;
+import org.awaitility.core.ConditionFactory;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Real sidecars divide shards. After each test, no two promises for a shard have overlapped, and its tokens have risen. */
+@Tag("thorough")
+@Timeout(180)
+class ShardFaultsTest {
+
+    private static final int SHARDS = 16;
+    private static final Duration LEASE = Duration.ofSeconds(5);
+
+    /** Longer than a start on a busy machine. */
+    private static final Duration LONG_LEASE = Duration.ofSeconds(40);
+
+    private static final Duration PATIENCE = Duration.ofSeconds(60);
+
+    private final List<ShardWorker> workers = new ArrayList<>();
+    private final List<CutProxy> proxies = new ArrayList<>();
+    private RedisCluster cluster;
+
+    @TempDir
+    private Path folder;
+
+    @BeforeEach
+    void startNodes() throws Exception {
+        cluster = new RedisCluster(3, LONG_LEASE);
+    }
+
+    @AfterEach
+    void stopAndCheckThePromises() throws Exception {
+        workers.forEach(ShardWorker::close);
+        for (CutProxy proxy : proxies) {
+            proxy.close();
+        }
+        cluster.close();
+        Map<Integer, List<Turn>> byShard = workers.stream()
+                .flatMap(worker -> worker.turns().stream())
+                // An answer that arrives after its promise has ended allows no work.
+                .filter(turn -> turn.until() - turn.from() > 0)
+                .sorted(Comparator.comparingLong(Turn::from))
+                .collect(groupingBy(Turn::shard));
+        assertThat(byShard).hasSizeGreaterThanOrEqualTo(SHARDS);
+        byShard.values().forEach(turns -> {
+            for (int i = 1; i < turns.size(); i++) {
+                assertThat(turns.get(i).token())
+                        .as("%s", turns)
+                        .isGreaterThan(turns.get(i - 1).token());
+                assertThat(turns.get(i).from())
+                        .as("%s", turns)
+                        .isGreaterThanOrEqualTo(turns.get(i - 1).until());
+            }
+        });
+    }
+
+    private ShardWorker start(String pod) throws IOException {
+        return start(pod, SHARDS, LEASE, cluster.set().nodes());
+    }
+
+    private ShardWorker start(String pod, int shards, Duration lease, List<Endpoint> nodes) throws IOException {
+        Path config = folder.resolve(pod);
+        JsonObject lock = SidecarProcess.config("jobs", "Shards", lease, cluster.set(), nodes)
+                .put("shards", shards);
+        Files.writeString(Files.createDirectories(config.resolve("locks")).resolve("jobs.json"), lock.encode());
+        Map<String, String> environment = Map.of(
+                "HOLDFAST_CONFIG", config.toString(),
+                "HOLDFAST_STATE",
+                        Files.createDirectories(config.resolve("state")).toString(),
+                "HOLDFAST_MACHINE", "machine-of-" + pod);
+        workers.add(
+                new ShardWorker(new SidecarProcess(pod, "jobs", lease, cluster.set(), nodes, environment, List.of())));
+        return workers.getLast();
+    }
+
+    private static ConditionFactory await() {
+        return Awaitility.await().atMost(PATIENCE).pollInterval(Duration.ofMillis(50));
+    }
+
+    /** Waits until these applications have all shards, and differ by one at most. Returns the token of each shard. */
+    private static Map<Integer, Long> awaitEven(ShardWorker... among) {
+        Map<Integer, Long> all = new HashMap<>();
+        await().untilAsserted(() -> {
+            all.clear();
+            for (ShardWorker worker : among) {
+                Map<Integer, Long> own = worker.tokens();
+                assertThat(own)
+                        .as(worker.sidecar.log())
+                        .hasSizeBetween(SHARDS / among.length, Math.ceilDiv(SHARDS, among.length));
+                all.putAll(own);
+            }
+            assertThat(all).hasSize(SHARDS);
+        });
+        return all;
+    }
+
+    private long turns() {
+        return workers.stream().mapToLong(worker -> worker.turns().size()).sum();
+    }
+
+    @Test
+    void threeSidecarsDivideTheShardsAndOutliveAStopAndACrash() throws Exception {
+        ShardWorker a = start("pod-a");
+        ShardWorker b = start("pod-b");
+        ShardWorker c = start("pod-c");
+        awaitEven(a, b, c);
+        // Four looks at the roster. Before a pod has seen the last moves there, it may name other heirs.
+        Thread.sleep(LEASE.dividedBy(2));
+        awaitEven(a, b, c);
+        long turnsBefore = turns();
+        int ofA = a.tokens().size();
+
+        assertThat(a.sidecar.terminate()).isZero();
+        awaitEven(b, c);
+        // Each shard went straight to its heir, and no other shard moved.
+        assertThat(turns() - turnsBefore).isEqualTo(ofA);
+        assertThat(a.sidecar.log()).contains("shard acquired", "shard given up", "STOPPED");
+
+        Map<Integer, Long> ofC = c.tokens();
+        b.sidecar.kill();
+        assertThat(awaitEven(c)).containsAllEntriesOf(ofC);
+    }
+
+    @Test
+    @Tag("nightly")
+    void frozenAndCutOffSidecarsLoseTheirShardsAndGetOthersAfterTheirReturn() throws Exception {
+        for (Endpoint node : cluster.set().nodes()) {
+            proxies.add(new CutProxy(node));
+        }
+        ShardWorker a = start(
+                "pod-a", SHARDS, LEASE, proxies.stream().map(CutProxy::endpoint).toList());
+        ShardWorker b = start("pod-b");
+        awaitEven(a, b);
+
+        a.sidecar.signal("STOP");
+        awaitEven(b);
+        a.sidecar.signal("CONT");
+        awaitEven(a, b);
+
+        proxies.forEach(CutProxy::swallow);
+        awaitEven(b);
+        assertThat(a.sidecar.state().orElseThrow().getJsonArray("shards")).isEmpty();
+        proxies.forEach(CutProxy::heal);
+        awaitEven(a, b);
+    }
+
+    @Test
+    @Tag("nightly")
+    void applicationThatStopsAskingLosesItsShardsAlthoughItsPodIsProbedAndListed() throws Exception {
+        ShardWorker a = start("pod-a");
+        ShardWorker b = start("pod-b");
+        awaitEven(a, b);
+
+        a.stopAsking();
+
+        await().until(() -> {
+            a.sidecar.ask("/v1/locks");
+            a.sidecar.metrics();
+            return b.tokens().size() == SHARDS;
+        });
+        assertThat(a.sidecar.log()).contains("this pod takes no part in the shards");
+    }
+
+    @Test
+    @Tag("nightly")
+    void podWithAnotherNumberTakesNothingUntilTheOldPodHasEnded() throws Exception {
+        ShardWorker old = start("pod-a");
+        Map<Integer, Long> tokens = awaitEven(old);
+        old.sidecar.change(lock -> lock.put("shards", 32));
+        ShardWorker next = start("pod-b", 32, LEASE, cluster.set().nodes());
+
+        next.sidecar.await(PATIENCE, state -> state.getString("state").equals("OtherShardCount"));
+        await().until(() -> old.sidecar.log().contains("changed from 16 to 32, and this pod keeps 16"));
+        await().during(LEASE.multipliedBy(2)).until(() -> next.turns().isEmpty());
+        assertThat(old.tokens()).isEqualTo(tokens);
+
+        old.sidecar.terminate();
+        await().until(() -> next.tokens().size() == 32);
+        // The shards of two numbers divide the same work, so none of them may overlap.
+        long lastPromise = old.turns().stream().mapToLong(Turn::until).max().orElseThrow();
+        assertThat(next.turns()).allMatch(turn -> turn.from() - lastPromise >= 0);
+    }
+
+    @Test
+    @Tag("nightly")
+    void restartedSidecarKeepsItsShardsAndTokens() throws Exception {
+        ShardWorker a = start("pod-a", SHARDS, LONG_LEASE, cluster.set().nodes());
+        ShardWorker b = start("pod-b", SHARDS, LONG_LEASE, cluster.set().nodes());
+        Map<Integer, Long> tokens = awaitEven(a, b);
+
+        a.sidecar.kill();
+        a.sidecar.startAgain();
+
+        assertThat(a.sidecar.await(PATIENCE, _ -> true).getJsonArray("shards")).hasSize(SHARDS / 2);
+        await().until(() -> a.sidecar.log().contains("this pod takes part in the shards"));
+        // Longer than the pods wait before they level out.
+        Thread.sleep(Duration.ofSeconds(8));
+        assertThat(awaitEven(a, b)).isEqualTo(tokens);
+    }
+}
