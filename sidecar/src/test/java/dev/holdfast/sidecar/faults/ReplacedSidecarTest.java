@@ -130,6 +130,41 @@ class ReplacedSidecarTest {
         }
     }
 
+    @Test
+    @Tag("nightly")
+    void shardsOutlastANewImageAndAreReleasedWhenThePodEnds() throws Exception {
+        JsonObject jobs = SidecarProcess.config(
+                        "jobs", "Shards", PATIENCE, cluster.set(), cluster.set().nodes())
+                .put("shards", 4);
+        Files.writeString(
+                Files.createDirectories(pod.directory().resolve("locks")).resolve("jobs.json"), jobs.encode());
+        SidecarProcess sidecar = start(PATIENCE, state);
+        List<Long> tokens = await().atMost(PATIENCE).until(() -> tokensOfShards(sidecar), all -> all.size() == 4);
+        patchImage();
+
+        assertThat(sidecar.terminate()).isZero();
+
+        assertThat(sidecar.log()).contains("only the sidecar is replaced").doesNotContain("shard given up");
+        sidecar.startAgain();
+        sidecar.await(PATIENCE, _ -> true);
+        assertThat(tokensOfShards(sidecar)).isEqualTo(tokens);
+
+        pod.resource().withGracePeriod(30).delete();
+        sidecar.signal("TERM");
+        await().atMost(PATIENCE).until(() -> sidecar.log().contains("shard given up"));
+        assertThat(sidecar.terminate()).isZero();
+        for (int slot = 0; slot < 3; slot++) {
+            assertThat(cluster.server(slot).heldBy("shop-0")).isEmpty();
+        }
+    }
+
+    private static List<Long> tokensOfShards(SidecarProcess sidecar) throws Exception {
+        return new JsonObject(sidecar.ask("/v1/locks/jobs").body())
+                .getJsonArray("shards").stream()
+                        .map(shard -> ((JsonObject) shard).getLong("fencingToken"))
+                        .toList();
+    }
+
     /** The pod of a finished Job is not deleted, and has the same image. */
     @ParameterizedTest
     @ValueSource(strings = {"same image", "deleted", "unusable state"})
