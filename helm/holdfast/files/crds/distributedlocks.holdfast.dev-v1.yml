@@ -219,10 +219,11 @@ spec:
                 default: "Leader"
                 description: "Leader: the sidecars campaign for the lock, and one\
                   \ pod holds it. Mutex: applications acquire keys of the lock on\
-                  \ demand."
+                  \ demand. Shards: the pods divide the lock's shards among them."
                 enum:
                 - "Leader"
                 - "Mutex"
+                - "Shards"
                 type: "string"
                 x-kubernetes-validations:
                 - message: "mode never changes; make a new lock"
@@ -246,6 +247,42 @@ spec:
                     \ it has only lower-case letters, digits and '-'"
                   optionalOldSelf: true
                   rule: "oldSelf.hasValue() || self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')"
+              prefer:
+                description: "Labels of the pods that should hold the lock, the best\
+                  \ first. A pod has the rank of the first entry whose labels it has\
+                  \ all. Other pods come last, and are never excluded. The lock moves\
+                  \ back to a better pod that has been ready for 5 minutes. Only for\
+                  \ mode Leader with one holder."
+                items:
+                  additionalProperties:
+                    maxLength: 317
+                    type: "string"
+                  maxProperties: 50
+                  type: "object"
+                  x-kubernetes-validations:
+                  - message: "a name has at most 317 characters"
+                    rule: "self.all(name, size(name) <= 317)"
+                maxItems: 4
+                type: "array"
+                x-kubernetes-validations:
+                - message: "each entry of prefer needs a label, such as size: large"
+                  rule: "self.all(labels, size(labels) > 0)"
+                - message: "no pod can have a label of this name; write each label\
+                    \ as name: value, such as topology.kubernetes.io/zone: eu-west-1a"
+                  rule: "self.all(labels, labels.all(name, name.matches('^([a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')))"
+                - message: "a label's value has at most 63 letters, digits and, between\
+                    \ them, '-', '_' and '.'; write an entry for each value, without\
+                    \ wildcards"
+                  rule: "self.all(labels, labels.all(name, labels[name].matches('^([A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?$')))"
+              shards:
+                description: "How many shards the pods divide among them. Take 4 times\
+                  \ as many as you will ever have pods. Another number takes effect\
+                  \ when no pod of the lock is left. Required in mode Shards, and\
+                  \ only for it."
+                format: "int64"
+                maximum: 64.0
+                minimum: 2.0
+                type: "integer"
               suspend:
                 description: "Pauses the lock: its holders hand over, and no pod acquires\
                   \ it until you remove this field. The condition Suspended says when\
@@ -263,8 +300,23 @@ spec:
             - message: "appHealth is only for locks of mode Leader; remove it"
               rule: "!has(self.appHealth) || self.mode == 'Leader'"
             - message: "suspend is only for locks of mode Leader; remove it, and stop\
-                \ the callers of a Mutex lock instead"
+                \ the callers of this lock instead"
               rule: "!has(self.suspend) || !self.suspend || self.mode == 'Leader'"
+            - message: "mode Shards needs shards; take 4 times as many as you will\
+                \ ever have pods, such as shards: 16"
+              rule: "has(self.shards) || !has(self.mode) || self.mode != 'Shards'"
+            - message: "shards is only for locks of mode Shards; set mode: Shards\
+                \ in a new lock, or remove it"
+              rule: "self.mode == 'Shards' || !has(self.shards)"
+            - message: "each shard has one holder; remove holders"
+              rule: "!has(self.shards) || self.holders == 1"
+            - message: "maxHold is not for locks of mode Shards, whose shards move\
+                \ with their pods; remove it"
+              rule: "self.mode != 'Shards' || !has(self.maxHold)"
+            - message: "prefer is only for locks of mode Leader with one holder; remove\
+                \ it"
+              rule: "!has(self.prefer) || size(self.prefer) == 0 || (self.mode ==\
+                \ 'Leader' && self.holders == 1)"
           status:
             description: "The observed state, written by the operator."
             properties:
@@ -305,8 +357,9 @@ spec:
                 type: "array"
               conditions:
                 description: "Ready, NodeSetReady and Held. With spec.suspend, also\
-                  \ Suspended. Across clusters, also StandbyReady. With the annotation\
-                  \ holdfast.dev/hand-over, also HandedOver."
+                  \ Suspended. With spec.prefer, also Preferred. Across clusters,\
+                  \ also StandbyReady. With the annotation holdfast.dev/hand-over,\
+                  \ also HandedOver."
                 items:
                   properties:
                     lastTransitionTime:
@@ -355,13 +408,14 @@ spec:
                 type: "object"
               heldBy:
                 description: "The names of the pods that hold the lock, for kubectl\
-                  \ get. A pod of another cluster is pod.cluster."
+                  \ get. A pod of another cluster is pod.cluster. In mode Shards,\
+                  \ each with its number of shards."
                 maxLength: 2048
                 type: "string"
               history:
                 description: "The last 20 turns, newest last. A lock with many holders\
-                  \ keeps all turns that still run, and 10 that have ended. Absent\
-                  \ in mode Mutex."
+                  \ keeps all turns that still run, and 10 that have ended; in mode\
+                  \ Shards, 32. Absent in mode Mutex."
                 items:
                   properties:
                     ended:
@@ -389,7 +443,8 @@ spec:
                       maxLength: 64
                       type: "string"
                     slot:
-                      description: "Its slot, from 0. Absent if the lock had one holder."
+                      description: "Its slot or shard, from 0. Absent if the lock\
+                        \ had one holder."
                       format: "int64"
                       type: "integer"
                     until:
@@ -398,11 +453,11 @@ spec:
                       maxLength: 64
                       type: "string"
                   type: "object"
-                maxItems: 60
+                maxItems: 96
                 type: "array"
               holder:
                 description: "The first of holders, or the holder in another cluster.\
-                  \ Absent if no pod holds the lock."
+                  \ Absent if no pod holds the lock, and in mode Shards."
                 properties:
                   cluster:
                     description: "The pod's cluster. Absent unless clusters share\
@@ -424,8 +479,8 @@ spec:
                     maxLength: 317
                     type: "string"
                   slot:
-                    description: "The holder's slot, from 0. Absent if the lock has\
-                      \ one holder."
+                    description: "The holder's slot or shard, from 0. Absent if the\
+                      \ lock has one holder."
                     format: "int64"
                     type: "integer"
                   uid:
@@ -435,7 +490,8 @@ spec:
                 type: "object"
               holders:
                 description: "The pods of this cluster that hold the lock, by slot.\
-                  \ Always empty in mode Mutex."
+                  \ In mode Shards, an entry for each shard that has an owner. Always\
+                  \ empty in mode Mutex."
                 items:
                   properties:
                     cluster:
@@ -458,8 +514,8 @@ spec:
                       maxLength: 317
                       type: "string"
                     slot:
-                      description: "The holder's slot, from 0. Absent if the lock\
-                        \ has one holder."
+                      description: "The holder's slot or shard, from 0. Absent if\
+                        \ the lock has one holder."
                       format: "int64"
                       type: "integer"
                     uid:
@@ -473,8 +529,15 @@ spec:
                 description: "The generation of the spec that this status describes."
                 format: "int64"
                 type: "integer"
+              shards:
+                description: "The number of shards that the pods divide. It differs\
+                  \ from spec.shards while pods with an older number live. Only in\
+                  \ mode Shards."
+                format: "int64"
+                type: "integer"
               transitions:
-                description: "How often a pod has acquired the lock."
+                description: "How often a pod has acquired the lock, or one of its\
+                  \ shards."
                 format: "int64"
                 type: "integer"
             type: "object"

@@ -38,14 +38,12 @@ import org.jspecify.annotations.Nullable;
         value = "!has(self.suspend) || !self.suspend || self.mode == 'Leader'",
         message = "suspend is only for locks of mode Leader; remove it, and stop the callers of this lock instead")
 @ValidationRule(
-        value = "self.mode != 'Shards' || has(self.shards)",
+        value = "has(self.shards) || !has(self.mode) || self.mode != 'Shards'",
         message = "mode Shards needs shards; take 4 times as many as you will ever have pods, such as shards: 16")
 @ValidationRule(
         value = "self.mode == 'Shards' || !has(self.shards)",
         message = "shards is only for locks of mode Shards; set mode: Shards in a new lock, or remove it")
-@ValidationRule(
-        value = "self.mode != 'Shards' || self.holders == 1",
-        message = "each shard has one holder; remove holders")
+@ValidationRule(value = "!has(self.shards) || self.holders == 1", message = "each shard has one holder; remove holders")
 @ValidationRule(
         value = "self.mode != 'Shards' || !has(self.maxHold)",
         message = "maxHold is not for locks of mode Shards, whose shards move with their pods; remove it")
@@ -149,10 +147,22 @@ public record DistributedLockSpec(
         @ValidationRule(
                 value = "self.all(labels, size(labels) > 0)",
                 message = "each entry of prefer needs a label, such as size: large")
+        @ValidationRule(
+                value = "self.all(labels, labels.all(name, name.matches('^([a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?/)?"
+                        + LABEL_WORD + "$')))",
+                message = "no pod can have a label of this name; write each label as name: value, such as"
+                        + " topology.kubernetes.io/zone: eu-west-1a")
+        @ValidationRule(
+                value = "self.all(labels, labels.all(name, labels[name].matches('^(" + LABEL_WORD + ")?$')))",
+                message = "a label's value has at most 63 letters, digits and, between them, '-', '_' and '.'; write an"
+                        + " entry for each value, without wildcards")
         @Nullable
         List<Map<String, String>> prefer) {
 
     private static final String IS_NAME = "self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')";
+
+    /** A label's value, or its name after the prefix. */
+    private static final String LABEL_WORD = "[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?";
 
     public static final Duration DEFAULT_LEASE = Duration.ofSeconds(10);
     public static final Duration SHORTEST_LEASE = Duration.ofSeconds(1);

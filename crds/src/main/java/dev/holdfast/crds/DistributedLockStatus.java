@@ -2,6 +2,7 @@ package dev.holdfast.crds;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonPropertyDescription;
+import dev.holdfast.contract.LockFile;
 import io.fabric8.generator.annotation.Size;
 import io.fabric8.kubernetes.api.model.Condition;
 import java.util.List;
@@ -11,22 +12,26 @@ import org.jspecify.annotations.Nullable;
 @JsonInclude(JsonInclude.Include.NON_NULL)
 public record DistributedLockStatus(
         @JsonPropertyDescription(
-                "Ready, NodeSetReady and Held. With spec.suspend, also Suspended. Across clusters, also"
-                        + " StandbyReady. With the annotation holdfast.dev/hand-over, also HandedOver.")
+                "Ready, NodeSetReady and Held. With spec.suspend, also Suspended. With spec.prefer, also Preferred."
+                        + " Across clusters, also StandbyReady. With the annotation holdfast.dev/hand-over, also HandedOver.")
         List<Condition> conditions,
 
         @JsonPropertyDescription(
-                "The first of holders, or the holder in another cluster. Absent if no pod holds the lock.")
+                "The first of holders, or the holder in another cluster. Absent if no pod holds the lock, and in mode"
+                        + " Shards.")
         @Nullable
         Holder holder,
 
-        @JsonPropertyDescription("The pods of this cluster that hold the lock, by slot. Always empty in mode Mutex.")
+        @JsonPropertyDescription(
+                "The pods of this cluster that hold the lock, by slot. In mode Shards, an entry for each shard"
+                        + " that has an owner. Always empty in mode Mutex.")
         @Size(max = 1000)
         @Nullable
         List<Holder> holders,
 
         @JsonPropertyDescription(
-                "The names of the pods that hold the lock, for kubectl get. A pod of another cluster is pod.cluster.")
+                "The names of the pods that hold the lock, for kubectl get. A pod of another cluster is pod.cluster."
+                        + " In mode Shards, each with its number of shards.")
         @Size(max = 2048)
         @Nullable
         String heldBy,
@@ -34,7 +39,7 @@ public record DistributedLockStatus(
         @JsonPropertyDescription("How many pods of the lock have a running sidecar, including the holder.")
         int candidates,
 
-        @JsonPropertyDescription("How often a pod has acquired the lock.")
+        @JsonPropertyDescription("How often a pod has acquired the lock, or one of its shards.")
         long transitions,
 
         @JsonPropertyDescription("The generation of the spec that this status describes.")
@@ -42,7 +47,7 @@ public record DistributedLockStatus(
 
         @JsonPropertyDescription(
                 "The last 20 turns, newest last. A lock with many holders keeps all turns that still run, and 10 that"
-                        + " have ended. Absent in mode Mutex.")
+                        + " have ended; in mode Shards, 32. Absent in mode Mutex.")
         @Size(max = LONGEST_HISTORY)
         @Nullable
         List<Turn> history,
@@ -63,7 +68,13 @@ public record DistributedLockStatus(
         List<ClusterShare> clusters,
 
         @JsonPropertyDescription("How far the request in the annotation holdfast.dev/hand-over has come.") @Nullable
-        HandOverRequest handOver) {
+        HandOverRequest handOver,
+
+        @JsonPropertyDescription(
+                "The number of shards that the pods divide. It differs from spec.shards while pods with an older number"
+                        + " live. Only in mode Shards.")
+        @Nullable
+        Integer shards) {
 
     /** How many turns the history has. */
     public static final int TURNS = 20;
@@ -71,13 +82,47 @@ public record DistributedLockStatus(
     /** So many turns that have ended stay, however many still run. */
     public static final int ENDED_TURNS = 10;
 
-    public static final int LONGEST_HISTORY = DistributedLockSpec.MOST_HOLDERS + ENDED_TURNS;
+    /** As {@link #ENDED_TURNS}, in mode Shards. There, one pod that stops ends many turns. */
+    public static final int ENDED_SHARD_TURNS = 32;
+
+    /** A lock can have more shards than holders. */
+    public static final int LONGEST_HISTORY = LockFile.MOST_SHARDS + ENDED_SHARD_TURNS;
 
     public DistributedLockStatus {
         conditions = conditions == null ? List.of() : List.copyOf(conditions);
         holders = holders == null ? null : List.copyOf(holders);
         history = history == null || history.isEmpty() ? null : List.copyOf(history);
         clusters = clusters == null || clusters.isEmpty() ? null : List.copyOf(clusters);
+    }
+
+    /** A status without {@code shards}. */
+    public DistributedLockStatus(
+            List<Condition> conditions,
+            @Nullable Holder holder,
+            @Nullable List<Holder> holders,
+            @Nullable String heldBy,
+            int candidates,
+            long transitions,
+            long observedGeneration,
+            @Nullable List<Turn> history,
+            @Nullable Boolean barred,
+            @Nullable String cluster,
+            @Nullable List<ClusterShare> clusters,
+            @Nullable HandOverRequest handOver) {
+        this(
+                conditions,
+                holder,
+                holders,
+                heldBy,
+                candidates,
+                transitions,
+                observedGeneration,
+                history,
+                barred,
+                cluster,
+                clusters,
+                handOver,
+                null);
     }
 
     /** A status without a history and a pause. */
@@ -133,7 +178,7 @@ public record DistributedLockStatus(
             @JsonPropertyDescription("The pod's uid. Absent for a pod of another cluster.") @Nullable
             String uid,
 
-            @JsonPropertyDescription("The holder's slot, from 0. Absent if the lock has one holder.") @Nullable
+            @JsonPropertyDescription("The holder's slot or shard, from 0. Absent if the lock has one holder.") @Nullable
             Integer slot,
 
             @JsonPropertyDescription("The holder's fencing token. It is greater than every earlier one of the slot.")
@@ -160,7 +205,7 @@ public record DistributedLockStatus(
             @Size(max = 320)
             String pod,
 
-            @JsonPropertyDescription("Its slot, from 0. Absent if the lock had one holder.") @Nullable
+            @JsonPropertyDescription("Its slot or shard, from 0. Absent if the lock had one holder.") @Nullable
             Integer slot,
 
             @JsonPropertyDescription("Its fencing token.") long fencingToken,

@@ -105,6 +105,25 @@ class CrdRulesTest {
                     {mode: Mutex, exposure: {readinessGate: Holder}} | exposure is only for locks of mode Leader
                     exposure: {service: {ports: [{port: 1, targetPort: sixteen-letters1}]}} | targetPort: Too long
                     {mode: Mutex, suspend: true}        | suspend is only for locks of mode Leader
+                    mode: Shards                        | mode Shards needs shards; take 4 times
+                    shards: 16                          | shards is only for locks of mode Shards
+                    {mode: Shards, shards: 1}           | should be greater than or equal to 2
+                    {mode: Shards, shards: 65}          | should be less than or equal to 64
+                    {mode: Shards, shards: 4, holders: 2} | each shard has one holder; remove holders
+                    {mode: Shards, shards: 4, maxHold: 1h} | maxHold is not for locks of mode Shards
+                    {mode: Shards, shards: 4, suspend: true} | suspend is only for locks of mode Leader
+                    {mode: Shards, shards: 4, exposure: {readinessGate: Holder}} | exposure is only for locks of mode Leader
+                    {mode: Shards, shards: 4, exposure: {service: {ports: [{port: 1}]}}} | exposure is only for locks of mode Leader
+                    {mode: Shards, shards: 4, appHealth: {httpGet: {path: /, port: 1}}} | appHealth is only for locks of mode Leader
+                    {mode: Shards, shards: 4, prefer: [{a: b}]} | prefer is only for locks of mode Leader with one holder
+                    {mode: Mutex, prefer: [{a: b}]}     | prefer is only for locks of mode Leader with one holder
+                    {holders: 2, prefer: [{a: b}]}      | prefer is only for locks of mode Leader with one holder
+                    prefer: [{a: b}, {a: c}, {a: d}, {a: e}, {a: f}] | must have at most 4 items
+                    prefer: [{}]                        | each entry of prefer needs a label
+                    prefer: [{size=large: ""}]          | no pod can have a label of this name
+                    prefer: [{a/b/c: d}]                | no pod can have a label of this name
+                    prefer: [{zone: eu-west-*}]         | write an entry for each value, without wildcards
+                    prefer: [{a: b}, {zone: "a,b"}]     | write an entry for each value, without wildcards
                     appHealth: {}                       | spec.appHealth.httpGet: Required value
                     exposure: {service: {name: kubernetes, ports: [{port: 1}]}} | set exposure.service.name to another
                     exposure: {service: {name: kubernetes-service, ports: [{port: 1}]}} | set exposure.service.name to another
@@ -286,6 +305,31 @@ class CrdRulesTest {
                         .exposure()
                         .readinessGate())
                 .isEqualTo(ReadinessGate.Off);
+    }
+
+    @Test
+    void theNumberOfShardsMayChangeAndTheModeMayNot(KubernetesClient client) {
+        apply(client, "DistributedLock", "sharded", "{mode: Shards, shards: 2}");
+
+        apply(client, "DistributedLock", "sharded", "{mode: Shards, shards: 64, lockDelay: 1s}");
+
+        assertThatThrownBy(() -> apply(client, "DistributedLock", "sharded", "mode: Leader"))
+                .hasMessageContaining("mode never changes");
+    }
+
+    @Test
+    void everyFormOfALabelCanBePreferred(KubernetesClient client) {
+        String longest = "a".repeat(253) + '/' + "B".repeat(63) + ": " + "c".repeat(63);
+
+        apply(client, "DistributedLock", "preferring", """
+                prefer: [{topology.kubernetes.io/zone: eu-west-1a, Size_2.x: X_l.1}, {spare: ""}, {a: "0"}, {%s}]""".formatted(longest));
+
+        assertThat(new TestNamespace(client, "default")
+                        .lock("preferring")
+                        .getSpec()
+                        .preferred())
+                .hasSize(4)
+                .contains(Map.of("spare", ""));
     }
 
     /** Running sidecars stay on the old nodes, so a new pod could be a second holder. */
