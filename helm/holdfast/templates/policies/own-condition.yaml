@@ -40,9 +40,9 @@ spec:
     - name: locks
       expression: >-
         object.metadata.?annotations[?'holdfast.dev/locks'].orValue('').split(',').map(lock, 'holdfast.dev/' + lock.trim())
-    # The annotations with the fencing tokens of these locks.
+    # The annotations with the fencing tokens and the shards of these locks.
     - name: tokens
-      expression: variables.locks.map(lock, 'fencing-token.' + lock)
+      expression: variables.locks.map(lock, 'fencing-token.' + lock) + variables.locks.map(lock, 'shards.' + lock)
     - name: newAnnotations
       expression: object.metadata.?annotations.orValue({})
     - name: oldAnnotations
@@ -85,6 +85,11 @@ spec:
         variables.newAnnotations.all(k, !k.startsWith('fencing-token.holdfast.dev/') || size(variables.newAnnotations[k]) <= 64 ||
           (k in variables.oldAnnotations && variables.newAnnotations[k] == variables.oldAnnotations[k]))
       message: the annotation of a fencing token has at most 64 characters
+      reason: Forbidden
+    - expression: >-
+        variables.newAnnotations.all(k, !k.startsWith('shards.holdfast.dev/') || size(variables.newAnnotations[k]) <= 2048 ||
+          (k in variables.oldAnnotations && variables.newAnnotations[k] == variables.oldAnnotations[k]))
+      message: the annotation with a pod's shards has at most 2048 characters
       reason: Forbidden
     - expression: >-
         variables.newStatus.all(k, k == 'conditions' ||

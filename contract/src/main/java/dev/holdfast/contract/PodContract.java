@@ -42,6 +42,12 @@ public final class PodContract {
     /** The node set of each lock when the pod was created, as {@code lock=set}, separated by commas. */
     public static final String NODE_SETS_ANNOTATION = "holdfast.dev/node-sets";
 
+    /**
+     * The number of shards of each Shards lock when the pod was created, as {@code lock=16}, separated by commas. It
+     * outlives the lock, which may be applied again with another number or mode.
+     */
+    public static final String SHARD_COUNTS_ANNOTATION = "holdfast.dev/shard-counts";
+
     /** The name of the added container and of its volume. */
     public static final String SIDECAR = "holdfast";
 

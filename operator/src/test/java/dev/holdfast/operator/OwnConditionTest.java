@@ -5,11 +5,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.contract.LockFile;
 import dev.holdfast.contract.PodContract;
+import dev.holdfast.contract.ShardReport;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.Status;
 import io.fabric8.kubernetes.client.http.HttpResponse;
 import io.fabric8.kubernetes.client.utils.Serialization;
+import java.time.Instant;
 import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -122,6 +125,23 @@ class OwnConditionTest {
     }
 
     @Test
+    void aPodReportsAllShardsOfItsLockAndThenNone() {
+        var all = new ShardReport(
+                LockFile.MOST_SHARDS,
+                IntStream.range(0, LockFile.MOST_SHARDS)
+                        .mapToObj(shard -> new ShardReport.OwnedShard(
+                                shard, 9_007_199_254_740_991L, Instant.parse("2200-01-01T00:00:00Z")))
+                        .toList());
+        try (PodStatusWriter workload = workload("own")) {
+            String written = "{\"metadata\":{\"annotations\":{\"shards.holdfast.dev/payments\":%s}}}";
+            assertThat(workload.patch("own", written.formatted('"' + all.annotation() + '"'))
+                            .code())
+                    .isEqualTo(200);
+            assertThat(workload.patch("own", written.formatted("null")).code()).isEqualTo(200);
+        }
+    }
+
+    @Test
     void aPodSetsFencingTokensOfItsLocks() {
         try (PodStatusWriter workload = workload("own")) {
             String written = "{\"metadata\":{\"annotations\":{\"fencing-token.holdfast.dev/reports\":%s}}}";
@@ -141,6 +161,7 @@ class OwnConditionTest {
                     {"metadata":{"labels":{"app":"payments"}}} | may not change its pod's metadata
                     {"metadata":{"annotations":{"holdfast.dev/locks":"payments, reports, ledger"}}} | may not change its pod's metadata
                     {"metadata":{"annotations":{"fencing-token.holdfast.dev/ledger":"7"}}} | may not change its pod's metadata
+                    {"metadata":{"annotations":{"shards.holdfast.dev/ledger":"2 0:7:1"}}} | may not change its pod's metadata
                     {"metadata":{"annotations":{"team":null}}} | may not change its pod's metadata
                     {"metadata":{"finalizers":["example.com/never"]}} | may not change its pod's metadata
                     """)
@@ -156,6 +177,7 @@ class OwnConditionTest {
                     {"status":{"conditions":[{"type":"holdfast.dev/reports","reason":"%s"}]}} | 128 | 128 in its reason
                     {"status":{"conditions":[{"type":"holdfast.dev/reports","status":"%s"}]}} | 16 | 16 in its status
                     {"metadata":{"annotations":{"fencing-token.holdfast.dev/reports":"%s"}}} | 64 | at most 64 characters
+                    {"metadata":{"annotations":{"shards.holdfast.dev/reports":"%s"}}} | 2048 | at most 2048 characters
                     """)
     void aPodWritesNoLongTexts(String patch, int longest, String message) {
         try (PodStatusWriter workload = workload("own")) {

@@ -139,6 +139,7 @@ class PodMistakesTest {
                                           | holdfast.dev/locks: '', holdfast.dev/start: Always           |
             holdfast.io/team: a           | holdfast.example.com/locks: a, example.com/start: WhenHeld   |
             holdfast.dev/inject: 'true', holder.holdfast.dev/lock: 'true' | holdfast.dev/locks: lock, resign.holdfast.dev/lock: 1 a |
+            holdfast.dev/inject: 'true' | holdfast.dev/locks: lock, shards.holdfast.dev/lock: '2 0:7:1', holdfast.dev/shard-counts: lock=2 |
             holdfast.dev/inject: 'false'  | holdfast.dev/locks: a, holdfast.dev/start: WhenHeld          | works without the lock
             holdfast.dev/inject: 'true'   | holdfast.dev/locks: a, holdfast.dev/start-timeout: 1m        | annotation holdfast.dev/start-timeout, which this version
             holdfast.dev/inject: 'true'   | holdfast.dev/locks: a, shards.holdfast.dev/a: '1'            | annotation shards.holdfast.dev/a, which this version

@@ -6,6 +6,7 @@ import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockSpec;
 import dev.holdfast.crds.DistributedLockSpec.Mode;
 import dev.holdfast.crds.DistributedLockSpec.ReadinessGate;
+import dev.holdfast.crds.DistributedLockStatus;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.api.UnknownValues;
 import dev.holdfast.operator.nodeset.OwnNodeSet;
@@ -81,7 +82,7 @@ final class PodInjector {
             if (unknown.isPresent()) {
                 throw Refusals.withUnknownValue(pod, "DistributedLock", name, unknown.get());
             }
-            WantedLock lock = new WantedLock(name, found.get().getSpec());
+            WantedLock lock = WantedLock.of(name, found.get());
             if (lock.nodeSet().equals(PodContract.CLUSTER_NODE_SET)) {
                 if (!settings.hasClusterRedis()) {
                     throw Refusals.withoutClusterRedis(pod, namespace, lock);
@@ -117,6 +118,9 @@ final class PodInjector {
         SidecarPorts ports = SidecarPorts.of(pod, declared);
         StopOnLoss.check(pod, start, ports, wanted);
         Container sidecar = ports.setIn(SidecarContainer.of(settings, start, pod.getSpec()));
+        if (wanted.stream().anyMatch(WantedLock::isSharded)) {
+            sidecar = SidecarContainer.withMachine(sidecar);
+        }
         // A sidecar that is there keeps its resources, because an autoscaler's webhook may have chosen them.
         if (SidecarContainer.in(pod.getSpec()).isEmpty()) {
             sidecar.setResources(SidecarResources.of(pod, settings.resources(), lookup.limitRanges(namespace)));
@@ -161,8 +165,19 @@ final class PodInjector {
         return Objects.requireNonNullElse(texts, Map.of());
     }
 
-    /** A lock that the pod names. */
-    record WantedLock(String name, DistributedLockSpec spec) {
+    /**
+     * A lock that the pod names.
+     *
+     * @param shards the number in force, if the lock has mode Shards
+     */
+    record WantedLock(String name, DistributedLockSpec spec, int shards) {
+
+        static WantedLock of(String name, DistributedLock lock) {
+            int shards = Optional.ofNullable(lock.getStatus())
+                    .map(DistributedLockStatus::shards)
+                    .orElse(Objects.requireNonNullElse(lock.getSpec().shards(), 0));
+            return new WantedLock(name, lock.getSpec(), shards);
+        }
 
         /** {@code cluster} if the lock names none. */
         String nodeSet() {
@@ -171,6 +186,10 @@ final class PodInjector {
 
         boolean isMutex() {
             return spec.mode() == Mode.Mutex;
+        }
+
+        boolean isSharded() {
+            return spec.mode() == Mode.Shards;
         }
     }
 
@@ -197,13 +216,20 @@ final class PodInjector {
             return List.copyOf(additions.patch);
         }
 
-        /** Records the node set of each lock. Replaces a value that was copied from another pod. */
+        /** Records the node set of each lock, and its number of shards. Replaces values that were copied from another pod. */
         private void note(Map<String, String> annotations, List<WantedLock> locks) {
             String sets = locks.stream()
                     .map(lock -> lock.name() + '=' + lock.nodeSet())
                     .collect(Collectors.joining(","));
             if (!sets.equals(annotations.get(PodContract.NODE_SETS_ANNOTATION))) {
                 patch.add(new Addition("/metadata/annotations/holdfast.dev~1node-sets", sets));
+            }
+            String counts = locks.stream()
+                    .filter(WantedLock::isSharded)
+                    .map(lock -> lock.name() + '=' + lock.shards())
+                    .collect(Collectors.joining(","));
+            if (!counts.equals(annotations.getOrDefault(PodContract.SHARD_COUNTS_ANNOTATION, ""))) {
+                patch.add(new Addition("/metadata/annotations/holdfast.dev~1shard-counts", counts));
             }
         }
 

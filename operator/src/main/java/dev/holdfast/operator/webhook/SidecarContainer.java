@@ -55,6 +55,18 @@ final class SidecarContainer {
         return sidecar.build();
     }
 
+    /** A sidecar that knows its machine, so that a shard can get an heir on another one. */
+    static Container withMachine(Container sidecar) {
+        return new ContainerBuilder(sidecar)
+                .addNewEnv()
+                .withName(SidecarVariables.MACHINE)
+                .withNewValueFrom()
+                .withNewFieldRef("v1", "spec.nodeName")
+                .endValueFrom()
+                .endEnv()
+                .build();
+    }
+
     /** The sidecar of a pod that has one already, as a copy or in a second review. */
     static Optional<Container> in(PodSpec pod) {
         return pod.getInitContainers().stream()

@@ -23,8 +23,8 @@ import java.util.stream.Collectors;
 
 /**
  * Builds the volumes with the sidecar's files. One contains the configuration of the locks. The other contains the
- * credentials of their nodes, access to the API server, and requests to hand over. If someone deletes a lock while its
- * pods run, the kubelet stops updating the volume with its file. The other locks of the pod still need a current token
+ * credentials of their nodes, access to the API server, the pod's labels, and requests to hand over. If someone deletes
+ * a lock while its pods run, the kubelet stops updating the volume with its file. The other locks of the pod still need a current token
  * and password.
  */
 final class SidecarVolumes {
@@ -46,6 +46,7 @@ final class SidecarVolumes {
         credentials.forEach(wanted -> sources.add(credentialFiles(wanted)));
         sources.add(token());
         sources.add(authority());
+        sources.add(labels());
         locks.stream().filter(lock -> !lock.isMutex()).forEach(lock -> sources.add(resignAnnotation(lock)));
         if (start == Start.WhenHeld) {
             sources.add(whenHeldMark());
@@ -119,6 +120,18 @@ final class SidecarVolumes {
                 .withName("kube-root-ca.crt")
                 .withItems(item("ca.crt", SidecarFiles.API_AUTHORITY))
                 .endConfigMap()
+                .build();
+    }
+
+    /** For {@code prefer}. Every pod gets them, because a lock may get that field while its pods run. */
+    private static VolumeProjection labels() {
+        return new VolumeProjectionBuilder()
+                .withNewDownwardAPI()
+                .addNewItem()
+                .withPath(SidecarFiles.LABELS)
+                .withNewFieldRef("v1", "metadata.labels")
+                .endItem()
+                .endDownwardAPI()
                 .build();
     }
 

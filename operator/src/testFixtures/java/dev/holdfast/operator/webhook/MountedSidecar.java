@@ -47,6 +47,7 @@ record MountedSidecar(Map<String, String> environment) {
                         case "metadata.name" -> POD;
                         case "metadata.namespace" -> Scenario.NAMESPACE;
                         case "metadata.uid" -> "8f3c";
+                        case "spec.nodeName" -> "machine-1";
                         case "metadata.labels['holdfast.dev/inject']" ->
                             pod.at("/metadata/labels/holdfast.dev~1inject").asText();
                         default -> throw new IllegalStateException("no field of a pod: " + field);
@@ -75,6 +76,10 @@ record MountedSidecar(Map<String, String> environment) {
         }
         for (JsonNode item : source.path("downwardAPI").path("items")) {
             String field = item.path("fieldRef").path("fieldPath").asText();
+            if (field.equals("metadata.labels") && item.path("path").asText().equals("labels")) {
+                write(folder, "labels", "app=\"till\"");
+                continue;
+            }
             String lock = item.path("path").asText().replace("resign/", "");
             String annotation = lock.equals("when-held") ? "holdfast.dev/start" : "resign.holdfast.dev/" + lock;
             if (!field.equals("metadata.annotations['" + annotation + "']")) {
@@ -105,12 +110,18 @@ record MountedSidecar(Map<String, String> environment) {
                         .equals("On"))
                 .orElse(false);
         return """
-                {"lock": "%1$s", "namespace": "shop", "mode": "%2$s", "leaseDuration": "10s", "lockDelay": "0s",
+                {"lock": "%1$s", "namespace": "shop", "mode": "%2$s", %6$s"leaseDuration": "10s", "lockDelay": "0s",
                  "nodeSet": {"name": "%3$s", "uid": "4f1c2a", "maxLeaseDuration": "1m", "durable": false, "tls": %4$s,
                   "functions": %5$s,
                   "nodes": ["holdfast-%3$s-0.shop.svc:6379", "holdfast-%3$s-1.shop.svc:6379",
                             "holdfast-%3$s-2.shop.svc:6379"]}}
-                """.formatted(lock, spec.mode(), nodeSet, tls, nodeSet.equals("cluster"));
+                """.formatted(
+                        lock,
+                        spec.mode(),
+                        nodeSet,
+                        tls,
+                        nodeSet.equals("cluster"),
+                        spec.shards() == null ? "" : "\"shards\": " + spec.shards() + ", ");
     }
 
     private static void write(Path folder, String path, String content) throws IOException {

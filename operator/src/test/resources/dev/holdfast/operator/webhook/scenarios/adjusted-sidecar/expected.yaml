@@ -158,6 +158,12 @@ spec:
           items:
           - fieldRef:
               apiVersion: "v1"
+              fieldPath: "metadata.labels"
+            path: "labels"
+      - downwardAPI:
+          items:
+          - fieldRef:
+              apiVersion: "v1"
               fieldPath: "metadata.annotations['resign.holdfast.dev/nightly']"
             path: "resign/nightly"
       - downwardAPI:

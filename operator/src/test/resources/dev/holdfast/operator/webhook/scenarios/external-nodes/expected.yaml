@@ -131,6 +131,12 @@ spec:
           items:
           - fieldRef:
               apiVersion: "v1"
+              fieldPath: "metadata.labels"
+            path: "labels"
+      - downwardAPI:
+          items:
+          - fieldRef:
+              apiVersion: "v1"
               fieldPath: "metadata.annotations['resign.holdfast.dev/payments']"
             path: "resign/payments"
       - downwardAPI:

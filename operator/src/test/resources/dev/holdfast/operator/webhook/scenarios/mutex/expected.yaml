@@ -124,6 +124,12 @@ spec:
           - key: "ca.crt"
             path: "kubernetes/ca.crt"
           name: "kube-root-ca.crt"
+      - downwardAPI:
+          items:
+          - fieldRef:
+              apiVersion: "v1"
+              fieldPath: "metadata.labels"
+            path: "labels"
   - name: "holdfast-locks"
     projected:
       defaultMode: 292

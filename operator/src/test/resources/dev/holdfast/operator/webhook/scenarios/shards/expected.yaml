@@ -1,0 +1,162 @@
+---
+apiVersion: "v1"
+kind: "Pod"
+metadata:
+  generateName: "till-7d4b9-"
+  labels:
+    app: "till"
+    holdfast.dev/inject: "true"
+  annotations:
+    holdfast.dev/locks: "orders,jobs"
+    holdfast.dev/node-sets: "orders=cluster,jobs=cluster"
+    holdfast.dev/shard-counts: "orders=16"
+  ownerReferences:
+  - apiVersion: "apps/v1"
+    kind: "ReplicaSet"
+    name: "till-7d4b9"
+    uid: "0d5f3f7e-3a10-4f0e-8a43-0c6d3cf4d2a1"
+    controller: true
+    blockOwnerDeletion: true
+spec:
+  containers:
+  - name: "till"
+    image: "shop/till:1"
+    env:
+    - name: "HOLDFAST_URL"
+      value: "http://127.0.0.1:4040"
+  initContainers:
+  - env:
+    - name: "HOLDFAST_POD"
+      valueFrom:
+        fieldRef:
+          apiVersion: "v1"
+          fieldPath: "metadata.name"
+    - name: "HOLDFAST_NAMESPACE"
+      valueFrom:
+        fieldRef:
+          apiVersion: "v1"
+          fieldPath: "metadata.namespace"
+    - name: "HOLDFAST_POD_UID"
+      valueFrom:
+        fieldRef:
+          apiVersion: "v1"
+          fieldPath: "metadata.uid"
+    - name: "HOLDFAST_INJECT_LABEL"
+      valueFrom:
+        fieldRef:
+          apiVersion: "v1"
+          fieldPath: "metadata.labels['holdfast.dev/inject']"
+    - name: "HOLDFAST_PORT"
+      value: "4040"
+    - name: "HOLDFAST_HEALTH_PORT"
+      value: "4041"
+    - name: "HOLDFAST_LOCKS"
+      value: "/etc/holdfast-locks"
+    - name: "HOLDFAST_START"
+      value: "Always"
+    - name: "HOLDFAST_MACHINE"
+      valueFrom:
+        fieldRef:
+          apiVersion: "v1"
+          fieldPath: "spec.nodeName"
+    - name: "HOLDFAST_STATE"
+      value: "/var/run/holdfast"
+    image: "ghcr.io/holdfast-dev/sidecar:test"
+    imagePullPolicy: "IfNotPresent"
+    lifecycle:
+      preStop:
+        httpGet:
+          path: "/ending"
+          port: 4041
+    livenessProbe:
+      failureThreshold: 6
+      httpGet:
+        path: "/livez"
+        port: 4041
+      initialDelaySeconds: 10
+      periodSeconds: 10
+      timeoutSeconds: 3
+    name: "holdfast"
+    ports:
+    - containerPort: 4041
+      name: "holdfast-health"
+      protocol: "TCP"
+    resources:
+      requests:
+        memory: "96Mi"
+    restartPolicy: "Always"
+    securityContext:
+      allowPrivilegeEscalation: false
+      capabilities:
+        drop:
+        - "ALL"
+      readOnlyRootFilesystem: true
+      runAsNonRoot: true
+      seccompProfile:
+        type: "RuntimeDefault"
+    terminationMessagePolicy: "FallbackToLogsOnError"
+    volumeMounts:
+    - mountPath: "/etc/holdfast"
+      name: "holdfast"
+      readOnly: true
+    - mountPath: "/etc/holdfast-locks"
+      name: "holdfast-locks"
+      readOnly: true
+    - mountPath: "/var/run/holdfast"
+      name: "holdfast-state"
+  volumes:
+  - name: "holdfast"
+    projected:
+      defaultMode: 292
+      sources:
+      - secret:
+          items:
+          - key: "username"
+            path: "credentials/cluster/username"
+          - key: "password"
+            path: "credentials/cluster/password"
+          name: "holdfast-cluster"
+      - secret:
+          items:
+          - key: "ca.crt"
+            path: "credentials/cluster/ca.crt"
+          name: "holdfast-cluster"
+          optional: true
+      - serviceAccountToken:
+          expirationSeconds: 3600
+          path: "kubernetes/token"
+      - configMap:
+          items:
+          - key: "ca.crt"
+            path: "kubernetes/ca.crt"
+          name: "kube-root-ca.crt"
+      - downwardAPI:
+          items:
+          - fieldRef:
+              apiVersion: "v1"
+              fieldPath: "metadata.labels"
+            path: "labels"
+      - downwardAPI:
+          items:
+          - fieldRef:
+              apiVersion: "v1"
+              fieldPath: "metadata.annotations['resign.holdfast.dev/orders']"
+            path: "resign/orders"
+  - name: "holdfast-locks"
+    projected:
+      defaultMode: 292
+      sources:
+      - secret:
+          items:
+          - key: "orders.json"
+            path: "orders.json"
+          name: "holdfast-orders-lock"
+      - secret:
+          items:
+          - key: "jobs.json"
+            path: "jobs.json"
+          name: "holdfast-jobs-lock"
+  - emptyDir:
+      medium: "Memory"
+      sizeLimit: "16Mi"
+    name: "holdfast-state"
