@@ -149,6 +149,18 @@ public record LockFile(
         return ofNodeSet(fields, "maxLeaseDuration").flatMap(DurationText::ofResource);
     }
 
+    /** The number of shards, also in a file that this version cannot read as a whole. */
+    public static Optional<Integer> shardsIn(Map<?, ?> fields) {
+        return fields.get("shards") instanceof Integer shards && shards >= 2 && shards <= MOST_SHARDS
+                ? Optional.of(shards)
+                : Optional.empty();
+    }
+
+    /** The lock's lease, also in a file that this version cannot read as a whole. */
+    public static Optional<Duration> leaseIn(Map<?, ?> fields) {
+        return fields.get("leaseDuration") instanceof String lease ? DurationText.ofResource(lease) : Optional.empty();
+    }
+
     private static Optional<String> ofNodeSet(Map<?, ?> fields, String name) {
         return fields.get("nodeSet") instanceof Map<?, ?> set ? new JsonMap(set).textIfAny(name) : Optional.empty();
     }

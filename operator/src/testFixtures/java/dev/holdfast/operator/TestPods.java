@@ -1,6 +1,7 @@
 package dev.holdfast.operator;
 
 import dev.holdfast.contract.PodContract;
+import dev.holdfast.contract.ShardReport;
 import io.fabric8.kubernetes.api.model.ContainerStateBuilder;
 import io.fabric8.kubernetes.api.model.ContainerStatusBuilder;
 import io.fabric8.kubernetes.api.model.HasMetadata;
@@ -15,6 +16,7 @@ import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.IntStream;
 
 /** Pods of a namespace, with the actions of kubelets and sidecars. */
 record TestPods(KubernetesClient client, String namespace) {
@@ -199,6 +201,21 @@ record TestPods(KubernetesClient client, String namespace) {
     /** Its sidecar reports now that it holds. */
     void acquire(String pod, String lock, long token) {
         report(pod, lock, "Held", "holds with fencing token " + token);
+    }
+
+    /** Its sidecar reports now that it owns these shards, each with this token. */
+    void own(String pod, String lock, int of, long token, int... shards) {
+        Instant now = Instant.now().truncatedTo(ChronoUnit.SECONDS);
+        ShardReport report = new ShardReport(
+                of,
+                IntStream.of(shards)
+                        .mapToObj(shard -> new ShardReport.OwnedShard(shard, token, now))
+                        .toList());
+        patchStatus(
+                pod, PatchType.STRATEGIC_MERGE, """
+                {"metadata":{"annotations":{"shards.holdfast.dev/%1$s":"%2$s"}},
+                 "status":{"conditions":[{"type":"holdfast.dev/%1$s","status":"True","reason":"Held","message":"%3$s",
+                  "lastTransitionTime":"%4$s"}]}}""".formatted(lock, report.annotation(), report.message(lock), now));
     }
 
     /** Its sidecar has reported this for a long time. */

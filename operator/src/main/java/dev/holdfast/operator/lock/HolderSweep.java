@@ -4,6 +4,7 @@ import static java.util.stream.Collectors.toUnmodifiableSet;
 
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLock;
+import dev.holdfast.crds.DistributedLockSpec.Mode;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.javaoperatorsdk.operator.api.reconciler.Context;
 import io.javaoperatorsdk.operator.api.reconciler.DefaultContext;
@@ -64,6 +65,8 @@ public final class HolderSweep {
         List<Change> changes = locks.getEventSourceManager()
                 .getControllerEventSource()
                 .list()
+                // No label and no Service shows the owners of shards.
+                .filter(lock -> lock.getSpec().mode() != Mode.Shards)
                 .flatMap(lock -> change(lock).stream())
                 .sorted(Comparator.comparing((Change change) -> failures.getOrDefault(change.uid(), 0))
                         .thenComparing(change -> !change.hasMoved))

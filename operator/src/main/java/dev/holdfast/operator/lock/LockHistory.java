@@ -1,5 +1,6 @@
 package dev.holdfast.operator.lock;
 
+import dev.holdfast.contract.LockFile;
 import dev.holdfast.crds.DistributedLockSpec;
 import dev.holdfast.crds.DistributedLockStatus;
 import dev.holdfast.crds.DistributedLockStatus.Holder;
@@ -46,9 +47,10 @@ final class LockHistory {
     }
 
     private void begin(List<Holder> holders) {
+        int slots = ends.isSharded() ? LockFile.MOST_SHARDS : DistributedLockSpec.MOST_HOLDERS;
         holders.stream()
                 // A pod can report any slot.
-                .filter(holder -> slot(holder.slot()) < DistributedLockSpec.MOST_HOLDERS)
+                .filter(holder -> slot(holder.slot()) < slots)
                 .sorted(Comparator.comparing(holder -> ends.time(holder.since())))
                 .forEach(this::begin);
     }
@@ -88,16 +90,15 @@ final class LockHistory {
         });
     }
 
-    /** Removes the oldest turns that have ended. */
+    /** Removes the turns that ended first. One that began long ago may be the one that has just ended. */
     private void shorten() {
-        long ended = turns.stream().filter(turn -> turn.ended() != null).count();
-        long surplus = Math.min(turns.size() - DistributedLockStatus.TURNS, ended - DistributedLockStatus.ENDED_TURNS);
-        for (var each = turns.iterator(); surplus > 0 && each.hasNext(); ) {
-            if (each.next().ended() != null) {
-                each.remove();
-                surplus--;
-            }
-        }
+        List<Turn> ended = turns.stream()
+                .filter(turn -> turn.ended() != null)
+                .sorted(Comparator.comparing(turn -> ends.time(turn.until())))
+                .toList();
+        int kept = ends.isSharded() ? DistributedLockStatus.ENDED_SHARD_TURNS : DistributedLockStatus.ENDED_TURNS;
+        int surplus = Math.min(turns.size() - DistributedLockStatus.TURNS, ended.size() - kept);
+        ended.stream().limit(Math.max(0, surplus)).forEach(turns::remove);
     }
 
     private int lastIn(int slot) {

@@ -204,7 +204,9 @@ record LockHolders(String lock, List<Hold> holds, List<Pod> claims, List<Pod> li
     private static Optional<Hold> hold(String lock, Pod pod) {
         return condition(lock, pod)
                 .filter(condition -> condition.getStatus().equals("True"))
-                .map(condition -> hold(lock, pod, condition));
+                .map(condition -> hold(lock, pod, condition))
+                // The owner of shards holds no slot. See ShardOwners.
+                .filter(hold -> hold.token != 0 || ShardOwners.report(lock, pod).isEmpty());
     }
 
     /**

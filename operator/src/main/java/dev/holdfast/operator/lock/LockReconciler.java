@@ -4,6 +4,7 @@ import dev.holdfast.contract.LockFile;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.contract.ResignRequest;
 import dev.holdfast.crds.DistributedLock;
+import dev.holdfast.crds.DistributedLockSpec.Mode;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.api.ApplyErrors;
 import dev.holdfast.operator.api.EventRecorder;
@@ -11,6 +12,7 @@ import dev.holdfast.operator.api.ManagedResources;
 import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.operator.api.SpecChanged;
 import dev.holdfast.operator.api.TidyEventSource;
+import dev.holdfast.operator.lock.ShardMigration.Division;
 import dev.holdfast.operator.nodeset.LockNodes;
 import dev.holdfast.operator.nodeset.NodeBars;
 import dev.holdfast.operator.nodeset.NodeBars.Finding;
@@ -79,6 +81,8 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
     private final NodeSetReconciler.Settings nodeSets;
     private final OwnNodeSet ownNodeSet;
     private final LockStatus status;
+    private final ShardStatus shardStatus;
+    private final ShardMigration shardMigration;
     private final PodPatches patches;
     private final NodeSetChoice choice;
     private final Handover handover;
@@ -125,6 +129,8 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
         this.ownNodeSet = ownNodeSet;
         EventRecorder events = new EventRecorder(client, wallClock);
         this.status = new LockStatus(client, events, wallClock);
+        this.shardStatus = new ShardStatus(client, events, wallClock, status);
+        this.shardMigration = new ShardMigration(nanoClock);
         this.patches = new PodPatches(client, wallClock);
         this.choice = new NodeSetChoice(client, nodeSets, clusterNodes, sharedSets, nanoClock);
         this.handover = new Handover(client, patches, events);
@@ -145,14 +151,19 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
                 choice.notNamed(lock, configuration.isEmpty(), Objects.requireNonNull(knownSets));
         LockNodes found =
                 SharingRules.checkNamed(choice.nodes(lock, set, earlier, configuration), notNamed, configuration);
-        LockNodes nodes = SharingRules.check(lock, found, seen, configuration);
+        Division division = shardMigration.check(
+                lock, configuration, SharingRules.check(lock, found, seen, configuration), earlier);
+        if (lock.getSpec().mode() == Mode.Shards) {
+            return reconcileShards(lock, division, notNamed, context);
+        }
+        LockNodes nodes = division.nodes();
         Optional<Finding> finding = suspension.bar(lock, set, nodes, earlier);
         // Read after the nodes, which may take seconds. An older holder would undo the work of a sweep.
         Set<Pod> pods = context.getSecondaryResources(Pod.class);
         LockHolders holders = LockHolders.of(earlier.lock(), pods).supersededBy(AcrossClusters.tokenElsewhere(seen));
         AcrossClusters across = AcrossClusters.of(lock, choice.clusterIn(set), seen, holders, notNamed);
         boolean isPausedElsewhere = !across.pausing().isEmpty();
-        ApplyErrors errors = apply(lock, nodes, holders, isPausedElsewhere, context);
+        ApplyErrors errors = apply(lock, division, holders, isPausedElsewhere, context);
         boolean isChangingHands = across.elsewhere().isEmpty() && holders.isChangingHands(lock, wallClock.instant());
         showHolders(lock, pods, holders, isChangingHands, errors, context);
         errors.applyOrThrow("Pod", () -> requestHandover(lock, holders, seen));
@@ -177,12 +188,42 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
         if (isChangingHands) {
             next.add(LockHolders.HANDOVER);
         }
-        boolean isWell = shown instanceof LockNodes.Ready ready
-                && ready.quorum()
-                && holders.withoutQuorumSince().isEmpty();
-        if (!isWell || !areAllTold) {
+        if (!isWell(shown, holders) || !areAllTold) {
             next.add(LOOK_AGAIN);
         }
+        return again(next, division);
+    }
+
+    /** The sidecars move shards by themselves. Such a lock has no Service, no label, no pause and no other cluster. */
+    private UpdateControl<DistributedLock> reconcileShards(
+            DistributedLock lock,
+            Division division,
+            Optional<LockNodes.Waiting> notNamed,
+            Context<DistributedLock> context) {
+        Set<Pod> pods = context.getSecondaryResources(Pod.class);
+        LockHolders owners = ShardOwners.of(lock, division.shards(), pods);
+        ApplyErrors errors = apply(lock, division, owners, false, context);
+        owners.claims().forEach(pod -> errors.applyOrThrow("Pod", () -> patches.withdraw(owners.lock(), pod)));
+        LockNodes shown = errors.isEmpty() ? division.nodes() : refused(division.nodes(), errors);
+        AcrossClusters across = AcrossClusters.of(lock, Optional.empty(), Optional.empty(), owners, notNamed);
+        List<Duration> next = new ArrayList<>();
+        if (!shardStatus.show(lock, shown, division, owners, across)) {
+            next.add(CACHE_DELAY);
+        }
+        if (!isWell(shown, owners)) {
+            next.add(LOOK_AGAIN);
+        }
+        return again(next, division);
+    }
+
+    private static boolean isWell(LockNodes nodes, LockHolders holders) {
+        return nodes instanceof LockNodes.Ready ready
+                && ready.quorum()
+                && holders.withoutQuorumSince().isEmpty();
+    }
+
+    private static UpdateControl<DistributedLock> again(List<Duration> next, Division division) {
+        division.again().ifPresent(next::add);
         UpdateControl<DistributedLock> done = UpdateControl.noUpdate();
         return next.isEmpty() ? done : done.rescheduleAfter(Collections.min(next));
     }
@@ -228,7 +269,8 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
     }
 
     private static LockNodes refused(LockNodes nodes, ApplyErrors errors) {
-        return nodes instanceof LockNodes.Waiting(var reason, var message) && reason.equals(NodeSetMigration.REPLACED)
+        return nodes instanceof LockNodes.Waiting(var reason, var message)
+                        && (reason.equals(NodeSetMigration.REPLACED) || reason.equals(ShardMigration.MODE_CHANGING))
                 ? new LockNodes.Waiting(reason, message + "; " + errors.text())
                 : new LockNodes.Waiting("ObjectRefused", errors.text());
     }
@@ -244,7 +286,7 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
 
     private ApplyErrors apply(
             DistributedLock lock,
-            LockNodes nodes,
+            Division division,
             LockHolders holders,
             boolean isPausedElsewhere,
             Context<DistributedLock> context) {
@@ -255,12 +297,14 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
             errors.applyOrThrow(
                     "RedisNodeSet", () -> ownNodeSet.create(lock.getMetadata().getNamespace()));
         }
-        if (nodes instanceof LockNodes.Ready ready) {
+        if (division.nodes() instanceof LockNodes.Ready ready) {
             // Without nodes, the sidecars keep their old configuration.
             errors.collect(
                     "Secret",
                     () -> secrets.apply(
-                            lock, List.of(wanted.configuration(ready.nodes(), isPausedElsewhere)), context));
+                            lock,
+                            List.of(wanted.configuration(ready.nodes(), division.shards(), isPausedElsewhere)),
+                            context));
         }
         errors.collect(
                 "RoleBinding", () -> roleBindings.apply(lock, wanted.roleBindings(holders.serviceAccounts()), context));

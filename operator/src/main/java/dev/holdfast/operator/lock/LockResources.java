@@ -55,9 +55,13 @@ final class LockResources {
         this.namespace = lock.getMetadata().getNamespace();
     }
 
-    /** The Secret with the configuration of the lock's sidecars. */
-    Secret configuration(LockFile.Nodes nodes, boolean isPausedElsewhere) {
-        LockFile file = spec.file(name, namespace, nodes);
+    /**
+     * The Secret with the configuration of the lock's sidecars.
+     *
+     * @param shards the number in force, which may not be that of the spec yet; 0 in other modes
+     */
+    Secret configuration(LockFile.Nodes nodes, int shards, boolean isPausedElsewhere) {
+        LockFile file = spec.file(name, namespace, nodes).withShards(shards);
         return new SecretBuilder()
                 .withNewMetadata()
                 .withName(PodContract.lockObject(name))

@@ -197,8 +197,12 @@ final class LockStatus {
                 : "no pod holds the lock; candidates: " + candidates;
     }
 
-    private void describe(
-            LockNodes nodes, LockHolders lockHolders, Optional<LockNodes.Waiting> notNamed, Conditions conditions) {
+    /**
+     * Sets Ready and NodeSetReady.
+     *
+     * @param flaw why the lock is not ready, although its pods work
+     */
+    void describe(LockNodes nodes, LockHolders lockHolders, Optional<LockNodes.Waiting> flaw, Conditions conditions) {
         switch (nodes) {
             case LockNodes.Waiting(var reason, var message) ->
                 conditions.set("Ready", false, reason, message).set("NodeSetReady", false, reason, message);
@@ -208,12 +212,9 @@ final class LockStatus {
             case LockNodes.Ready(var told, var _, var summary) -> {
                 if (isCutOff(lockHolders)) {
                     conditions.set("Ready", false, "NodesUnreachable", unreachable(told.addresses()));
-                } else if (notNamed.isPresent()) {
+                } else if (flaw.isPresent()) {
                     conditions.set(
-                            "Ready",
-                            false,
-                            notNamed.get().reason(),
-                            notNamed.get().message());
+                            "Ready", false, flaw.get().reason(), flaw.get().message());
                 } else {
                     conditions.set("Ready", true, "Ready", summary);
                 }

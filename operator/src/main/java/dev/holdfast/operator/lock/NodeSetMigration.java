@@ -30,7 +30,7 @@ final class NodeSetMigration {
     static final String REPLACED = "NodeSetReplaced";
 
     /** Waits are this much longer than the lease, because clocks may run up to 5 % wrong. */
-    private static final double DRIFT = 1.06;
+    static final double DRIFT = 1.06;
 
     private static final OptionalLong NOT_YET = OptionalLong.empty();
 

@@ -99,7 +99,9 @@ final class PodPatches {
         String now = wallClock.instant().truncatedTo(ChronoUnit.SECONDS).toString();
         var metadata = metadata(pod);
         metadata.put("resourceVersion", pod.getMetadata().getResourceVersion());
-        metadata.put("annotations", object(PodContract.fencingTokenAnnotation(lock), null));
+        metadata.put(
+                "annotations",
+                object(PodContract.fencingTokenAnnotation(lock), null, PodContract.shardsAnnotation(lock), null));
         List<Object> conditions = new ArrayList<>();
         conditions.add(unmet(
                 PodContract.conditionType(lock),

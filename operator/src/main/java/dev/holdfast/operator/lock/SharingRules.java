@@ -4,6 +4,7 @@ import dev.holdfast.contract.LockFile;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.contract.Sharing;
 import dev.holdfast.crds.DistributedLock;
+import dev.holdfast.crds.DistributedLockSpec.Mode;
 import dev.holdfast.crds.DistributedLockSpec.ReadinessGate;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.api.Json;
@@ -103,6 +104,12 @@ final class SharingRules {
     }
 
     private static Optional<Waiting> unfit(DistributedLock lock) {
+        if (lock.getSpec().mode() == Mode.Shards) {
+            return Optional.of(new Waiting(
+                    "NotAcrossClusters",
+                    "clusters cannot divide shards among them; delete the lock, and apply it with a nodeSet of this cluster"
+                            + " alone, or in mode Leader"));
+        }
         if (lock.getSpec().holders() > 1) {
             return Optional.of(
                     new Waiting("NotAcrossClusters", "a lock across clusters has one holder; remove holders"));

@@ -25,8 +25,13 @@ record TurnEnds(DistributedLockSpec spec, LockHolders pods, Instant now) {
     /** Conditions have whole seconds. */
     private static final Duration ROUNDING = Duration.ofSeconds(1);
 
+    /** A pod that keeps other shards reports no time of a release. So it counts if the operator sees it this soon. */
+    private static final Duration SHARD_REPORT = Duration.ofSeconds(5);
+
     private static final Ending SILENT = new Ending("Vanished", "it reported no release");
     private static final Ending CRASHED = new Ending("Vanished", "its sidecar ended without a release");
+
+    private static final Ending MOVED = new Ending("Released", "the pod kept other shards");
 
     private record Ending(String word, @Nullable String message) {
 
@@ -34,6 +39,10 @@ record TurnEnds(DistributedLockSpec spec, LockHolders pods, Instant now) {
             return new Turn(
                     turn.pod(), turn.slot(), turn.fencingToken(), turn.since(), until.toString(), word, message);
         }
+    }
+
+    boolean isSharded() {
+        return spec.mode() == DistributedLockSpec.Mode.Shards;
     }
 
     /**
@@ -78,6 +87,12 @@ record TurnEnds(DistributedLockSpec spec, LockHolders pods, Instant now) {
             return turn;
         }
         Instant until = time(turn.until());
+        if (!now.isAfter(until.plus(SHARD_REPORT))
+                && pods.pod(turn.pod())
+                        .filter(pod -> keepsOnlyOtherShards(pod, turn))
+                        .isPresent()) {
+            return MOVED.of(turn, until);
+        }
         return pods.pod(turn.pod())
                 .filter(pod -> report(pod)
                         .map(report -> time(report.getLastTransitionTime()))
@@ -88,6 +103,9 @@ record TurnEnds(DistributedLockSpec spec, LockHolders pods, Instant now) {
     }
 
     private Ending ending(Pod pod, Turn turn, String reportedSince, Instant until) {
+        if (keepsOnlyOtherShards(pod, turn)) {
+            return MOVED;
+        }
         Optional<PodCondition> report = report(pod);
         String message = report.map(PodCondition::getMessage).orElse("");
         if (message.equals("stopping")) {
@@ -114,7 +132,7 @@ record TurnEnds(DistributedLockSpec spec, LockHolders pods, Instant now) {
         if (message.contains("earlier lock")) {
             return new Ending("Released", "it no longer held an earlier lock");
         }
-        if (LockHistory.slot(turn.slot()) >= spec.holders()) {
+        if (!isSharded() && LockHistory.slot(turn.slot()) >= spec.holders()) {
             return new Ending("Released", "the lock has fewer holders now");
         }
         if (maxHold != null && !time(turn.since()).plus(maxHold).isAfter(until.plus(ROUNDING))) {
@@ -132,6 +150,14 @@ record TurnEnds(DistributedLockSpec spec, LockHolders pods, Instant now) {
                 .map(request -> request.successor().equals(PodContract.SUSPENDING_SUCCESSOR)
                         ? new Ending("Suspended", null)
                         : new Ending("HandedOver", isRollout ? "in a rollout" : "on request"));
+    }
+
+    private boolean keepsOnlyOtherShards(Pod pod, Turn turn) {
+        return ShardOwners.report(pods.lock(), pod)
+                .filter(report -> report.shards().stream()
+                        .noneMatch(owned ->
+                                owned.shard() == LockHistory.slot(turn.slot()) && owned.token() == turn.fencingToken()))
+                .isPresent();
     }
 
     /** The pod's condition, if its own sidecar has written that it does not hold. */

@@ -1,0 +1,236 @@
+package dev.holdfast.operator.lock;
+
+import dev.holdfast.contract.DurationText;
+import dev.holdfast.contract.LockFile;
+import dev.holdfast.contract.LockMode;
+import dev.holdfast.contract.PodContract;
+import dev.holdfast.contract.ShardReport;
+import dev.holdfast.crds.DistributedLock;
+import dev.holdfast.crds.DistributedLockSpec.Mode;
+import dev.holdfast.crds.DistributedLockStatus;
+import dev.holdfast.operator.api.Json;
+import dev.holdfast.operator.nodeset.LockNodes;
+import dev.holdfast.operator.nodeset.LockNodes.Ready;
+import dev.holdfast.operator.nodeset.LockNodes.Waiting;
+import io.fabric8.kubernetes.api.model.Pod;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.LongSupplier;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Keeps a lock's work divided in one way while pods do it. Pods with 16 and with 32 shards would process the same rows, each
+ * with valid leases. So would a leader beside the owner of a shard, after the lock was deleted and applied again with
+ * another mode. Therefore such a change takes effect only when the old pods are gone and their leases have expired.
+ * Thread-safe for different locks.
+ */
+final class ShardMigration {
+
+    static final String COUNT_CHANGING = "ShardCountChanging";
+
+    /** Another replica reads this reason in the lock's status. */
+    static final String MODE_CHANGING = "ModeChanging";
+
+    /** The number of shards in the other modes. */
+    private static final int NONE = 0;
+
+    private final LongSupplier nanoClock;
+    /** By the uid of the lock. Another replica starts the wait again. */
+    private final Map<String, Wait> waits = new ConcurrentHashMap<>();
+
+    /**
+     * @param lease the longest that an old pod may have had
+     * @param since when the last old pod was gone; null while one lives
+     */
+    private record Wait(Duration lease, @Nullable Long since) {}
+
+    /**
+     * How the lock's pods divide its work now.
+     *
+     * @param nodes not ready if the lock must get no configuration
+     * @param shards the number in force; 0 in other modes, and if there is none
+     * @param change why the lock is not ready, although its pods work
+     */
+    record Division(LockNodes nodes, int shards, Optional<Waiting> change) {
+
+        /** When to look again, because no event tells that the old leases have expired. */
+        Optional<Duration> again() {
+            boolean waits = change.isPresent()
+                    || (nodes instanceof Waiting waiting && waiting.reason().equals(MODE_CHANGING));
+            return waits ? Optional.of(Duration.ofSeconds(2)) : Optional.empty();
+        }
+    }
+
+    /** @param nanoClock monotonic, in nanoseconds */
+    ShardMigration(LongSupplier nanoClock) {
+        this.nanoClock = nanoClock;
+    }
+
+    /**
+     * Decides what the lock's configuration may say.
+     *
+     * @param configuration what its sidecars read last; empty if there was none, or if it was deleted
+     */
+    Division check(DistributedLock lock, Optional<String> configuration, LockNodes nodes, LockHolders pods) {
+        boolean isSharded = lock.getSpec().mode() == Mode.Shards;
+        int wanted = Objects.requireNonNullElse(lock.getSpec().shards(), NONE);
+        if (isSharded && wanted == NONE) {
+            // An older definition drops the field when anyone writes the lock.
+            Waiting missing = new Waiting(
+                    "ShardCountMissing", "the lock has lost spec.shards, as in a rollback of Holdfast; apply it again");
+            return new Division(unless(nodes, missing), reported(pods).findAny().orElse(NONE), Optional.empty());
+        }
+        Optional<Map<?, ?>> file = configuration.<Map<?, ?>>map(Json::fieldsOf).filter(it -> it.containsKey("mode"));
+        Optional<List<Pod>> ofOtherMode = ofOtherMode(lock, file, pods);
+        if (ofOtherMode.isPresent()) {
+            // The lease of a deleted lock is unknown.
+            Duration longest = nodes instanceof Ready ready ? ready.nodes().maxLeaseDuration() : Duration.ZERO;
+            Optional<Waiting> waiting = await(
+                            lock, ofOtherMode.get(), lease(lock, file).orElse(longest))
+                    .map(left -> new Waiting(MODE_CHANGING, modeChange(lock, ofOtherMode.get(), left)));
+            return waiting.map(it -> new Division(unless(nodes, it), NONE, Optional.empty()))
+                    .orElseGet(() -> new Division(nodes, wanted, Optional.empty()));
+        }
+        int used = isSharded ? file.flatMap(LockFile::shardsIn).orElseGet(() -> used(lock, wanted, pods)) : NONE;
+        if (used == wanted) {
+            waits.remove(lock.getMetadata().getUid());
+            return new Division(nodes, wanted, isSharded ? strays(wanted, pods) : Optional.empty());
+        }
+        return await(
+                        lock,
+                        pods.living(),
+                        lease(lock, file).orElse(lock.getSpec().leaseDuration()))
+                .map(left -> new Waiting(COUNT_CHANGING, countChange(used, wanted, pods.living(), left)))
+                .map(change -> new Division(nodes, used, Optional.of(change)))
+                .orElseGet(() -> new Division(nodes, wanted, Optional.empty()));
+    }
+
+    /** Other reasons come first, because {@link NodeSetMigration} reads its own in the status. */
+    private static LockNodes unless(LockNodes nodes, Waiting reason) {
+        return nodes instanceof Waiting ? nodes : reason;
+    }
+
+    /** Present if the lock changes to or from mode Shards. The list is empty when the last old pod is gone. */
+    private static Optional<List<Pod>> ofOtherMode(DistributedLock lock, Optional<Map<?, ?>> file, LockHolders pods) {
+        boolean isSharded = lock.getSpec().mode() == Mode.Shards;
+        if (file.isPresent()) {
+            // Kubernetes has not deleted the Secret of the earlier lock yet, so new pods get its mode too.
+            return LockMode.Shards.name().equals(file.get().get("mode")) == isSharded
+                    ? Optional.empty()
+                    : Optional.of(pods.living());
+        }
+        boolean hasWaited = Stream.ofNullable(lock.getStatus())
+                .flatMap(status -> status.conditions().stream())
+                .anyMatch(condition -> condition.getReason().equals(MODE_CHANGING));
+        // The lock has had no configuration while it waited, so a sidecar that runs has an older one.
+        List<Pod> old = pods.living().stream()
+                .filter(pod -> (hasWaited && LockHolders.hasRunSidecar(pod))
+                        || (isOlder(pod, lock) && count(pods.lock(), pod).isPresent() != isSharded))
+                .toList();
+        return hasWaited || !old.isEmpty() ? Optional.of(old) : Optional.empty();
+    }
+
+    /** The number of the pods, after their configuration was deleted, alone or with their lock. */
+    private static int used(DistributedLock lock, int wanted, LockHolders pods) {
+        Optional<Integer> shown = Optional.ofNullable(lock.getStatus())
+                .map(DistributedLockStatus::shards)
+                .filter(_ -> pods.living().stream().anyMatch(LockHolders::hasRunSidecar));
+        Stream<Integer> noted = pods.living().stream()
+                .filter(pod -> isOlder(pod, lock))
+                .flatMap(pod -> count(pods.lock(), pod).stream());
+        return Stream.concat(Stream.concat(reported(pods), shown.stream()), noted)
+                .filter(count -> count >= 2 && count <= LockFile.MOST_SHARDS)
+                .findFirst()
+                .orElse(wanted);
+    }
+
+    private static Stream<Integer> reported(LockHolders pods) {
+        return pods.living().stream()
+                .flatMap(pod -> ShardOwners.report(pods.lock(), pod).stream())
+                .map(ShardReport::of)
+                .filter(count -> count <= LockFile.MOST_SHARDS)
+                .sorted();
+    }
+
+    /** What the pod's sidecar reports, or else what the webhook has noted. Empty for a pod of another mode. */
+    private static Optional<Integer> count(String lock, Pod pod) {
+        String notes = pod.getMetadata().getAnnotations().getOrDefault(PodContract.SHARD_COUNTS_ANNOTATION, "");
+        return ShardOwners.report(lock, pod)
+                .map(ShardReport::of)
+                .or(() -> Stream.of(notes.split(",", -1))
+                        .filter(note -> note.startsWith(lock + '='))
+                        .map(note -> note.substring(lock.length() + 1))
+                        .filter(count -> count.matches("\\d{1,3}"))
+                        .map(Integer::valueOf)
+                        .findAny());
+    }
+
+    private static boolean isOlder(Pod pod, DistributedLock lock) {
+        return Instant.parse(pod.getMetadata().getCreationTimestamp())
+                .isBefore(Instant.parse(lock.getMetadata().getCreationTimestamp()));
+    }
+
+    private static Optional<Duration> lease(DistributedLock lock, Optional<Map<?, ?>> file) {
+        return file.flatMap(LockFile::leaseIn)
+                .map(old -> Collections.max(List.of(old, lock.getSpec().leaseDuration())));
+    }
+
+    /**
+     * The lease for which the change waits; empty when that is over. It stays over until the configuration has the change,
+     * because writing that may fail.
+     */
+    private Optional<Duration> await(DistributedLock lock, List<Pod> old, Duration lease) {
+        long now = nanoClock.getAsLong();
+        Wait before = waits.getOrDefault(lock.getMetadata().getUid(), new Wait(lease, null));
+        Duration longest = Collections.max(List.of(before.lease, lease));
+        long since = Objects.requireNonNullElse(before.since, now);
+        waits.put(lock.getMetadata().getUid(), new Wait(longest, old.isEmpty() ? since : null));
+        boolean isOver = old.isEmpty() && now - since >= (long) (longest.toNanos() * NodeSetMigration.DRIFT);
+        return isOver ? Optional.empty() : Optional.of(longest);
+    }
+
+    /** A pod that was created in the moment of a change may still have got the old number. */
+    private static Optional<Waiting> strays(int count, LockHolders pods) {
+        List<Pod> strays = pods.living().stream()
+                .filter(pod -> ShardOwners.report(pods.lock(), pod)
+                        .filter(report -> report.of() != count)
+                        .isPresent())
+                .toList();
+        return strays.isEmpty()
+                ? Optional.empty()
+                : Optional.of(new Waiting(
+                        COUNT_CHANGING,
+                        "the lock has " + count + " shards, but these pods run with another number: " + names(strays)
+                                + "; delete them"));
+    }
+
+    private static String countChange(int used, int wanted, List<Pod> left, Duration lease) {
+        return left.isEmpty()
+                ? "the lock gets " + wanted + " shards" + whenExpired(lease) + "; scale up when it is Ready"
+                : "the lock keeps " + used + " shards while these pods live: " + names(left) + "; to get " + wanted
+                        + ", scale its pods to zero, wait until it is Ready, and scale up";
+    }
+
+    private static String modeChange(DistributedLock lock, List<Pod> left, Duration lease) {
+        return left.isEmpty()
+                ? "the lock starts in mode " + lock.getSpec().mode() + whenExpired(lease)
+                : "no new pod starts while these pods of an earlier lock run in another mode: " + names(left)
+                        + "; scale the lock's pods to zero, wait until it is Ready, and scale up";
+    }
+
+    private static String whenExpired(Duration lease) {
+        return " when all old leases have expired, in about " + DurationText.format(lease);
+    }
+
+    private static String names(List<Pod> pods) {
+        return ShardStatus.some(
+                pods.stream().map(pod -> pod.getMetadata().getName()).sorted().toList());
+    }
+}

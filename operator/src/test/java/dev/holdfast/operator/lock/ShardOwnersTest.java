@@ -1,0 +1,154 @@
+package dev.holdfast.operator.lock;
+
+import static dev.holdfast.operator.lock.ShardedPods.AFTER_LOCK;
+import static dev.holdfast.operator.lock.ShardedPods.owning;
+import static dev.holdfast.operator.lock.ShardedPods.running;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.holdfast.contract.ShardReport;
+import dev.holdfast.contract.ShardReport.OwnedShard;
+import dev.holdfast.crds.DistributedLock;
+import dev.holdfast.crds.DistributedLockStatus.Holder;
+import dev.holdfast.crds.DistributedLockStatus.Turn;
+import dev.holdfast.operator.lock.LockHolders.Hold;
+import io.fabric8.kubernetes.api.model.ContainerStateBuilder;
+import io.fabric8.kubernetes.api.model.Pod;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.TreeMap;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+
+class ShardOwnersTest {
+
+    private static final Instant START = Instant.parse(AFTER_LOCK);
+
+    private final DistributedLock lock = ShardedPods.lock("{mode: Shards, shards: 64}");
+
+    private List<Turn> history = List.of();
+    private List<Holder> known = List.of();
+
+    @Test
+    void eachShardHasTheGreatestTokenInAnyOrderOfPods() {
+        for (int seed = 0; seed < 100; seed++) {
+            Random random = new Random(seed);
+            Map<Integer, Long> greatest = new TreeMap<>();
+            List<Pod> pods = new ArrayList<>();
+            for (int i = random.nextInt(1, 12); i > 0; i--) {
+                List<OwnedShard> claimed = random.ints(random.nextInt(1, 9), 0, 12)
+                        .distinct()
+                        .mapToObj(shard -> new OwnedShard(shard, random.nextInt(1, 6), START))
+                        .toList();
+                claimed.forEach(owned -> greatest.merge(owned.shard(), owned.token(), Math::max));
+                pods.add(owning(running("pod-" + i, AFTER_LOCK, ""), new ShardReport(64, claimed)));
+            }
+
+            LockHolders owners = ShardOwners.of(lock, 64, pods);
+
+            assertThat(owners.holds().stream().map(hold -> Map.entry(hold.slot(), hold.token())))
+                    .as("seed %d", seed)
+                    .containsExactlyElementsOf(greatest.entrySet());
+            assertThat(owners.claims())
+                    .containsExactlyElementsOf(pods.stream()
+                            .filter(pod -> !owners.pods().contains(pod))
+                            .toList());
+            Collections.shuffle(pods, random);
+            assertThat(ShardOwners.of(lock, 64, pods).holds()).isEqualTo(owners.holds());
+        }
+    }
+
+    @Test
+    void aPodWithAnotherNumberNeitherOwnsNorIsCorrected() {
+        LockHolders owners = ShardOwners.of(lock, 16, List.of(pod("a", 1, 0, 3)));
+
+        assertThat(owners.holds()).isEmpty();
+        assertThat(owners.claims()).isEmpty();
+    }
+
+    @Test
+    void aCopiedAnnotationCountsForNothing() {
+        Pod copy = pod("a", 1, 0, 3);
+        copy.getStatus().setConditions(List.of());
+
+        assertThat(ShardOwners.of(lock, 64, List.of(copy)).holds()).isEmpty();
+    }
+
+    @Test
+    void aRestartedSidecarOwnsOnlyWhatItHasReportedSince() {
+        Pod stale = restarted(pod("a", 1, 0, 3));
+        Pod fresh = restarted(pod("b", 1, 20, 4));
+
+        LockHolders owners = ShardOwners.of(lock, 64, List.of(stale, fresh));
+
+        assertThat(owners.holds()).extracting(Hold::slot).containsExactly(4);
+        assertThat(owners.claims()).containsExactly(stale);
+    }
+
+    @Test
+    void aShardThatMovesIsReleasedWhoeverReportsFirst() {
+        see(0, pod("a", 1, 0, 0, 1, 2, 63));
+        see(10, pod("a", 1, 0, 0, 1, 2), pod("b", 2, 10, 63));
+        see(20, pod("a", 1, 0, 0, 1, 2), pod("b", 2, 10, 63), pod("c", 3, 20, 2));
+        see(22, pod("a", 1, 0, 0, 1), pod("b", 2, 10, 63), pod("c", 3, 20, 2));
+        // Pod a freezes, and reports much later.
+        see(30, pod("a", 1, 0, 0, 1), pod("d", 4, 30, 1), pod("b", 2, 10, 63), pod("c", 3, 20, 2));
+        see(50, pod("a", 1, 0, 0), pod("d", 4, 30, 1), pod("b", 2, 10, 63), pod("c", 3, 20, 2));
+
+        assertThat(history)
+                .filteredOn(turn -> turn.pod().equals("a"))
+                .extracting(turn -> turn.slot() + " " + turn.ended())
+                .containsExactly("0 null", "1 Vanished", "2 Released", "63 Released");
+    }
+
+    @Test
+    void aLongTurnThatHasJustEndedStaysInAFullHistory() {
+        Pod steady = pod("steady", 1, 0, 0);
+        for (int turn = 1; turn <= 40; turn++) {
+            see(turn, steady, pod("pod-" + turn, turn, turn, 1));
+        }
+
+        see(50, pod("pod-40", 40, 40, 1));
+
+        assertThat(history)
+                .hasSize(33)
+                .first()
+                .returns("PodDeleted", Turn::ended)
+                .returns("steady", Turn::pod);
+    }
+
+    private void see(int second, Pod... pods) {
+        LockHolders owners = ShardOwners.of(lock, 64, List.of(pods));
+        List<Holder> holders = owners.holds().stream()
+                .map(hold -> new Holder(
+                        hold.pod().getMetadata().getName(),
+                        hold.pod().getMetadata().getUid(),
+                        hold.slot(),
+                        hold.token(),
+                        hold.since()))
+                .toList();
+        history = LockHistory.next(
+                history, known, holders, new TurnEnds(lock.getSpec(), owners, START.plusSeconds(second)));
+        known = holders;
+    }
+
+    private static Pod pod(String name, long token, int second, int... shards) {
+        List<OwnedShard> owned = IntStream.of(shards)
+                .mapToObj(shard -> new OwnedShard(shard, token, START.plusSeconds(second)))
+                .toList();
+        return owning(running(name, AFTER_LOCK, ""), new ShardReport(64, owned));
+    }
+
+    private static Pod restarted(Pod pod) {
+        pod.getStatus()
+                .getInitContainerStatuses()
+                .getFirst()
+                .setState(new ContainerStateBuilder()
+                        .withNewRunning(START.plusSeconds(10).toString())
+                        .build());
+        return pod;
+    }
+}
