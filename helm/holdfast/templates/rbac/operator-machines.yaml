@@ -1,4 +1,5 @@
-{{- /* Machines and volumes are cluster-scoped. The operator reads them only while Redis nodes share a machine. */}}
+{{- /* Machines and volumes are cluster-scoped. The operator works without these rights, but then moves neither
+Redis nodes off a shared machine nor locks off a cordoned one. */}}
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -6,10 +7,10 @@ metadata:
   labels:
     {{- include "holdfast.labels" . | nindent 4 }}
 rules:
-  # To find out whether another machine can take a Redis node.
+  # To find out whether another machine can take a Redis node, and which machines are cordoned.
   - apiGroups: [""]
     resources: [nodes]
-    verbs: [list]
+    verbs: [list, watch]
   # To find out whether its volume can follow it.
   - apiGroups: [""]
     resources: [persistentvolumes]

@@ -23,7 +23,15 @@ public final class Conditions {
     }
 
     public Conditions set(String type, boolean status, String reason, String message) {
-        String value = status ? "True" : "False";
+        return add(type, status ? "True" : "False", reason, message);
+    }
+
+    /** For a condition that is neither true nor false now. */
+    public Conditions setUnknown(String type, String reason, String message) {
+        return add(type, "Unknown", reason, message);
+    }
+
+    private Conditions add(String type, String value, String reason, String message) {
         String since = find(before, type)
                 .filter(condition -> condition.getStatus().equals(value))
                 .map(Condition::getLastTransitionTime)

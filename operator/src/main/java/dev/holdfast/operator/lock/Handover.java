@@ -2,209 +2,147 @@ package dev.holdfast.operator.lock;
 
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.contract.ResignRequest;
-import dev.holdfast.contract.Start;
 import dev.holdfast.crds.DistributedLock;
-import dev.holdfast.crds.DistributedLockSpec.Exposure;
-import dev.holdfast.crds.DistributedLockSpec.ReadinessGate;
+import dev.holdfast.operator.api.ApplyErrors;
 import dev.holdfast.operator.api.EventRecorder;
 import dev.holdfast.operator.lock.LockHolders.Hold;
-import io.fabric8.kubernetes.api.model.HasMetadata;
-import io.fabric8.kubernetes.api.model.OwnerReference;
+import dev.holdfast.operator.lock.Succession.Transfer;
 import io.fabric8.kubernetes.api.model.Pod;
-import io.fabric8.kubernetes.api.model.apps.ReplicaSet;
-import io.fabric8.kubernetes.api.model.apps.StatefulSet;
 import io.fabric8.kubernetes.client.KubernetesClient;
+import java.time.Clock;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.Comparator;
-import java.util.HashMap;
-import java.util.HashSet;
-import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
 
 /**
- * Moves an exposed lock in a rollout. It requests that holders of an older revision hand over to pods of the newest
- * revision. With the readiness gate, the rollout could not complete otherwise. With a Service, the lock moves only
- * once, and while both pods run.
+ * Moves a lock away from a cordoned machine, to the newest revision, and back to a preferred pod. {@link Succession}
+ * decides, and this class writes the requests to the pods.
  */
 final class Handover {
-
-    private static final String REVISION = "deployment.kubernetes.io/revision";
-    private static final String REVISION_HASH = "controller-revision-hash";
 
     private final KubernetesClient client;
     private final PodPatches patches;
     private final EventRecorder events;
+    private final Predicate<Pod> isCordoned;
+    private final Clock wallClock;
 
-    Handover(KubernetesClient client, PodPatches patches, EventRecorder events) {
+    Handover(
+            KubernetesClient client,
+            PodPatches patches,
+            EventRecorder events,
+            Predicate<Pod> isCordoned,
+            Clock wallClock) {
         this.client = client;
         this.patches = patches;
         this.events = events;
+        this.isCordoned = isCordoned;
+        this.wallClock = wallClock;
     }
 
     /**
-     * Requests one hand-over from each old holder, if another pod can take over. Blocks for round trips during a
-     * rollout.
+     * Writes nothing. Blocks for round trips if the pods have several templates and the lock may have to move.
+     *
+     * @param errors gets a refusal to show the pods' owners, so that the lock still gets its status
      */
-    void request(DistributedLock lock, LockHolders lockHolders) {
-        Exposure exposure = lock.getSpec().exposure();
-        boolean isExposed = exposure.readinessGate() != ReadinessGate.Off || exposure.service() != null;
-        if (!isExposed || lock.getSpec().suspends() || lockHolders.holds().isEmpty() || !isRollout(lockHolders)) {
+    Succession plan(DistributedLock lock, LockHolders pods, ApplyErrors errors) {
+        return Succession.of(lock.getSpec(), pods, isCordoned, () -> revisions(pods, errors), wallClock.instant());
+    }
+
+    private Revisions revisions(LockHolders pods, ApplyErrors errors) {
+        return errors.attempt("Pod", () -> Revisions.read(client, pods.living()))
+                .orElse(Revisions.UNREADABLE);
+    }
+
+    /** Requests the hand-overs that are due. Blocks for round trips. */
+    void request(DistributedLock lock, Succession succession) {
+        review(lock, succession);
+        succession.transfers().forEach(transfer -> request(lock, succession, transfer));
+    }
+
+    /** When to plan again although no pod changes. */
+    Optional<Duration> untilNextStep(Succession succession) {
+        Stream<Instant> proven = succession.pods().holds().stream()
+                .filter(hold -> isOnTrial(succession, hold))
+                .map(hold -> succession.heldSince(hold).plus(Succession.SETTLING));
+        Optional<Instant> message = PreferredCondition.of(succession).flatMap(PreferredCondition::changes);
+        return Stream.concat(proven, Stream.of(succession.nextDue(), message).flatMap(Optional::stream))
+                .filter(succession.now()::isBefore)
+                .min(Comparator.naturalOrder())
+                .map(time -> Duration.between(succession.now(), time));
+    }
+
+    private void request(DistributedLock lock, Succession succession, Transfer transfer) {
+        String name = succession.pods().lock();
+        Hold hold = transfer.hold();
+        Pod successor = transfer.successor().pod();
+        ResignRequest request =
+                new ResignRequest(hold.token(), transfer.successor().name());
+        if (succession.request(hold).equals(Optional.of(request))) {
             return;
         }
-        List<Member> members = members(lockHolders.living());
-        Set<String> named = new HashSet<>();
-        for (Hold hold : lockHolders.holds()) {
-            if (hold.pod().getMetadata().getDeletionTimestamp() == null) {
-                successor(lockHolders, members, hold, named).ifPresent(successor -> {
-                    named.add(successor);
-                    request(lock, lockHolders.lock(), hold, successor);
-                });
+        // The successor first, so that no attempt goes uncounted.
+        if (transfer.cause() != HandoverCause.ROLLOUT) {
+            Nomination named = Nomination.next(Nomination.of(name, successor), hold.token(), succession.now());
+            if (!patches.annotate(successor, Nomination.annotation(name), named.text())) {
+                return;
             }
         }
-    }
-
-    /** Whether the pods may have several revisions. Otherwise, no call to the API server is needed. */
-    private static boolean isRollout(LockHolders lockHolders) {
-        return lockHolders.living().stream().map(Handover::template).distinct().count() > 1;
-    }
-
-    private void request(DistributedLock lock, String name, Hold hold, String successor) {
-        String annotation = PodContract.resignAnnotation(name);
-        // The second annotation tells the lock's history that no person has asked.
-        Map<String, String> request = Map.of(
-                annotation, text(hold, successor), PodContract.rolloutAnnotation(name), Long.toString(hold.token()));
-        if (!annotation(hold.pod(), annotation).equals(text(hold, successor))
-                && patches.annotate(hold.pod(), request)) {
+        Map<String, String> annotations = Map.of(
+                PodContract.resignAnnotation(name),
+                request.text(),
+                PodContract.rolloutAnnotation(name),
+                transfer.cause().note(hold.token()));
+        if (patches.annotate(hold.pod(), annotations)) {
             events.normal(
                     lock,
                     "HandOverRequested",
                     Long.toString(hold.token()),
-                    hold.pod().getMetadata().getName() + " has an older revision; the operator requests a hand-over to "
-                            + successor);
+                    hold.pod().getMetadata().getName() + ' ' + transfer.cause().ofHolder()
+                            + "; the operator requests a hand-over to " + request.successor());
         }
     }
 
-    /** The value of the annotation. It contains the token to release and the pod that takes over. */
-    private static String text(Hold hold, String successor) {
-        return new ResignRequest(hold.token(), successor).text();
-    }
-
-    /**
-     * A pod of the newest revision that can take over, if the holder has an older revision.
-     *
-     * @param named the pods that other holders hand over to
-     */
-    private static Optional<String> successor(
-            LockHolders lockHolders, List<Member> members, Hold hold, Set<String> named) {
-        Optional<Member> holder =
-                members.stream().filter(member -> member.pod.equals(hold.pod())).findAny();
-        if (holder.isEmpty()) {
-            return Optional.empty();
+    /** Forgets the attempts of a pod that has kept the lock, and announces those that have failed. */
+    private void review(DistributedLock lock, Succession succession) {
+        LockHolders pods = succession.pods();
+        String annotation = Nomination.annotation(pods.lock());
+        for (Hold hold : pods.holds()) {
+            if (isOnTrial(succession, hold)
+                    && !succession.heldSince(hold).plus(Succession.SETTLING).isAfter(succession.now())) {
+                patches.removeAnnotation(hold.pod(), annotation);
+            }
         }
-        List<Member> workload = members.stream()
-                .filter(member -> member.workload.equals(holder.get().workload))
-                .toList();
-        long newest = workload.stream().mapToLong(Member::revision).max().orElseThrow();
-        if (holder.get().revision == newest) {
-            return Optional.empty();
+        if (pods.holds().size() < lock.getSpec().holders()) {
+            return; // A named pod may be about to acquire the lock.
         }
-        return workload.stream()
-                .filter(member -> member.revision == newest)
-                .map(Member::pod)
-                .filter(pod -> lockHolders.isCampaigning(pod) && isReadyButForGates(pod))
-                .map(pod -> pod.getMetadata().getName())
-                .filter(pod -> !named.contains(pod) && !wasNamed(lockHolders, pod, hold))
-                .min(Comparator.naturalOrder());
-    }
-
-    /** With {@code WhenHeld}, the application cannot be ready before its pod holds the lock. */
-    private static boolean isReadyButForGates(Pod pod) {
-        return annotation(pod, PodContract.START_ANNOTATION).equals(Start.WhenHeld.name())
-                || pod.getStatus().getConditions().stream()
-                        .anyMatch(condition -> condition.getType().equals("ContainersReady")
-                                && condition.getStatus().equals("True"));
-    }
-
-    /**
-     * Whether an earlier request named this pod. It is not named again, because two pods of the old revision could
-     * otherwise take turns.
-     */
-    private static boolean wasNamed(LockHolders lockHolders, String pod, Hold now) {
-        return lockHolders.living().stream()
-                .map(other -> annotation(other, PodContract.resignAnnotation(lockHolders.lock())))
-                .anyMatch(named -> named.endsWith(' ' + pod) && !named.equals(text(now, pod)));
-    }
-
-    /**
-     * A pod that a controller replaces in rollouts.
-     *
-     * @param workload the uid of its Deployment or StatefulSet
-     * @param revision greater for a newer template
-     */
-    private record Member(Pod pod, String workload, long revision) {}
-
-    /** Reads the owners from the API server each time, so that the operator need not watch all workloads. */
-    private List<Member> members(List<Pod> pods) {
-        Map<OwnerReference, Optional<HasMetadata>> owners = new HashMap<>();
-        return pods.stream()
-                .flatMap(pod -> controller(pod)
-                        .flatMap(reference -> owners.computeIfAbsent(
-                                reference,
-                                _ -> find(reference, pod.getMetadata().getNamespace())))
-                        .flatMap(owner -> member(pod, owner))
-                        .stream())
-                .toList();
-    }
-
-    private Optional<HasMetadata> find(OwnerReference reference, String namespace) {
-        return switch (reference.getKind()) {
-            case "ReplicaSet" -> find(ReplicaSet.class, reference, namespace);
-            case "StatefulSet" -> find(StatefulSet.class, reference, namespace);
-            default -> Optional.empty(); // Hand-overs work for Deployments and StatefulSets only.
-        };
-    }
-
-    /** Compares the uid, because another object may have the owner's name now. */
-    private Optional<HasMetadata> find(Class<? extends HasMetadata> type, OwnerReference reference, String namespace) {
-        HasMetadata found = client.resources(type)
-                .inNamespace(namespace)
-                .withName(reference.getName())
-                .get();
-        return Optional.ofNullable(found)
-                .filter(owner -> owner.getMetadata().getUid().equals(reference.getUid()));
-    }
-
-    private static Optional<Member> member(Pod pod, HasMetadata owner) {
-        if (owner instanceof StatefulSet set) {
-            boolean isNewest = set.getStatus() != null
-                    && revisionHash(pod).equals(set.getStatus().getUpdateRevision());
-            return Optional.of(new Member(pod, set.getMetadata().getUid(), isNewest ? 1 : 0));
+        for (RankedPod pod : succession.ranked()) {
+            Nomination.of(pods.lock(), pod.pod())
+                    .filter(named -> !named.isAnnounced() && hasFailed(pod.pod(), named, pods))
+                    .ifPresent(named -> {
+                        events.warning(
+                                lock,
+                                PreferredCondition.NOT_ACQUIRED,
+                                Long.toString(named.token()),
+                                named.failure(pod.name()));
+                        patches.annotate(
+                                pod.pod(), annotation, named.announced().text());
+                    });
         }
-        String revision = annotation(owner, REVISION);
-        return controller(owner)
-                .filter(_ -> !revision.isEmpty())
-                .map(deployment -> new Member(pod, deployment.getUid(), Long.parseLong(revision)));
     }
 
-    /**
-     * Identifies the pod's template. It is the same for all pods of a ReplicaSet, or of one revision of a StatefulSet.
-     */
-    private static List<String> template(Pod pod) {
-        return List.of(controller(pod).map(OwnerReference::getUid).orElse(""), revisionHash(pod));
+    /** Whether the holder was named, and got the lock after that. */
+    private static boolean isOnTrial(Succession succession, Hold hold) {
+        return Nomination.of(succession.pods().lock(), hold.pod()).isPresent();
     }
 
-    private static String revisionHash(Pod pod) {
-        return pod.getMetadata().getLabels().getOrDefault(REVISION_HASH, "");
-    }
-
-    private static Optional<OwnerReference> controller(HasMetadata resource) {
-        return resource.getMetadata().getOwnerReferences().stream()
-                .filter(owner -> Boolean.TRUE.equals(owner.getController()))
-                .findAny();
-    }
-
-    private static String annotation(HasMetadata resource, String name) {
-        return resource.getMetadata().getAnnotations().getOrDefault(name, "");
+    private static boolean hasFailed(Pod pod, Nomination named, LockHolders pods) {
+        return pod.getMetadata().getDeletionTimestamp() == null
+                && pods.holds().stream()
+                        .noneMatch(hold ->
+                                hold.token() == named.token() || hold.pod().equals(pod));
     }
 }

@@ -51,6 +51,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -81,6 +82,7 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
     private final LockStatus status;
     private final PodPatches patches;
     private final NodeSetChoice choice;
+    private final CordonedMachines cordoned;
     private final Handover handover;
     private final WaitingPods waiting;
     private final Suspension suspension;
@@ -127,7 +129,8 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
         this.status = new LockStatus(client, events, wallClock);
         this.patches = new PodPatches(client, wallClock);
         this.choice = new NodeSetChoice(client, nodeSets, clusterNodes, sharedSets, nanoClock);
-        this.handover = new Handover(client, patches, events);
+        this.cordoned = new CordonedMachines(client, nanoClock, this::locksOnMachine);
+        this.handover = new Handover(client, patches, events, cordoned::has, wallClock);
         this.suspension = new Suspension(bars, patches, nanoClock);
         this.nudges = new PodNudges(patches, wallClock);
         this.waiting = new WaitingPods(
@@ -155,9 +158,11 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
         ApplyErrors errors = apply(lock, nodes, holders, isPausedElsewhere, context);
         boolean isChangingHands = across.elsewhere().isEmpty() && holders.isChangingHands(lock, wallClock.instant());
         showHolders(lock, pods, holders, isChangingHands, errors, context);
-        errors.applyOrThrow("Pod", () -> requestHandover(lock, holders, seen));
+        Succession succession = handover.plan(lock, holders, errors);
+        errors.applyOrThrow("Pod", () -> requestHandover(lock, succession, seen));
         finding.ifPresent(it -> errors.applyOrThrow("Pod", () -> suspension.askHolders(lock, it, holders)));
         List<Duration> next = new ArrayList<>();
+        handover.untilNextStep(succession).ifPresent(next::add);
         if (nodes instanceof LockNodes.Ready) {
             errors.applyOrThrow(
                     "Pod", () -> nudges.send(lock, holders, isPausedElsewhere).ifPresent(next::add));
@@ -187,12 +192,13 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
         return next.isEmpty() ? done : done.rescheduleAfter(Collections.min(next));
     }
 
-    /** What people ask for comes before a rollout. */
-    private void requestHandover(DistributedLock lock, LockHolders holders, Optional<SharedLock> seen) {
+    /** What people ask for comes before what the operator would choose. */
+    private void requestHandover(DistributedLock lock, Succession succession, Optional<SharedLock> seen) {
+        LockHolders holders = succession.pods();
         Optional<ResignRequest> asked =
                 seen.filter(_ -> !lock.getSpec().suspends()).flatMap(it -> ClusterHandover.toHolder(lock, it));
         if (asked.isEmpty()) {
-            handover.request(lock, holders);
+            handover.request(lock, succession);
             return;
         }
         holders.holds().stream()
@@ -292,6 +298,7 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
                 context);
         sources.add(pods);
         injectedPods = pods;
+        sources.add(cordoned);
         var informer = context.getControllerConfiguration().getInformerConfig();
         Set<String> namespaces =
                 informer.watchAllNamespaces() ? informer.getNamespaces() : nodeSets.watched(informer.getNamespaces());
@@ -332,6 +339,13 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
                         .map(pod ->
                                 pod.getMetadata().getAnnotations().getOrDefault(PodContract.NODE_SETS_ANNOTATION, ""))
                         .allMatch(notes -> List.of(notes.split(",", -1)).contains(note));
+    }
+
+    private Stream<ResourceID> locksOnMachine(String machine) {
+        InformerEventSource<Pod, DistributedLock> cache = injectedPods;
+        return cache == null || !cache.isRunning()
+                ? Stream.empty()
+                : cache.list(pod -> machine.equals(pod.getSpec().getNodeName())).flatMap(pod -> locksOf(pod).stream());
     }
 
     private static Set<ResourceID> locksOf(Pod pod) {

@@ -83,6 +83,12 @@ final class PodPatches {
         return annotate(pod, Map.of(name, value));
     }
 
+    void removeAnnotation(Pod pod, String name) {
+        var metadata = metadata(pod);
+        metadata.put("annotations", object(name, null));
+        patch(pod, object("metadata", metadata));
+    }
+
     /** Sets several annotations in one request. */
     boolean annotate(Pod pod, Map<String, String> annotations) {
         var metadata = metadata(pod);

@@ -2,7 +2,6 @@ package dev.holdfast.operator.lock;
 
 import dev.holdfast.contract.ConditionReasons;
 import dev.holdfast.contract.PodContract;
-import dev.holdfast.contract.ResignRequest;
 import dev.holdfast.crds.DistributedLockSpec;
 import dev.holdfast.crds.DistributedLockStatus.Holder;
 import dev.holdfast.crds.DistributedLockStatus.Turn;
@@ -124,14 +123,14 @@ record TurnEnds(DistributedLockSpec spec, LockHolders pods, Instant now) {
     }
 
     private Optional<Ending> requested(Pod pod, Turn turn) {
-        var annotations = pod.getMetadata().getAnnotations();
-        boolean isRollout =
-                Long.toString(turn.fencingToken()).equals(annotations.get(PodContract.rolloutAnnotation(pods.lock())));
-        return ResignRequest.parse(annotations.getOrDefault(PodContract.resignAnnotation(pods.lock()), ""))
+        String cause = HandoverCause.noted(pods.lock(), pod, turn.fencingToken())
+                .map(HandoverCause::inHistory)
+                .orElse("on request");
+        return HandoverCause.lastRequest(pods.lock(), pod)
                 .filter(request -> request.token() == turn.fencingToken())
                 .map(request -> request.successor().equals(PodContract.SUSPENDING_SUCCESSOR)
                         ? new Ending("Suspended", null)
-                        : new Ending("HandedOver", isRollout ? "in a rollout" : "on request"));
+                        : new Ending("HandedOver", cause));
     }
 
     /** The pod's condition, if its own sidecar has written that it does not hold. */

@@ -101,6 +101,12 @@ final class Kinds {
             0,
             (_, _) -> {});
 
+    /** Of a cordoned machine, only the name matters. Other requests for machines get the whole answer. */
+    static final Kind CORDONED_MACHINE = uncached(STATUS.with(IDENTITY, "metadata"));
+
+    /** A lock may prefer any label. The API server sends them in alphabetical order. */
+    private static final int POD_LABELS = 64;
+
     private static final Map<String, Kind> BY_PLURAL = Map.ofEntries(
             Map.entry("distributedlocks", new Kind(lock(), _ -> true)),
             Map.entry("redisnodesets", new Kind(custom(fields().andRest(), 128 * KIB), _ -> true)),
@@ -200,8 +206,11 @@ final class Kinds {
     }
 
     private static Resource pod() {
+        // Counted, so that they take no room from the annotations of Holdfast.
+        Fields labels = new Fields(
+                Map.of(), (key, pod) -> pod.at("/metadata/labels").size() < POD_LABELS ? WORD : OWN_KEYS.of(key, pod));
         Fields metadata = IDENTITY.with(CONTROLLER, "ownerReferences")
-                .with(OWN_KEYS.with(WORD, Labels.NODE_SET, "controller-revision-hash"), "labels")
+                .with(labels.with(WORD, Labels.NODE_SET, "controller-revision-hash"), "labels")
                 .with(
                         OWN_KEYS.with(text(8 * KIB), PodContract.LOCKS_ANNOTATION, PodContract.NODE_SETS_ANNOTATION)
                                 .with(

@@ -69,7 +69,10 @@ final class Trimmer {
                     .findAny()
                     .map(view -> new Trimmer(Kinds.of(view), UnaryOperator.identity()));
         }
-        return Kinds.of(path.group("plural")).map(kind -> {
+        boolean isCordoned =
+                path.group("plural").equals("nodes") && query.contains("fieldSelector=spec.unschedulable=true");
+        Optional<Kind> known = isCordoned ? Optional.of(Kinds.CORDONED_MACHINE) : Kinds.of(path.group("plural"));
+        return known.map(kind -> {
             if (query.contains("watch=true")) {
                 return ofWatch(kind);
             }

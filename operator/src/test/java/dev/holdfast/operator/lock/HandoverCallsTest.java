@@ -6,6 +6,7 @@ import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockSpec;
 import dev.holdfast.operator.RealApiServer;
+import dev.holdfast.operator.api.ApplyErrors;
 import dev.holdfast.operator.api.EventRecorder;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.PodBuilder;
@@ -38,11 +39,10 @@ class HandoverCallsTest {
         lock.setSpec(Serialization.unmarshal("exposure: {readinessGate: Holder}", DistributedLockSpec.class));
 
         try (KubernetesClient client = recording(given)) {
-            new Handover(
-                            client,
-                            new PodPatches(client, Clock.systemUTC()),
-                            new EventRecorder(client, Clock.systemUTC()))
-                    .request(lock, LockHolders.of("payments", pods));
+            Clock clock = Clock.systemUTC();
+            Handover handover = new Handover(
+                    client, new PodPatches(client, clock), new EventRecorder(client, clock), _ -> false, clock);
+            handover.request(lock, handover.plan(lock, LockHolders.of("payments", pods), new ApplyErrors()));
         }
 
         assertThat(calls)
