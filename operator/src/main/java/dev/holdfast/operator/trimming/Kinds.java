@@ -167,7 +167,7 @@ final class Kinds {
         Shape ports = items(20, fields().with(start(64), "targetPort").andRest());
         Shape service = fields().with(ports, "ports").andRest();
         return custom(
-                fields().with(WORD, "mode", "nodeSet", "suspend")
+                fields().with(WORD, "mode", "nodeSet", "suspend", "shards")
                         .with(fields().with(service, "service").andRest(), "exposure")
                         .andRest(),
                 16 * KIB);
@@ -182,7 +182,7 @@ final class Kinds {
                 fields().with(NAME, "pod", "message").with(WORD, "slot", "fencingToken", "since", "until", "ended");
         Fields status = fields().with(items(32, condition), "conditions")
                 .with(items(DistributedLockStatus.LONGEST_HISTORY, turn), "history")
-                .with(WORD, "barred", "cluster")
+                .with(WORD, "barred", "cluster", "shards")
                 .with(holder, "holder")
                 .with(fields().with(text(2 * KIB), "request").with(WORD, "fencingToken"), "handOver")
                 .with(items(1000, holder), "holders")
@@ -212,7 +212,11 @@ final class Kinds {
         Fields metadata = IDENTITY.with(CONTROLLER, "ownerReferences")
                 .with(labels.with(WORD, Labels.NODE_SET, "controller-revision-hash"), "labels")
                 .with(
-                        OWN_KEYS.with(text(8 * KIB), PodContract.LOCKS_ANNOTATION, PodContract.NODE_SETS_ANNOTATION)
+                        OWN_KEYS.with(
+                                        text(8 * KIB),
+                                        PodContract.LOCKS_ANNOTATION,
+                                        PodContract.NODE_SETS_ANNOTATION,
+                                        PodContract.SHARD_COUNTS_ANNOTATION)
                                 .with(
                                         WORD,
                                         PodContract.START_ANNOTATION,

@@ -3,6 +3,7 @@ package dev.holdfast.operator.lock;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.holdfast.contract.LockFile;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockStatus;
 import dev.holdfast.operator.RealApiServer;
@@ -15,6 +16,7 @@ import io.fabric8.kubernetes.client.KubernetesClientException;
 import io.fabric8.kubernetes.client.utils.Serialization;
 import java.time.Clock;
 import java.util.List;
+import java.util.Optional;
 import java.util.UUID;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
@@ -99,6 +101,29 @@ class LockStatusTest {
         assertThat(shown.candidates()).isEqualTo(pods.size());
         assertThat(shown.holders()).hasSize(holders);
         assertThat(Serialization.asJson(shown)).hasSizeLessThan(mostBytes);
+    }
+
+    @Test
+    void theStatusOfShardsFitsWithAPodForEach(KubernetesClient client) {
+        DistributedLock lock = create(client);
+        List<Pod> pods = IntStream.range(0, LockFile.MOST_SHARDS)
+                .mapToObj(i -> pod(i, true))
+                .toList();
+        EventRecorder events = new EventRecorder(client, Clock.systemUTC());
+        LockNodes nodes = new LockNodes.Waiting("NodeSetStarting", "starting");
+
+        new ShardStatus(client, events, Clock.systemUTC(), new LockStatus(client, events, Clock.systemUTC()))
+                .show(
+                        lock,
+                        nodes,
+                        new ShardMigration.Division(nodes, pods.size(), Optional.empty()),
+                        LockHolders.of("late", pods),
+                        AcrossClusters.NOTHING);
+
+        DistributedLockStatus shown = client.resource(lock).get().getStatus();
+        client.resource(lock).delete();
+        assertThat(shown.holders()).hasSize(64);
+        assertThat(shown.heldBy()).endsWith("6 (1) and 57 more");
     }
 
     /** With the longest name that a pod can have. A holder has the slot of its number. */
