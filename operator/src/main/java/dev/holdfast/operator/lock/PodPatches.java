@@ -83,6 +83,12 @@ final class PodPatches {
         return annotate(pod, Map.of(name, value));
     }
 
+    void removeAnnotation(Pod pod, String name) {
+        var metadata = metadata(pod);
+        metadata.put("annotations", object(name, null));
+        patch(pod, object("metadata", metadata));
+    }
+
     /** Sets several annotations in one request. */
     boolean annotate(Pod pod, Map<String, String> annotations) {
         var metadata = metadata(pod);
@@ -99,7 +105,9 @@ final class PodPatches {
         String now = wallClock.instant().truncatedTo(ChronoUnit.SECONDS).toString();
         var metadata = metadata(pod);
         metadata.put("resourceVersion", pod.getMetadata().getResourceVersion());
-        metadata.put("annotations", object(PodContract.fencingTokenAnnotation(lock), null));
+        metadata.put(
+                "annotations",
+                object(PodContract.fencingTokenAnnotation(lock), null, PodContract.shardsAnnotation(lock), null));
         List<Object> conditions = new ArrayList<>();
         conditions.add(unmet(
                 PodContract.conditionType(lock),
