@@ -16,6 +16,7 @@ import io.fabric8.kubernetes.api.model.rbac.ClusterRole;
 import io.fabric8.kubernetes.api.model.rbac.RoleBinding;
 import io.fabric8.kubernetes.api.model.rbac.RoleBindingBuilder;
 import io.fabric8.kubernetes.client.KubernetesClientException;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -220,6 +221,35 @@ class RightsTest {
 
             watched.awaitLock("payments", "Ready", "NodeSetMissing");
             assertThat(account.calls()).noneMatch(call -> call.status() == FORBIDDEN);
+        } finally {
+            chart.uninstall(server.client());
+        }
+    }
+
+    /** A role of an older chart has only {@code list}. */
+    @Test
+    void withoutTheRightToWatchMachinesOnlyCordonsMoveNoLock(ApiServer server) throws Exception {
+        TestNamespace watched = TestNamespace.create(server.client());
+        Chart chart = Chart.render(Map.of("watchNamespaces[0]", watched.name(), "clusterNodeSet.enabled", "false"));
+        chart.ofKind(ClusterRole.class).stream()
+                .filter(role -> role.getMetadata().getName().equals("holdfast-operator-machines"))
+                .forEach(role -> role.getRules().forEach(rule -> rule.getVerbs().remove("watch")));
+        chart.install(server.client());
+        try (Account account = new Account(server);
+                OperatorApp replica = new OperatorApp(
+                        Replicas.config(Set.of(watched.name())), account.client(), new FakeNodes(_ -> ""))) {
+            replica.start();
+            PlacedPods pods = new PlacedPods(watched);
+            watched.createLock(PlacedPods.LOCK, "{prefer: [{zone: a}]}");
+            pods.create("a", "a", Duration.ofHours(1));
+            pods.create("c", "c", Duration.ofHours(1));
+            watched.pods().hold("c", PlacedPods.LOCK, 100);
+
+            await().atMost(SOON).until(() -> pods.request("c").equals("100 a"));
+            assertThat(account.calls())
+                    .filteredOn(call -> call.status() == FORBIDDEN)
+                    .extracting(ApiCall::resource)
+                    .containsExactly("nodes");
         } finally {
             chart.uninstall(server.client());
         }

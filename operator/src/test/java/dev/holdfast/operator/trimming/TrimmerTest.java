@@ -221,6 +221,39 @@ class TrimmerTest {
                 .isEqualTo("a=s");
     }
 
+    @Test
+    void aPodKeeps64LabelsAndTheyDisplaceNothingOfHoldfast() throws IOException {
+        String labels = IntStream.range(0, MANY)
+                .mapToObj("\"a.example/%d\":\"x\","::formatted)
+                .collect(Collectors.joining());
+        String shards = "64" + " 63:1798013795033411:1798013795".repeat(64);
+
+        JsonNode pod = trim(
+                "pods",
+                ours("pods")
+                        .replace("\"labels\":{", "\"labels\":{" + labels)
+                        .replace(
+                                "\"annotations\":{", "\"annotations\":{\"shards.holdfast.dev/a\":\"" + shards + "\","));
+
+        assertThat(pod.at("/metadata/labels").size()).isEqualTo(64 + 2);
+        assertThat(pod.at("/metadata/labels/a.example~163").asText()).isEqualTo("x");
+        assertThat(pod.at("/metadata/labels/holder.holdfast.dev~1a").asText()).isEqualTo("true");
+        assertThat(pod.at("/metadata/annotations/shards.holdfast.dev~1a").asText())
+                .isEqualTo(shards);
+    }
+
+    @Test
+    void ofACordonedMachineOnlyTheNameIsKept() {
+        String nodes = "https://server/api/v1/nodes?";
+        String event = "{\"type\":\"ADDED\",\"object\":{\"metadata\":{\"name\":\"n\"}";
+
+        assertThat(Trimmer.of("GET", URI.create(nodes + "fieldSelector=spec.unschedulable%3Dtrue&watch=true"))
+                        .orElseThrow()
+                        .read(event + ",\"spec\":{\"taints\":[]}}}"))
+                .isEqualTo(event + "}}\n");
+        assertThat(Trimmer.of("GET", URI.create(nodes + "limit=50"))).isEmpty();
+    }
+
     /** Without a configuration, the lock could move to other nodes while its pods run. */
     @Test
     void aConfigurationThatIsTooLongIsStillThere() throws IOException {

@@ -1,0 +1,94 @@
+package dev.holdfast.operator;
+
+import static dev.holdfast.operator.PlacedPods.LOCK;
+import static dev.holdfast.operator.TestNamespace.SOON;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.time.Duration;
+import java.time.Instant;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+
+/** The operator moves locks for labels and cordons on a real API server. {@code SuccessionTest} has the rules. */
+@Tag("thorough")
+@ExtendWith(RealApiServer.class)
+class PreferAndCordonTest {
+
+    private static final String NAMED = "named.holdfast.dev/payments";
+    private static final Duration LONG = Duration.ofHours(1);
+
+    private final TestNamespace namespace;
+    private final PlacedPods pods;
+    private final Loops loops;
+
+    PreferAndCordonTest(ApiServer server) {
+        namespace = TestNamespace.create(server.client());
+        pods = new PlacedPods(namespace);
+        loops = Loops.start(server, namespace);
+    }
+
+    @AfterEach
+    void stop() {
+        loops.close();
+        new TestMachines(namespace).close();
+    }
+
+    /** A lock that is Ready is reconciled only for a cause, or after two minutes. */
+    private void holdInZoneC(String spec) {
+        namespace.createLock(LOCK, spec);
+        namespace.bringUpNodes();
+        pods.create("c", "c", LONG);
+        namespace.pods().hold("c", LOCK, 100);
+        namespace.awaitHolder(LOCK, "c:100");
+        namespace.awaitLock(LOCK, "Ready", "Ready");
+    }
+
+    @Test
+    void theOperatorWakesWhenTheFiveMinutesAreOverAndSaysWhyTheLockMoved() {
+        holdInZoneC("{prefer: [{zone: a}]}");
+        Instant began = Instant.now();
+
+        pods.create("a", "a", Duration.ofSeconds(297));
+
+        await().atMost(SOON).until(() -> pods.request("c").equals("100 a"));
+        assertThat(Instant.now()).isAfter(began.plusSeconds(2));
+        pods.handOver("c", "a", 200);
+        assertThat(pods.firstEnd()).isEqualTo("HandedOver: to a preferred pod");
+        assertThat(pods.events("HandOverRequested"))
+                .containsExactly("c has a worse rank in spec.prefer; the operator requests a hand-over to a");
+        assertThat(namespace.pods().annotation("a", NAMED)).matches("100 1 \\d+");
+
+        namespace.pods().hold("a", LOCK, 200); // Now it has held for long.
+
+        await().atMost(SOON).until(() -> namespace.pods().annotation("a", NAMED).isEmpty());
+        assertThat(pods.events("BetterPodDidNotAcquire")).isEmpty();
+    }
+
+    @Test
+    void aCordonMovesTheLockAndAFailedSuccessorIsNotNamedAgain(ApiServer server) throws Exception {
+        new TestMachines(namespace).add("c", "d", "e");
+        holdInZoneC("{}");
+        server.kubectl("cordon", "e");
+        pods.create("d", "d", Duration.ZERO);
+        pods.create("e", "e", Duration.ZERO);
+        await().atMost(SOON).until(() -> namespace.status(LOCK).orElseThrow().candidates() == 3);
+
+        server.kubectl("cordon", "c");
+
+        await().atMost(SOON).until(() -> pods.request("c").equals("100 d"));
+        pods.handOver("c", "c", 200);
+        assertThat(pods.firstEnd()).isEqualTo("HandedOver: its machine was cordoned");
+        assertThat(pods.events("BetterPodDidNotAcquire"))
+                .singleElement()
+                .asString()
+                .startsWith("d was named");
+        assertThat(pods.request("c")).isEqualTo("100 d");
+
+        server.kubectl("uncordon", "e");
+
+        await().atMost(SOON).until(() -> pods.request("c").equals("200 e"));
+    }
+}
