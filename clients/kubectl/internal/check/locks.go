@@ -152,7 +152,9 @@ func firstFault(s *survey.Survey, locks map[string]cluster.Lock, pod cluster.Pod
 				Next: "Apply the lock, or correct the annotation " + cluster.LocksAnnotation}
 		}
 		if verdict := rules.Judge(lock, pod, s.Now); exists && verdict.NeedsPerson {
-			if verdict.State == rules.Holds {
+			if verdict.State == rules.Holds && lock.IsShards() {
+				verdict.Why = "of " + name + ", it " + rules.Holding(lock, verdict)
+			} else if verdict.State == rules.Holds {
 				verdict.Why = "it holds " + name + " " + verdict.Why
 			}
 			return verdict

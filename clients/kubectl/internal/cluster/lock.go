@@ -7,7 +7,8 @@ type Lock struct {
 	Metadata Metadata
 	Spec     struct {
 		Mode, LeaseDuration, LockDelay, NodeSet string
-		Holders                                 int
+		Holders, Shards                         int
+		Prefer                                  []map[string]string
 		Suspend                                 bool
 		AppHealth                               *struct {
 			HTTPGet struct {
@@ -25,6 +26,8 @@ type Lock struct {
 		Holder                  *Turn
 		Holders, History        []Turn
 		Candidates, Transitions int
+		// Shards is the number in force.
+		Shards int
 		// Cluster is the name of this cluster, if clusters share the lock.
 		Cluster  string
 		Clusters []Share
@@ -38,7 +41,7 @@ type Turn struct {
 	Pod string `json:"pod"`
 	// Cluster is empty unless clusters share the lock.
 	Cluster string `json:"cluster,omitempty"`
-	// Slot is nil if the lock has one holder.
+	// Slot is nil if the lock has one holder. In mode Shards, it is the shard.
 	Slot         *int      `json:"slot,omitempty"`
 	FencingToken int64     `json:"fencingToken"`
 	Since        time.Time `json:"since"`

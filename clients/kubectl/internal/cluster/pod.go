@@ -73,9 +73,9 @@ type Condition struct {
 type ContainerStatus struct {
 	Name, Image, ContainerID string
 	// Started is whether the startup probe has passed.
-	Started      bool
-	RestartCount int
-	State        State
+	Started          bool
+	RestartCount     int
+	State, LastState State
 }
 
 // State has at most one field that is not nil.
@@ -93,8 +93,9 @@ type Running struct{ StartedAt time.Time }
 
 // Terminated says how a container has ended.
 type Terminated struct {
-	ExitCode int
-	Message  string
+	ExitCode   int
+	FinishedAt time.Time
+	Message    string
 }
 
 // String describes the state for a person.
@@ -228,6 +229,11 @@ func (p Pod) Report(lock string) Condition {
 // Campaigns reports whether the pod waits for a Leader lock, and would take it.
 func (p Pod) Campaigns(lock string) bool {
 	return p.Report(lock).Reason == "Campaigning"
+}
+
+// TakesPart reports whether the pod holds a lock or shards of it, or waits for that.
+func (p Pod) TakesPart(lock string) bool {
+	return p.Campaigns(lock) || p.Report(lock).Status == "True"
 }
 
 var tokenInMessage = regexp.MustCompile(`fencing token (\d+)`)

@@ -24,7 +24,7 @@ func printDetails(out io.Writer, api cluster.API, s *survey.Survey, lock cluster
 		text.Linef(out, "   %s", assessment.Next)
 	}
 	fmt.Fprintln(out)
-	text.Table(out, "  ", facts(situation))
+	text.Table(out, "  ", facts(situation, assessment))
 	if lock.IsShared() {
 		fmt.Fprintln(out)
 		printClusters(out, situation, assessment.Why)
@@ -40,6 +40,10 @@ func printDetails(out io.Writer, api cluster.API, s *survey.Survey, lock cluster
 	if err != nil {
 		fmt.Fprintln(out)
 		text.Linef(out, "  Earlier turns are missing: %v", err)
+	} else if len(turns) > 0 && lock.IsShards() {
+		moves := rules.Moves(turns)
+		fmt.Fprintln(out)
+		text.Table(out, "  ", moveRows(moves[max(0, len(moves)-lastTurns):], s.Now))
 	} else if len(turns) > 0 {
 		fmt.Fprintln(out)
 		text.Table(out, "  ", turnRows(lock, turns[max(0, len(turns)-lastTurns):], s.Now))
@@ -50,6 +54,8 @@ func headline(s *survey.Survey, lock cluster.Lock) string {
 	switch by, since := heldBy(s, lock); {
 	case lock.IsMutex():
 		return fmt.Sprintf("each key has its own holder; see kubectl holdfast keys %v", lock)
+	case lock.IsShards():
+		return shardsHeadline(lock)
 	case lock.IsBlind():
 		return "no pod of this cluster holds it"
 	case since == "":
@@ -61,7 +67,7 @@ func headline(s *survey.Survey, lock cluster.Lock) string {
 	}
 }
 
-func facts(situation rules.Situation) [][]string {
+func facts(situation rules.Situation, assessment rules.Assessment) [][]string {
 	lock := situation.Lock
 	nodes := "the cluster's Redis"
 	if lock.Spec.NodeSet != "" {
@@ -83,7 +89,7 @@ func facts(situation rules.Situation) [][]string {
 		crash += " plus " + delay
 	}
 	rows = append(rows, []string{"after a crash", crash})
-	if holders := lock.Holders(); len(holders) == 1 {
+	if holders := lock.Holders(); len(holders) == 1 && !lock.IsShards() {
 		rows = append(rows, []string{"token", strconv.FormatInt(holders[0].FencingToken, 10)})
 	}
 	switch {
@@ -93,6 +99,12 @@ func facts(situation rules.Situation) [][]string {
 	default:
 		rows = append(rows, []string{"acquired", rules.Count(lock.Status.Transitions, "time")})
 	}
+	if preferred := rules.Preferred(lock); preferred != "" {
+		rows = append(rows, []string{"preferred", preferred})
+	}
+	if lock.IsShards() {
+		rows = append(rows, shardFacts(situation, assessment)...)
+	}
 	return rows
 }
 
@@ -101,16 +113,19 @@ func podRows(situation rules.Situation, assessment rules.Assessment) [][]string 
 	for _, pod := range situation.Pods {
 		machines[pod.Metadata.Name] = pod.Spec.NodeName
 	}
-	rows := [][]string{{"", "POD", "MACHINE", "STATE", "WHY"}}
+	rows := [][]string{{"", "POD", "MACHINE", "", "STATE", "WHY"}}
 	for _, verdict := range assessment.Pods {
-		mark, why := "", verdict.Why
+		mark, rank, why := "", "", verdict.Why
+		if verdict.Rank != nil {
+			rows[0][3], rank = "RANK", rules.RankText(situation.Lock, *verdict.Rank)
+		}
 		if verdict.NeedsPerson {
 			mark = "!!"
 		}
-		if turn, holds := situation.Lock.TurnOf(verdict.Pod); holds && turn.Slot != nil && verdict.State == rules.Holds {
+		if turn, holds := situation.Lock.TurnOf(verdict.Pod); holds && turn.Slot != nil && !situation.Lock.IsShards() && verdict.State == rules.Holds {
 			why = fmt.Sprintf("slot %d with token %d, %s", *turn.Slot, turn.FencingToken, why)
 		}
-		rows = append(rows, []string{mark, verdict.Pod, machines[verdict.Pod], string(verdict.State), why})
+		rows = append(rows, []string{mark, verdict.Pod, machines[verdict.Pod], rank, string(verdict.State), why})
 	}
 	return rows
 }

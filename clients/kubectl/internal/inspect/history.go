@@ -20,6 +20,8 @@ import (
 type History struct {
 	Clock  survey.Clock
 	isJSON bool
+	// shard is nil for all shards.
+	shard *string
 }
 
 // Name returns the word that selects the command.
@@ -30,17 +32,25 @@ func (*History) Summary() string { return "shows who held a lock when, and why e
 
 // Help describes the command and its options.
 func (*History) Help() string {
-	return `usage: kubectl holdfast history LOCK [-n NAMESPACE] [-o json]
+	return `usage: kubectl holdfast history LOCK [--shard NUMBER] [-n NAMESPACE] [-o json]
 
 Shows the last turns of a lock, newest first: the pod, for how long it held, for how long nobody did before, and why
 the turn ended. With an older operator, it reads Events, which usually last an hour and have no reasons.
+Shards that moved together have one line.
 
+  --shard NUMBER     only the turns of this shard, with their tokens
   -o, --output json  print JSON, newest last
 `
 }
 
 // Declare adds the command's options.
-func (c *History) Declare(flags *flag.FlagSet) { declareOutput(flags, &c.isJSON) }
+func (c *History) Declare(flags *flag.FlagSet) {
+	declareOutput(flags, &c.isJSON)
+	flags.Func("shard", "", func(typed string) error {
+		c.shard = &typed
+		return nil
+	})
+}
 
 // Run prints the history.
 func (c *History) Run(_ context.Context, client *kubectl.Client, arguments []string, out io.Writer) error {
@@ -55,6 +65,9 @@ func (c *History) Run(_ context.Context, client *kubectl.Client, arguments []str
 		return fmt.Errorf("%s has mode Mutex, and nothing records who held its keys; for the present, see kubectl holdfast keys %v", lock.Metadata.Name, lock)
 	}
 	turns, err := turnsOf(api, lock)
+	if err == nil && c.shard != nil {
+		turns, err = ofShard(lock, turns, *c.shard)
+	}
 	if err != nil {
 		return err
 	} else if c.isJSON {
@@ -65,12 +78,17 @@ func (c *History) Run(_ context.Context, client *kubectl.Client, arguments []str
 		text.Linef(out, "%s: no pod has held it yet", lock.Metadata.Name)
 		return nil
 	}
-	if lock.IsShared() { // The status counts only the turns of this cluster.
+	if c.shard != nil {
+		text.Linef(out, "%s: the history has %s of shard %s", lock.Metadata.Name, rules.Count(len(turns), "turn"), *c.shard)
+	} else if lock.IsShared() { // The status counts only the turns of this cluster.
 		text.Linef(out, "%s: %s, as cluster %s saw them", lock.Metadata.Name, rules.Count(len(turns), "turn"), lock.Status.Cluster)
 	} else {
 		text.Linef(out, "%s: %d of %s", lock.Metadata.Name, len(turns), rules.Count(max(len(turns), lock.Status.Transitions), "turn"))
 	}
-	if len(turns) > 0 {
+	if len(turns) > 0 && lock.IsShards() && c.shard == nil {
+		fmt.Fprintln(out)
+		text.Table(out, "  ", moveRows(rules.Moves(turns), s.Now))
+	} else if len(turns) > 0 {
 		fmt.Fprintln(out)
 		text.Table(out, "  ", turnRows(lock, turns, s.Now))
 	}
@@ -99,22 +117,29 @@ func turnRows(lock cluster.Lock, turns []rules.Turn, now time.Time) [][]string {
 	}
 	for i := len(turns) - 1; i >= 0; i-- {
 		turn := turns[i]
-		from, slot, held, ended := "", "", "until now", turn.Ended
-		if !turn.Since.IsZero() {
-			from = turn.Since.In(now.Location()).Format("Jan _2 15:04:05")
-		}
-		if turn.Slot != nil {
+		from, held, ended := course(turn, now)
+		slot := ""
+		if turn.Slot != nil && !lock.IsShards() {
 			rows[0][1], slot = "SLOT", strconv.Itoa(*turn.Slot)
-		}
-		if turn.Until != nil {
-			held = rules.Ago(turn.Since, *turn.Until)
-		}
-		if turn.Message != "" {
-			ended += ": " + turn.Message
 		}
 		rows = append(rows, []string{from, slot, turn.Pod, clusterName(lock, turn.Cluster), held, gap(turn), strconv.FormatInt(turn.FencingToken, 10), ended})
 	}
 	return rows
+}
+
+// course writes the start, the length and the end of a turn.
+func course(turn rules.Turn, now time.Time) (from, held, ended string) {
+	held, ended = "until now", turn.Ended
+	if !turn.Since.IsZero() {
+		from = turn.Since.In(now.Location()).Format("Jan _2 15:04:05")
+	}
+	if turn.Until != nil {
+		held = rules.Ago(turn.Since, *turn.Until)
+	}
+	if turn.Message != "" {
+		ended += ": " + turn.Message
+	}
+	return from, held, ended
 }
 
 func gap(turn rules.Turn) string {

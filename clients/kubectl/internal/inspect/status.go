@@ -95,8 +95,23 @@ type entry struct {
 	// Cluster and Clusters are empty unless clusters share the lock.
 	Cluster  string          `json:"cluster,omitempty"`
 	Clusters []cluster.Share `json:"clusters,omitempty"`
+	// Preferred is nil unless the lock has that condition.
+	Preferred *preferred `json:"preferred,omitempty"`
 	rules.Assessment
 	lock cluster.Lock
+}
+
+type preferred struct {
+	Status  string `json:"status"`
+	Reason  string `json:"reason"`
+	Message string `json:"message"`
+}
+
+func preferredOf(lock cluster.Lock) *preferred {
+	if condition := lock.Condition("Preferred"); condition.Type != "" {
+		return &preferred{condition.Status, condition.Reason, condition.Message}
+	}
+	return nil
 }
 
 var (
@@ -110,7 +125,7 @@ func entries(s *survey.Survey, locks []cluster.Lock) []entry {
 	for _, lock := range locks {
 		holders := append([]cluster.Turn{}, lock.Holders()...)
 		all = append(all, entry{lock.Metadata.Namespace, lock.Metadata.Name, lock.Spec.Mode, lock.IsPaused(), holders,
-			lock.Status.Cluster, lock.Status.Clusters, s.Assess(lock), lock})
+			lock.Status.Cluster, lock.Status.Clusters, preferredOf(lock), s.Assess(lock), lock})
 	}
 	slices.SortStableFunc(all, func(a, b entry) int { return slices.Index(groups, a.Group) - slices.Index(groups, b.Group) })
 	return all
@@ -167,15 +182,20 @@ func heldBy(s *survey.Survey, lock cluster.Lock) (by, since string) {
 	switch {
 	case lock.IsMutex():
 		return "(keys)", ""
+	case lock.IsShards() && len(holders) == 0:
+		return spread(lock), ""
 	case lock.IsBlind():
 		return "unknown", ""
 	case len(holders) == 0 && held.Type == "":
 		return "nobody", ""
 	case len(holders) == 0:
 		return "nobody", rules.Ago(lock.FreeSince(), s.Now)
-	case len(holders) == 1 && lock.Spec.Holders <= 1:
+	case len(holders) == 1 && !lock.IsShards() && lock.Spec.Holders <= 1:
 		return holders[0].Pod, rules.Ago(holders[0].Since, s.Now)
 	}
 	newest := slices.MaxFunc(holders, func(a, b cluster.Turn) int { return a.Since.Compare(b.Since) })
+	if lock.IsShards() {
+		return spread(lock), rules.Ago(newest.Since, s.Now)
+	}
 	return fmt.Sprintf("%d of %d slots", len(holders), lock.Spec.Holders), rules.Ago(newest.Since, s.Now)
 }

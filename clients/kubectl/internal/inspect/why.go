@@ -1,6 +1,7 @@
 package inspect
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -30,6 +31,7 @@ func (*Why) Help() string {
 
 Says for each lock of a pod why the pod does or does not hold it, and names the command that helps. For a workload
 without pods, it says why Kubernetes refused them. Without a name, it lists only the pods that need you.
+For a lock with shards or spec.prefer, it also says why they are where they are.
 `
 }
 
@@ -71,6 +73,7 @@ func (c *Why) Run(_ context.Context, client *kubectl.Client, arguments []string,
 	for _, pod := range pods {
 		explainer.explain(pod, false)
 	}
+	explainer.wholes(pods, false)
 	return nil
 }
 
@@ -148,6 +151,7 @@ func (e explainer) faults() {
 			others++
 		}
 	}
+	e.wholes(e.Pods, true)
 	switch {
 	case faulty+others == 0:
 		text.Linef(e.out, "No pod in %s names a lock.", e.Where())
@@ -156,6 +160,33 @@ func (e explainer) faults() {
 	case others > 0:
 		fmt.Fprintln(e.out)
 		text.Linef(e.out, "No other pod needs you (%d with locks).", others)
+	}
+}
+
+// wholes says once what is the same for all pods of a lock: the state of its shards, or of its preference.
+func (e explainer) wholes(pods []cluster.Pod, onlyFaults bool) {
+	for _, lock := range e.Locks {
+		isUsed := func(pod cluster.Pod) bool {
+			return pod.Metadata.Namespace == lock.Metadata.Namespace && slices.Contains(pod.Locks(), lock.Metadata.Name)
+		}
+		if !lock.IsShards() && rules.Preferred(lock) == "" || !slices.ContainsFunc(pods, isUsed) {
+			continue
+		}
+		switch whole := e.Assess(lock); {
+		case lock.IsShards() && (whole.Group == rules.NeedsYou || !onlyFaults):
+			text.Linef(e.out, "lock %s", e.Name(lock.Metadata))
+			text.Linef(e.out, "  %s %s", marks[whole.Group], cmp.Or(whole.Why, shardsHeadline(lock)))
+			if whole.Next != "" {
+				text.Linef(e.out, "     %s", whole.Next)
+			}
+		case !onlyFaults:
+			mark := "--"
+			if lock.Condition("Preferred").Status == "True" {
+				mark = "ok"
+			}
+			text.Linef(e.out, "lock %s", e.Name(lock.Metadata))
+			text.Linef(e.out, "  %s %s", mark, rules.Preferred(lock))
+		}
 	}
 }
 
@@ -194,7 +225,8 @@ func (e explainer) lines(lock cluster.Lock, verdict rules.Verdict) []string {
 	}
 	switch holders := lock.Holders(); {
 	case verdict.State == rules.Holds:
-		why = "holds it " + why
+		why = rules.Holding(lock, verdict)
+	case lock.IsShards(): // A line about the lock follows.
 	case len(lock.PausedBy()) > 0:
 		why += "; it has spec.suspend in " + rules.Clusters(lock.PausedBy())
 	case len(holders) == 1:
@@ -202,12 +234,17 @@ func (e explainer) lines(lock cluster.Lock, verdict rules.Verdict) []string {
 	case len(holders) > 1:
 		why += fmt.Sprintf("; %d pods hold it", len(holders))
 	}
+	if verdict.Rank != nil {
+		why += "; this pod has rank " + rules.RankText(lock, *verdict.Rank)
+	}
 	lines := []string{mark + " " + lock.Metadata.Name + ": " + why}
 	if next != "" {
 		lines = append(lines, "   "+next)
 	}
 	// The cause may be the lock's: without nodes it has no Secret, and then its pods cannot start.
-	if verdict.CanTakeOver && len(lock.Holders()) == 0 || lock.Condition("Ready").Status != "True" {
+	if lock.IsShards() {
+		return lines
+	} else if verdict.CanTakeOver && len(lock.Holders()) == 0 || lock.Condition("Ready").Status != "True" {
 		if whole := e.Assess(lock); whole.Group == rules.NeedsYou {
 			lines = append(lines, "!! "+lock.Metadata.Name+" itself: "+whole.Why, "   "+whole.Next)
 		}

@@ -42,6 +42,8 @@ func readMutex(client *kubectl.Client, clock survey.Clock, name string) (cluster
 	s, lock, err := survey.ReadLock(cluster.API{Client: client}, clock, name, survey.LabelledPods)
 	if err != nil {
 		return lock, nil, err
+	} else if lock.IsShards() {
+		return lock, nil, fmt.Errorf("%s has mode Shards, and so no keys; kubectl holdfast status %v shows which pod has which shards", lock.Metadata.Name, lock)
 	} else if !lock.IsMutex() {
 		return lock, nil, fmt.Errorf("%s has mode Leader, and so no keys; see kubectl holdfast status %v", lock.Metadata.Name, lock)
 	}

@@ -24,6 +24,11 @@ type examples struct {
 		Situation
 		Want Assessment
 	}
+	Moves []struct {
+		Name  string
+		Turns []Turn
+		Want  []Move
+	}
 	Turns []struct {
 		Name   string
 		Lock   cluster.Lock
@@ -58,7 +63,7 @@ func assertSame(t *testing.T, name string, got, want any) {
 
 func TestExamples(t *testing.T) {
 	all := readExamples(t)
-	if len(all.Spans) == 0 || len(all.Locks) == 0 || len(all.Turns) == 0 {
+	if len(all.Spans) == 0 || len(all.Locks) == 0 || len(all.Turns) == 0 || len(all.Moves) == 0 {
 		t.Fatal("a kind of examples is missing")
 	}
 	for _, example := range all.Spans {
@@ -69,6 +74,9 @@ func TestExamples(t *testing.T) {
 	}
 	for _, example := range all.Turns {
 		assertSame(t, example.Name, Turns(example.Lock, example.Events), example.Want)
+	}
+	for _, example := range all.Moves {
+		assertSame(t, example.Name, Moves(example.Turns), example.Want)
 	}
 }
 

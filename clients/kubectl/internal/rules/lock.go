@@ -42,6 +42,8 @@ type Assessment struct {
 	Standby int `json:"standby"`
 	// Pods are sorted by state, then by name.
 	Pods []Verdict `json:"pods"`
+	// Shards is nil in other modes.
+	Shards *ShardMap `json:"shards,omitempty"`
 }
 
 type assessed struct {
@@ -61,8 +63,9 @@ func Assess(situation Situation, now time.Time) Assessment {
 		return cmp.Or(slices.Index(order, a.State)-slices.Index(order, b.State), cmp.Compare(a.Pod, b.Pod))
 	})
 	living := filter(verdicts, func(v Verdict) bool { return v.State != Off && v.State != Ended })
-	result := assessed{situation, now, living}.assessment()
-	result.Pods = verdicts
+	a := assessed{situation, now, living}
+	result := a.assessment()
+	result.Pods, result.Shards = verdicts, a.shardMap()
 	result.Standby = len(filter(verdicts, isStandby)) + standbyElsewhere(situation.Lock)
 	return result
 }
@@ -84,8 +87,12 @@ func (a assessed) assessment() Assessment {
 		return Assessment{Group: Idle, Why: "the operator has not seen it yet"}
 	case ready.Type == "":
 		return Assessment{Group: NeedsYou, Why: "the operator has not seen it", Next: a.plugin("check")}
+	case ready.Reason == "ShardCountChanging" && a.Lock.Spec.Shards != a.Lock.ShardCount():
+		return a.anotherNumber()
 	case ready.Status != "True":
 		return a.notReady(ready, isNew)
+	case a.Lock.IsShards():
+		return a.shards()
 	case len(a.Lock.PausedBy()) > 0:
 		return a.pausedElsewhere()
 	case a.Lock.IsBlind() && !a.Lock.IsMutex():
@@ -109,18 +116,27 @@ func (a assessed) mutex() Assessment {
 	return a.withoutCandidate()
 }
 
-func (a assessed) held() Assessment {
+// holderFault is about the first holder that fails or is gone.
+func (a assessed) holderFault() (fault Assessment, exists bool) {
 	for _, holder := range a.in(Holds) {
 		if holder.NeedsPerson {
-			return Assessment{Group: NeedsYou, Why: holder.Pod + " holds it " + holder.Why, Next: holder.Next}
+			return Assessment{Group: NeedsYou, Why: holder.Pod + " " + Holding(a.Lock, holder), Next: holder.Next}, true
 		}
 	}
 	_, isElsewhere := a.Lock.Elsewhere()
 	for _, turn := range a.Lock.Holders() {
 		if !isElsewhere && !slices.ContainsFunc(a.Pods, func(pod cluster.Pod) bool { return pod.Metadata.Name == turn.Pod }) {
-			return Assessment{Group: NeedsYou, Why: "its status names " + turn.Pod + ", but that pod is gone", Next: a.plugin("check")}
+			return Assessment{Group: NeedsYou, Why: "its status names " + turn.Pod + ", but that pod is gone", Next: a.plugin("check")}, true
 		}
 	}
+	return Assessment{}, false
+}
+
+func (a assessed) held() Assessment {
+	if fault, exists := a.holderFault(); exists {
+		return fault
+	}
+	_, isElsewhere := a.Lock.Elsewhere()
 	broken, free := a.in(Cannot), a.Lock.Spec.Holders-len(a.in(Holds))
 	switch {
 	case len(broken) == 0 || slices.ContainsFunc(a.living, isStandby):
@@ -149,13 +165,20 @@ func (a assessed) fine() Assessment {
 			return Assessment{Group: Fine, Why: all.Message, Next: DescribeNodeSet(*a.NodeSet)}
 		}
 	}
+	if len(a.Lock.Spec.Prefer) > 0 && a.Lock.Condition("Preferred").Status == "False" {
+		return Assessment{Group: Fine, Why: Preferred(a.Lock)}
+	}
 	return Assessment{Group: Fine}
 }
 
-func (a assessed) free() Assessment {
-	// The lease of a holder that has vanished must expire first.
+// patience is how long a take-over may last. The lease of a holder that has vanished must expire first.
+func (a assessed) patience() time.Duration {
 	delay, _ := time.ParseDuration(a.Lock.Spec.LockDelay)
-	patience := a.Lock.Lease() + delay + timeToShow
+	return a.Lock.Lease() + delay + timeToShow
+}
+
+func (a assessed) free() Assessment {
+	patience := a.patience()
 	isLong := a.now.Sub(a.Lock.FreeSince()) >= patience
 	switch {
 	case slices.ContainsFunc(a.living, isStandby):

@@ -15,7 +15,7 @@ type State string
 // The states, in the order in which lists show them.
 const (
 	Holds State = "holds"
-	// Ready means that the pod can take over, or acquire keys.
+	// Ready means that the pod can take over, acquire keys, or take shards.
 	Ready State = "ready"
 	// Waits means that its containers wait for this lock, or that it waits for an earlier lock.
 	Waits  State = "waits"
@@ -47,6 +47,10 @@ type Verdict struct {
 	NeedsPerson bool   `json:"needsPerson,omitempty"`
 	// CanTakeOver is whether a hand-over to this pod would work.
 	CanTakeOver bool `json:"canTakeOver,omitempty"`
+	// Shards are those that the lock's status gives to the pod.
+	Shards []int `json:"shards,omitempty"`
+	// Rank is nil unless the lock has prefer.
+	Rank *int `json:"rank,omitempty"`
 }
 
 // judged is a pod that names a lock.
@@ -60,6 +64,13 @@ type judged struct {
 func Judge(lock cluster.Lock, pod cluster.Pod, now time.Time) Verdict {
 	verdict := judged{lock, pod, now}.verdict()
 	verdict.Pod = pod.Metadata.Name
+	if lock.IsShards() {
+		verdict.Shards = lock.ShardsOf(verdict.Pod)
+	}
+	if len(lock.Spec.Prefer) > 0 {
+		rank := Rank(lock, pod)
+		verdict.Rank = &rank
+	}
 	return verdict
 }
 
@@ -128,8 +139,13 @@ func (j judged) reported() Verdict {
 	case report.Status == "True" && j.now.Sub(report.LastTransitionTime) < timeToShow:
 		return j.holds(report.LastTransitionTime)
 	case report.Status == "True":
-		return Verdict{State: Holds, NeedsPerson: true, Next: "kubectl holdfast check -n " + j.pod.Metadata.Namespace,
-			Why: with("by its own report, which the lock's status does not show", report.Message)}
+		why := with("by its own report, which the lock's status does not show", report.Message)
+		if j.lock.IsShards() {
+			why = "shards " + why
+		}
+		return Verdict{State: Holds, Why: why, NeedsPerson: true, Next: "kubectl holdfast check -n " + j.pod.Metadata.Namespace}
+	case j.lock.IsShards() && (report.Reason == "Campaigning" || report.Reason == "NotHeld" && report.Message != "stopping"):
+		return j.withoutShard(report)
 	case (j.lock.Spec.Suspend || len(j.lock.PausedBy()) > 0) && (report.Reason == "Suspended" || report.Reason == "Campaigning"):
 		// An older sidecar campaigns during a pause, and the nodes refuse it.
 		return j.unlessStuck(Verdict{State: Paused, Why: "the lock is paused"})
@@ -155,6 +171,9 @@ func (j judged) reported() Verdict {
 
 func (j judged) holds(since time.Time) Verdict {
 	held := Verdict{State: Holds, Why: "for " + Ago(since, j.now)}
+	if j.lock.IsShards() {
+		held.Why = Shards(j.lock.ShardsOf(j.pod.Metadata.Name))
+	}
 	fault, next := j.stuck()
 	// The time of a deletion is the end of the grace period.
 	switch end := j.pod.Metadata.DeletionTimestamp; {

@@ -22,6 +22,9 @@ type Turn struct {
 // HasHistory reports whether status.history is up to date. An older operator writes none, and after a rollback it
 // leaves that of a newer one as it is.
 func HasHistory(lock cluster.Lock) bool {
+	if lock.IsShards() { // Each operator that knows this mode writes a history, and its Events do not name each turn.
+		return true
+	}
 	isMissing := func(holder cluster.Turn) bool { return !slices.ContainsFunc(lock.Status.History, sameAs(holder)) }
 	return len(lock.Status.History) > 0 && !slices.ContainsFunc(lock.Holders(), isMissing)
 }

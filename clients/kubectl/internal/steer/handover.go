@@ -34,7 +34,8 @@ func (*HandOver) Help() string {
 	return `usage: kubectl holdfast hand-over LOCK [POD | --to-cluster NAME] [-n NAMESPACE] [OPTION]...
 
 Asks the holder to hand the lock over to POD, and returns when that pod holds it. Without POD, it chooses a pod that can
-take over, on another machine if there is one. You need the right to patch pods.
+take over, in the operator's order: ready, not on a cordoned machine, of the newest revision, best by spec.prefer.
+Among equals, it takes one on another machine. You need the right to patch pods.
 
   --to-cluster NAME   moves a lock that clusters share to any pod of that cluster. It works from each cluster, and
                       needs the operators and the right to patch DistributedLocks
@@ -78,6 +79,8 @@ func (c *HandOver) Run(ctx context.Context, client *kubectl.Client, arguments []
 	switch {
 	case lock.IsMutex():
 		return fmt.Errorf("%s has mode Mutex, and only applications release its keys; see kubectl holdfast keys %v", name, lock)
+	case lock.IsShards():
+		return fmt.Errorf("%s has mode Shards, and its pods divide the shards themselves; to move the shards of a pod, delete that pod. See kubectl holdfast status %v", name, lock)
 	case lock.Spec.Suspend:
 		return fmt.Errorf("%s is paused; first run kubectl holdfast resume %v", name, lock)
 	case len(lock.PausedBy()) > 0:
@@ -98,7 +101,9 @@ func (c *HandOver) Run(ctx context.Context, client *kubectl.Client, arguments []
 	if err != nil {
 		return err
 	}
-	next, err := successor(s, lock, holder, wanted)
+	able := slices.DeleteFunc(slices.Clone(pods), func(pod cluster.Pod) bool { return !rules.Judge(lock, pod, s.Now).CanTakeOver })
+	order := readOrder(api, lock, holder, pods)
+	chosen, err := successor(s, lock, order, able, wanted)
 	if err != nil {
 		return err
 	}
@@ -106,7 +111,7 @@ func (c *HandOver) Run(ctx context.Context, client *kubectl.Client, arguments []
 		return err
 	}
 
-	began := c.Clock.Now()
+	began, next := c.Clock.Now(), chosen.Metadata.Name
 	if err := api.RequestHandOver(holder, name, next); kubectl.LacksRight(err) {
 		return fmt.Errorf("you may not patch pods in %s, which a hand-over needs; the role edit allows it", s.Where())
 	} else if err != nil {
@@ -114,6 +119,9 @@ func (c *HandOver) Run(ctx context.Context, client *kubectl.Client, arguments []
 	}
 	defer removeRequest(out, api, holder, name)
 	text.Linef(out, "%s hands %s over to %s. It keeps the lock until its last promise to the application ends.", holder.Metadata.Name, name, next)
+	if warning := order.warning(chosen, able); warning != "" {
+		text.Linef(out, "!! %s", warning)
+	}
 	var taker tenure
 	err = c.until(ctx, c.Clock, func() (err error) {
 		taker, err = newHolder(api, lock, holder, holders, next)
@@ -156,36 +164,26 @@ func (c *HandOver) holder(lock cluster.Lock, holders []cluster.Pod) (cluster.Pod
 	return holders[0], nil
 }
 
-// successor prefers a pod whose containers are ready, and then one that outlives the holder's machine.
-func successor(s *survey.Survey, lock cluster.Lock, holder cluster.Pod, wanted string) (string, error) {
+// successor returns the wanted pod, or else the best one.
+func successor(s *survey.Survey, lock cluster.Lock, order order, able []cluster.Pod, wanted string) (cluster.Pod, error) {
 	all := s.Situation(lock).Pods
-	able := slices.DeleteFunc(slices.Clone(all), func(pod cluster.Pod) bool { return !rules.Judge(lock, pod, s.Now).CanTakeOver })
 	index := slices.Index(names(all), wanted)
 	other, isOther := namedElsewhere(lock, wanted)
 	switch {
 	case slices.Contains(names(able), wanted):
-		return wanted, nil
+		return all[index], nil
 	case index >= 0:
-		return "", fmt.Errorf("%s cannot take %s over: %s", wanted, lock.Metadata.Name, text.Line(rules.Judge(lock, all[index], s.Now).Why))
+		return cluster.Pod{}, fmt.Errorf("%s cannot take %s over: %s", wanted, lock.Metadata.Name, text.Line(rules.Judge(lock, all[index], s.Now).Why))
 	case isOther:
-		return "", fmt.Errorf("%s is no pod of this cluster; run %s", wanted, toCluster(lock, other))
+		return cluster.Pod{}, fmt.Errorf("%s is no pod of this cluster; run %s", wanted, toCluster(lock, other))
 	case len(able) == 0 && len(lock.OtherCandidates()) > 0:
-		return "", fmt.Errorf("no other pod of this cluster can take %s over; run %s", lock.Metadata.Name, toCluster(lock, lock.OtherCandidates()[0]))
+		return cluster.Pod{}, fmt.Errorf("no other pod of this cluster can take %s over; run %s", lock.Metadata.Name, toCluster(lock, lock.OtherCandidates()[0]))
 	case len(able) == 0:
-		return "", fmt.Errorf("no other pod can take %s over; see kubectl holdfast status %v", lock.Metadata.Name, lock)
+		return cluster.Pod{}, fmt.Errorf("no other pod can take %s over; see kubectl holdfast status %v", lock.Metadata.Name, lock)
 	case wanted != "":
-		return "", fmt.Errorf("%s has no pod %q%s", lock.Metadata.Name, wanted, text.Hint(wanted, names(able)))
+		return cluster.Pod{}, fmt.Errorf("%s has no pod %q%s", lock.Metadata.Name, wanted, text.Hint(wanted, names(able)))
 	}
-	flaws := func(pod cluster.Pod) (sum int) {
-		if !pod.Is("ContainersReady") && !pod.StartsWhenHeld() {
-			sum += 2
-		}
-		if pod.Spec.NodeName == holder.Spec.NodeName {
-			sum++
-		}
-		return sum
-	}
-	return slices.MinFunc(able, func(a, b cluster.Pod) int { return flaws(a) - flaws(b) }).Metadata.Name, nil
+	return order.best(able), nil
 }
 
 // A tenure is a pod of any cluster with its token.

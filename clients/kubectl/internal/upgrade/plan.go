@@ -198,6 +198,8 @@ func (r rules) decideForRunning(m *member, members []*member, locks []cluster.Lo
 			}
 		case m.Report(name).Status == "":
 			return skipped(m, "its sidecar has not said whether it holds "+name+"; run this again, or read the sidecar's log")
+		case lock.IsShards() && m.Report(name).Status == "True":
+			s.notes = append(s.notes, "its shards of "+name+" may move to other pods")
 		case !m.holds[name]:
 		case successor != nil && (obstacle != "" || lock.IsExposed() && !r.keepHolders):
 			s.handOvers = append(s.handOvers, handOver{name, successor.Metadata.Name})

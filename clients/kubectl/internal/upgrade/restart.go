@@ -150,12 +150,12 @@ func (s step) missing(now cluster.Pod) error {
 	}
 	for _, lock := range s.pod.Locks() {
 		isKept := slices.Contains(s.keeps, lock)
-		takesPart := now.Campaigns(lock) || now.Token(lock) != ""
+		takesPart := now.TakesPart(lock)
 		switch {
 		case isKept && takesPart && now.Token(lock) != s.pod.Token(lock):
 			return final{lostLock{lock, s.pod.Token(lock)}}
 		case s.pod.StartsWhenHeld() && len(s.loses) > 0: // It campaigns for one lock after the other.
-		case !takesPart && (s.pod.Campaigns(lock) || s.pod.Token(lock) != ""):
+		case !takesPart && s.pod.TakesPart(lock):
 			return fmt.Errorf("the sidecar neither holds %s nor campaigns for it: %q", lock, now.Report(lock).Message)
 		}
 	}

@@ -8,7 +8,10 @@
 /** @import { TurnWithGap } from "./turns.js" */
 import { h } from "./dom.js";
 import { endedBadly, SHORTEST_GAP_SECONDS, vacancyBefore } from "./lanes.js";
-import { condition, elsewhere, holders, isMutex, localUrl, time } from "./objects.js";
+import { condition, elsewhere, holders, isMutex, isShards, localUrl, time } from "./objects.js";
+import { preferred, prefers, rankText } from "./prefer.js";
+import { map } from "./shard-map.js";
+import { moves, shardsText } from "./shards.js";
 import { disagreement, here, isSuspended, noStandby, role, shares } from "./sharing.js";
 import { count, moment, span, withDetail } from "./words.js";
 
@@ -25,8 +28,11 @@ export function details(entry, view) {
     {},
     next && !entry.pods.some(localUrl) && h("p", { key: "next" }, h("code", {}, next), copyButton("Copy", next, view)),
     here(lock) !== undefined && clusters(entry, view),
+    isShards(lock) && map(entry),
+    prefers(lock) &&
+      h("p", { key: "preferred", class: "preferred" }, h("span", { class: "soft" }, "Preferred: "), preferred(lock)),
     pods(entry, view),
-    entry.turns.length > 0 && turns(entry, view.now),
+    entry.turns.length > 0 && (isShards(lock) ? shardMoves(entry, view.now) : turns(entry, view.now)),
     h("div", { key: "facts" }, votes(entry), h("p", { class: "soft" }, facts(entry))),
   );
 }
@@ -109,7 +115,12 @@ function pods(entry, view) {
         h("span", { "aria-hidden": true }, `${SIGNS[verdict.state]} `),
         verdict.state === "holds" ? h("b", {}, "holds") : verdict.state,
       ),
-      h("td", { class: tone }, verdict.why),
+      h(
+        "td",
+        { class: tone },
+        verdict.why,
+        verdict.rank !== undefined && h("span", { class: "soft" }, ` · rank ${rankText(entry.lock, verdict.rank)}`),
+      ),
       h("td", { class: "soft" }, pod?.spec.nodeName),
       h("td", {}, command && copyButton("Copy hand-over", command, view)),
     );
@@ -125,7 +136,7 @@ function handOver({ lock }, pod, verdict) {
   const { name, namespace } = lock.metadata;
   const [holder, ...others] = holders(lock);
   const url = localUrl(pod);
-  if (!areWords(name, namespace, verdict.pod, holder?.pod ?? "", url ?? "")) return undefined;
+  if (isShards(lock) || !areWords(name, namespace, verdict.pod, holder?.pod ?? "", url ?? "")) return undefined;
   if (url)
     return verdict.state === "holds" && /^http:\/\/127\.0\.0\.1:\d+$/.test(url)
       ? `curl -X POST ${url}/v1/locks/${name}/resign`
@@ -151,15 +162,44 @@ function turns(entry, now) {
         "tr",
         { key: `${turn.slot} ${turn.fencingToken} ${turn.since}` },
         h("td", { class: "mono" }, turn.pod, turn.slot !== undefined && h("span", { class: "soft" }, ` slot ${turn.slot}`)),
-        h("td", {}, moment(time(turn.since))),
-        h("td", {}, span((turn.until ? time(turn.until) : now) - time(turn.since))),
-        h("td", { class: endedBadly(turn) ? "bad" : undefined }, end(turn)),
-        before(entry, turn),
+        course(entry, turn, now),
         h("td", { class: "mono soft" }, `${turn.fencingToken}`),
       ),
     );
   return table("turns", ["Holder", "From", "For", "End", "Before it", "Token"], rows);
 }
+
+const MOST_MOVES = 10;
+
+/** Shards that moved together have one row. The map has their tokens. @param {Entry} entry @param {number} now */
+function shardMoves(entry, now) {
+  const all = moves(entry.turns).toReversed();
+  const rows = all
+    .slice(0, MOST_MOVES)
+    .map((move) =>
+      h(
+        "tr",
+        { key: `${move.slot} ${move.fencingToken} ${move.since}` },
+        h("td", { class: "mono" }, move.pod),
+        course(entry, move, now),
+        h("td", {}, shardsText(move.shards)),
+      ),
+    );
+  return h(
+    "div",
+    { key: "moves" },
+    table("turns", ["Holder", "From", "For", "End", "Before it", "Shards"], rows),
+    all.length > rows.length && h("p", { class: "soft" }, `kubectl holdfast history has ${all.length - rows.length} more.`),
+  );
+}
+
+/** @param {Entry} entry @param {TurnWithGap} turn @param {number} now */
+const course = (entry, turn, now) => [
+  h("td", {}, moment(time(turn.since))),
+  h("td", {}, span((turn.until ? time(turn.until) : now) - time(turn.since))),
+  h("td", { class: endedBadly(turn) ? "bad" : undefined }, end(turn)),
+  before(entry, turn),
+];
 
 /** @type {Map<string | undefined, string>} */
 const ENDS = new Map([

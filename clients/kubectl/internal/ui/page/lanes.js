@@ -4,13 +4,14 @@
 /** @import { Assessment } from "./lock-rules.js" */
 /** @import { TurnWithGap } from "./turns.js" */
 import { isLiving } from "./lock-rules.js";
-import { condition, isPaused, time } from "./objects.js";
+import { condition, holders, isPaused, isShards, time } from "./objects.js";
+import { allShards } from "./shards.js";
 import { here, isBlind, pausedBy, shares } from "./sharing.js";
 import { slotOf } from "./turns.js";
 
 /**
  * @typedef {"gap" | "paused" | "unused"} Vacancy
- * @typedef {{kind: "held" | Vacancy, from: number, until: number, turn?: TurnWithGap}} Stretch
+ * @typedef {{kind: "held" | Vacancy, from: number, until: number, turn?: TurnWithGap, shards?: number[]}} Stretch
  * @typedef {{lock: Lock, pods: Pod[], podsUnknown: boolean, assessment: Assessment, turns: TurnWithGap[]}} Past
  */
 
@@ -26,15 +27,19 @@ export const endedBadly = ({ ended = "" }) => ["Vanished", "LostQuorum", "Unheal
  */
 export function vacancyBefore({ pods, podsUnknown, assessment, turns }, turn) {
   if (turn.afterPause) return "paused";
-  const before = turns.slice(0, turns.indexOf(turn)).findLast((each) => slotOf(each) === slotOf(turn));
+  // A move of shards is a copy of its first turn.
+  const index = turns.findIndex((each) => slotOf(each) === slotOf(turn) && each.fencingToken === turn.fencingToken);
+  const before = turns.slice(0, index).findLast((each) => slotOf(each) === slotOf(turn));
   const hasNoPods = !podsUnknown && !assessment.pods.some(isLiving);
   const isForJobs = pods.some((pod) => pod.metadata.ownerReferences?.some(({ kind }) => kind === "Job"));
   return (hasNoPods || isForJobs) && !(before && endedBadly(before)) ? "unused" : "gap";
 }
 
-/** Has one lane for each slot that was ever held, and at least one. @param {Past} past @param {number} now */
+/** Has one lane for each shard, or for each slot that was ever held, and at least one. @param {Past} past @param {number} now */
 export function lanes(past, now) {
-  const slots = [...new Set(past.turns.map(slotOf))].sort((one, other) => one - other);
+  const slots = isShards(past.lock)
+    ? allShards(past.lock)
+    : [...new Set(past.turns.map(slotOf))].sort((one, other) => one - other);
   return (slots.length > 0 ? slots : [0]).map((slot) => {
     const turns = past.turns.filter((turn) => slotOf(turn) === slot);
     /** @type {Stretch[]} */
@@ -47,7 +52,7 @@ export function lanes(past, now) {
     }
     const last = turns.at(-1);
     // A lock may have fewer slots than it once had.
-    const isVacant = (!last || last.until) && slot < (past.lock.spec.holders ?? 1);
+    const isVacant = (!last || last.until) && (isShards(past.lock) || slot < (past.lock.spec.holders ?? 1));
     return isVacant ? [...lane, ...vacancyUntilNow(past, last, now)] : lane;
   });
 }
@@ -72,7 +77,7 @@ export function lanesByCluster(past, now) {
 /** @param {Past} past @param {TurnWithGap | undefined} last @param {number} now @returns {Stretch[]} */
 function vacancyUntilNow({ lock, assessment }, last, now) {
   const from = time(last?.until ?? condition(lock, "Held").lastTransitionTime ?? lock.metadata.creationTimestamp);
-  const isWanted = assessment.group === "needs-you" || assessment.standby > 0;
+  const isWanted = assessment.group === "needs-you" || assessment.standby > 0 || (isShards(lock) && holders(lock).length > 0);
   if (isBlind(lock)) return [];
   // Nothing records when another cluster began its pause.
   if (pausedBy(lock).length > 0) return [{ kind: "paused", from, until: now }];

@@ -1,9 +1,12 @@
 // Whether a lock needs a person. This is rules/lock.go of the plugin; testdata/examples.json tests both.
 
 /** @import { Lock, NodeSet, Pod } from "./objects.js" */
+/** @import { ShardMap } from "./shards.js" */
 /** @import { Reason, State, Verdict } from "./pod-rules.js" */
-import { condition, elsewhere, holders, isMutex, isPaused, report, SIDECAR, time } from "./objects.js";
+import { condition, elsewhere, holders, isMutex, isPaused, isShards, report, SIDECAR, shardCount, time } from "./objects.js";
 import { judge, TIME_TO_SHOW, TIME_TO_START } from "./pod-rules.js";
+import { preferred, prefers } from "./prefer.js";
+import { restless, shardMap, shardsHave, shardsText, withoutOwner } from "./shards.js";
 import {
   clusters,
   disagreement,
@@ -28,7 +31,7 @@ import { ago, compare, count, millisOf, withDetail } from "./words.js";
 /**
  * @typedef {"needs-you" | "fine" | "idle"} Group
  * @typedef {{group: Group, why?: string, next?: string}} Outcome
- * @typedef {Outcome & {standby: number, pods: Verdict[]}} Assessment
+ * @typedef {Outcome & {standby: number, pods: Verdict[], shards?: ShardMap}} Assessment
  * @typedef {Situation & {pods: Pod[], living: Verdict[], now: number}} Assessed
  */
 
@@ -49,6 +52,7 @@ export function assess(situation, now) {
     ...(pause(assessed) ?? notReady(assessed) ?? otherClusters(assessed) ?? ready(assessed)),
     standby: verdicts.filter(isStandby).length + standbyElsewhere(situation.lock),
     pods: verdicts,
+    shards: isShards(situation.lock) ? shardMap(assessed) : undefined,
   };
 }
 
@@ -73,6 +77,7 @@ function notReady({ lock, nodeSet, now }) {
   const isNew = now - time(lock.metadata.creationTimestamp) < TIME_TO_START;
   if (!type && isNew) return { group: "idle", why: "the operator has not seen it yet" };
   if (!type) return { group: "needs-you", why: "the operator has not seen it", next: plugin(lock, "check") };
+  if (reason === "ShardCountChanging" && lock.spec.shards !== shardCount(lock)) return anotherNumber(lock);
   if (status === "True") return undefined;
   const isAboutNodes = ["NoQuorum", "NodeSetStarting", "ClusterNameMissing", "ClusterNameTaken"].includes(reason);
   // A shared set does not start until its clusters agree.
@@ -100,6 +105,7 @@ function otherClusters({ lock, now }) {
 /** @param {Assessed} assessed @returns {Outcome} */
 function ready(assessed) {
   const { lock } = assessed;
+  if (isShards(lock)) return shards(assessed);
   if (assessed.podsUnknown) return { group: holders(lock).length > 0 ? "fine" : "idle", why: "its pods are unknown" };
   const isOnlyElsewhere = assessed.living.length === 0 && otherCandidates(lock).length > 0;
   if (isMutex(lock))
@@ -107,14 +113,22 @@ function ready(assessed) {
   return holders(lock).length > 0 || inState(assessed, "holds").length > 0 ? held(assessed) : free(assessed);
 }
 
-/** @param {Assessed} assessed @returns {Outcome} */
-function held(assessed) {
-  const { lock, pods, living } = assessed;
+/** Is about the first holder that fails or is gone. @param {Assessed} assessed @returns {Outcome | undefined} */
+function holderFault(assessed) {
+  const { lock, pods } = assessed;
   const sick = inState(assessed, "holds").find((holder) => holder.needsPerson);
-  if (sick) return { group: "needs-you", why: `${sick.pod} holds it ${sick.why}`, next: sick.next };
+  if (sick) return { group: "needs-you", why: `${sick.pod} holds ${isShards(lock) ? "" : "it "}${sick.why}`, next: sick.next };
   const gone = holders(lock).find((turn) => !pods.some((pod) => pod.metadata.name === turn.pod));
   if (gone && !elsewhere(lock))
     return { group: "needs-you", why: `its status names ${gone.pod}, but that pod is gone`, next: plugin(lock, "check") };
+  return undefined;
+}
+
+/** @param {Assessed} assessed @returns {Outcome} */
+function held(assessed) {
+  const { lock, living } = assessed;
+  const fault = holderFault(assessed);
+  if (fault) return fault;
   const broken = inState(assessed, "cannot");
   if (broken.length === 0 || living.some(isStandby)) return fine(assessed);
   const slots = lock.spec.holders ?? 1;
@@ -135,17 +149,20 @@ function fine({ lock, nodeSet }) {
   if (noStandby(lock)) return { group: "fine", why: noStandby(lock), next: describe(lock) };
   if (nodeSet && disagreement(nodeSet)) return { group: "fine", why: disagreement(nodeSet), next: describeNodeSet(nodeSet) };
   const all = nodeSet && condition(nodeSet, "AllNodesVoting");
-  return nodeSet && all?.status === "False"
-    ? { group: "fine", why: all.message, next: describeNodeSet(nodeSet) }
+  if (nodeSet && all?.status === "False") return { group: "fine", why: all.message, next: describeNodeSet(nodeSet) };
+  return prefers(lock) && condition(lock, "Preferred").status === "False"
+    ? { group: "fine", why: preferred(lock) }
     : { group: "fine" };
 }
+
+/** How long a take-over may last. The lease of a holder that has vanished must expire first. @param {Lock} lock */
+const patienceOf = ({ spec }) => millisOf(spec.leaseDuration) + millisOf(spec.lockDelay) + TIME_TO_SHOW;
 
 /** @param {Assessed} assessed @returns {Outcome} */
 function free(assessed) {
   const { lock, pods, living, now } = assessed;
   const first = living.find(isStandby);
-  // The lease of a holder that has vanished must expire first.
-  const patience = millisOf(lock.spec.leaseDuration) + millisOf(lock.spec.lockDelay) + TIME_TO_SHOW;
+  const patience = patienceOf(lock);
   const isLong = now - freeSince(lock) >= patience;
   if (!first) return otherCandidates(lock).length > 0 ? wantedElsewhere(lock, isLong) : withoutCandidate(assessed);
   const isOverdue = pods.some(
@@ -165,6 +182,80 @@ function wantedElsewhere(lock, isOverdue) {
   return isOverdue
     ? { group: "needs-you", why: `pods of ${where} campaign, but none acquires it; look there`, next: describe(lock) }
     : { group: "idle", why: `a pod of ${where} is about to acquire it` };
+}
+
+/** @param {Lock} lock @returns {Outcome} */
+const anotherNumber = (lock) => ({
+  group: "needs-you",
+  why: `it keeps ${shardCount(lock)} shards while a pod of it lives; for ${lock.spec.shards}, scale its workloads to zero, wait until it is Ready, and scale them up`,
+  next: `kubectl -n ${lock.metadata.namespace} wait --for=condition=Ready --timeout=5m dlock/${lock.metadata.name}`,
+});
+
+/** Is about a Shards lock that is Ready. @param {Assessed} assessed @returns {Outcome} */
+function shards(assessed) {
+  const { lock } = assessed;
+  const { shards: suspects, times } = restless(assessed);
+  if (suspects.length > 0) {
+    const why = `${shardsHave(suspects)} lost an owner ${times} times in 10 min, which points to a poison message`;
+    return { group: "needs-you", why, next: plugin(lock, `history ${lock.metadata.name} --shard ${suspects[0]}`) };
+  }
+  const vacant = withoutOwner(lock);
+  if (assessed.podsUnknown) return shardsAlone(assessed, vacant);
+  return holderFault(assessed) ?? (vacant.length > 0 ? unowned(assessed, vacant) : allOwned(assessed));
+}
+
+/** Has only the status. A lock without any owner may have no pods. @param {Assessed} assessed @param {number[]} vacant @returns {Outcome} */
+function shardsAlone({ lock, now }, vacant) {
+  const why = "its pods are unknown";
+  if (holders(lock).length === 0) return { group: "idle", why };
+  return vacant.length > 0 && now - freeSince(lock) >= patienceOf(lock)
+    ? { group: "needs-you", why: `${shardsHave(vacant)} no owner; ${why}`, next: describe(lock) }
+    : { group: "fine", why };
+}
+
+/** @param {Assessed} assessed */
+const askers = (assessed) => [...inState(assessed, "holds"), ...inState(assessed, "ready")].map(({ pod }) => pod);
+
+/** @param {Assessed} assessed @returns {Outcome} */
+function allOwned(assessed) {
+  const broken = inState(assessed, "cannot");
+  if (broken.length > 0) {
+    const { why, next } = commonest(assessed, broken);
+    return { group: "fine", why: `all shards have an owner; ${why}`, next };
+  }
+  const [outcome, pods, of] = [fine(assessed), askers(assessed).length, shardCount(assessed.lock)];
+  return outcome.why || pods <= of
+    ? outcome
+    : { group: "fine", why: `${pods} pods share ${of} shards, so more pods add no speed` };
+}
+
+/** @param {Assessed} assessed @param {number[]} vacant @returns {Outcome} */
+function unowned(assessed, vacant) {
+  const { lock, pods, now } = assessed;
+  const lack = vacant.length === shardCount(lock) ? "no shard has an owner" : `${shardsHave(vacant)} no owner`;
+  const asking = askers(assessed);
+  if (asking.length === 0) {
+    const outcome = withoutCandidate(assessed);
+    return outcome.group === "needs-you" ? { ...outcome, why: `${lack}; ${outcome.why}` } : outcome;
+  }
+  const hasHadTime = pods.some(
+    (pod) => asking.includes(pod.metadata.name) && now - time(report(pod, lock).lastTransitionTime) >= patienceOf(lock),
+  );
+  if (now - freeSince(lock) < patienceOf(lock) || !hasHadTime) {
+    return holders(lock).length === 0
+      ? { group: "idle", why: "pods are about to acquire its shards" }
+      : { group: "fine", why: `pods are about to acquire ${shardsText(vacant)}` };
+  }
+  // Nothing records more=false. But a pod that asks without it takes any number of shards.
+  const broken = inState(assessed, "cannot");
+  if (broken.length === 0)
+    return {
+      group: "needs-you",
+      why: `${lack}; the pods that ask probably want no more (more=false), so add pods`,
+      next: describe(lock),
+    };
+  const { why, next } = commonest(assessed, broken);
+  return { group: "needs-you", why: `${lack}; ${why}; the others probably want no more (more=false)`, next };
 }
 
 /** The lock of a Job has no pods for most of the day. @param {Assessed} assessed @returns {Outcome} */

@@ -28,7 +28,7 @@
  * @typedef {object} Turn The time in which a pod holds a lock with one token.
  * @property {string} pod pod.cluster for a pod of another cluster
  * @property {string} [cluster] absent unless clusters share the lock
- * @property {number} [slot] absent if the lock has one holder
+ * @property {number} [slot] absent if the lock has one holder. In mode Shards, it is the shard
  * @property {number} fencingToken
  * @property {string} [since]
  * @property {string} [until] absent while the pod holds the lock
@@ -40,6 +40,8 @@
  * @typedef {object} LockSpec
  * @property {string} [mode]
  * @property {number} [holders]
+ * @property {number} [shards]
+ * @property {Record<string, string>[]} [prefer]
  * @property {string} [nodeSet]
  * @property {string} [leaseDuration]
  * @property {string} [lockDelay]
@@ -50,18 +52,18 @@
 /**
  * @typedef {{conditions?: Condition[], holder?: Turn, holders?: Turn[], history?: Turn[], transitions?: number}} LockStatus
  * @typedef {{name: string, candidates?: number, suspended?: boolean}} Share The part that one cluster has in a lock.
- * @typedef {{metadata: Metadata, spec: LockSpec, status?: LockStatus & {cluster?: string, clusters?: Share[]}}} Lock
+ * @typedef {{metadata: Metadata, spec: LockSpec, status?: LockStatus & {shards?: number, cluster?: string, clusters?: Share[]}}} Lock
  */
 
 /**
  * @typedef {object} ContainerState
  * @property {{reason?: string, message?: string}} [waiting]
  * @property {{startedAt?: string}} [running]
- * @property {{exitCode?: number}} [terminated]
+ * @property {{exitCode?: number, finishedAt?: string}} [terminated]
  */
 
 /**
- * @typedef {{name: string, image?: string, containerID?: string, state?: ContainerState}} ContainerStatus
+ * @typedef {{name: string, image?: string, containerID?: string, state?: ContainerState, lastState?: ContainerState}} ContainerStatus
  * @typedef {{phase?: string, conditions?: Condition[], initContainerStatuses?: ContainerStatus[], containerStatuses?: ContainerStatus[]}} PodStatus
  * @typedef {{nodeName?: string, initContainers?: {name: string, env?: {name: string, value?: string}[]}[]}} PodSpec
  * @typedef {{metadata: Metadata, spec: PodSpec, status?: PodStatus}} Pod
@@ -110,6 +112,15 @@ export function holders(lock) {
 
 /** @param {Lock} lock */
 export const isMutex = (lock) => lock.spec.mode === "Mutex";
+
+/** @param {Lock} lock */
+export const isShards = (lock) => lock.spec.mode === "Shards";
+
+/** It is above what the definition allows, and bounds the loops over a status that anybody may have written. */
+const MOST_SHARDS = 1024;
+
+/** The number in force. It differs from that of the spec while old pods live. @param {Lock} lock */
+export const shardCount = (lock) => Math.min(Math.max(0, lock.status?.shards || lock.spec.shards || 0), MOST_SHARDS);
 
 /** Whether the operator has proved, for the present spec, that no pod holds the lock or can take it. @param {Lock} lock */
 export function isPaused(lock) {

@@ -8,12 +8,15 @@ import {
   holders,
   INJECT_LABEL,
   isMutex,
+  isShards,
   report,
   SIDECAR,
   sidecar,
   sidecarStatus,
   time,
 } from "./objects.js";
+import { prefers, rank } from "./prefer.js";
+import { shardsOf, shardsText } from "./shards.js";
 import { isBlind, isSuspended } from "./sharing.js";
 import { ago, withDetail } from "./words.js";
 
@@ -21,7 +24,7 @@ import { ago, withDetail } from "./words.js";
  * @typedef {"holds" | "ready" | "waits" | "paused" | "starts" | "cannot" | "off" | "ended"} State
  * @typedef {{why: string, next?: string}} Reason `next` is the command that helps, if there is one.
  * @typedef {Reason & {state: State, needsPerson?: boolean, canTakeOver?: boolean}} Finding
- * @typedef {Finding & {pod: string}} Verdict
+ * @typedef {Finding & {pod: string, shards?: number[], rank?: number}} Verdict
  * @typedef {{lock: Lock, pod: Pod, now: number}} Judged
  */
 
@@ -31,7 +34,15 @@ export const TIME_TO_START = 60_000;
 export const TIME_TO_SHOW = 10_000;
 
 /** @param {Lock} lock @param {Pod} pod @param {number} now @returns {Verdict} */
-export const judge = (lock, pod, now) => ({ pod: pod.metadata.name, ...find({ lock, pod, now }) });
+export function judge(lock, pod, now) {
+  const shards = isShards(lock) ? shardsOf(lock, pod.metadata.name) : [];
+  return {
+    pod: pod.metadata.name,
+    ...find({ lock, pod, now }),
+    shards: shards.length > 0 ? shards : undefined,
+    rank: prefers(lock) ? rank(lock, pod) : undefined,
+  };
+}
 
 /** @param {Judged} judged @returns {Finding} */
 function find(judged) {
@@ -99,9 +110,11 @@ function reported(judged) {
     return cannot({ why: "another pod has taken the lock, and its sidecar has not reported since", next });
   if (status === "True") {
     if (now - time(lastTransitionTime) < TIME_TO_SHOW) return holds(judged, lastTransitionTime);
-    const why = withDetail("by its own report, which the lock's status does not show", message);
+    const why = withDetail(`${isShards(lock) ? "shards " : ""}by its own report, which the lock's status does not show`, message);
     return { state: "holds", why, next: `kubectl holdfast check -n ${pod.metadata.namespace}`, needsPerson: true };
   }
+  if (isShards(lock) && (reason === "Campaigning" || (reason === "NotHeld" && message !== "stopping")))
+    return withoutShard(judged);
   // An older sidecar campaigns during a pause, and the nodes refuse it.
   if (isSuspended(lock) && (reason === "Suspended" || reason === "Campaigning"))
     return unlessStuck(pod, { state: "paused", why: "the lock is paused" });
@@ -116,6 +129,16 @@ function reported(judged) {
   return notYet(judged, withDetail(reason, message), next);
 }
 
+/** Reads the condition of a pod that has no shard. @param {Judged} judged @returns {Finding} */
+function withoutShard(judged) {
+  const { lock, pod } = judged;
+  const { reason, message = "" } = report(pod, lock);
+  if (reason === "Campaigning") return unlessStuck(pod, { state: "ready", why: "takes part, and has no shard" });
+  if (!message.includes("not ask")) return notYet(judged, message, logs(pod, SIDECAR));
+  const why = `its application does not ask for shards with GET /v1/locks/${lock.metadata.name}`;
+  return unlessStuck(pod, notYet(judged, why, kubectl(pod, `logs ${pod.metadata.name}`)));
+}
+
 /** @param {Pod} pod @returns {Finding} */
 function campaigns(pod) {
   const startsWhenHeld = sidecar(pod)?.env?.find(({ name }) => name === "HOLDFAST_START")?.value === "WhenHeld";
@@ -125,8 +148,8 @@ function campaigns(pod) {
 }
 
 /** @param {Judged} judged @param {string | undefined} since @returns {Finding} */
-function holds({ pod, now }, since) {
-  const held = `for ${ago(since, now)}`;
+function holds({ lock, pod, now }, since) {
+  const held = isShards(lock) ? shardsText(shardsOf(lock, pod.metadata.name)) : `for ${ago(since, now)}`;
   // The time of a deletion is the end of the grace period.
   const end = pod.metadata.deletionTimestamp;
   let fault = lostMachine(pod);

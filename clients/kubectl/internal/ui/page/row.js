@@ -5,10 +5,11 @@
 import { details, SIGNS } from "./details.js";
 import { h } from "./dom.js";
 import { isLiving } from "./lock-rules.js";
-import { condition, holders, isMutex, isPaused, time } from "./objects.js";
+import { condition, holders, isMutex, isPaused, isShards, shardCount, time } from "./objects.js";
+import { withoutOwner } from "./shards.js";
 import { freeSince, isBlind, pausedBy } from "./sharing.js";
 import { timeline } from "./timeline.js";
-import { span } from "./words.js";
+import { count, span } from "./words.js";
 
 /**
  * @typedef {object} View How the page shows all locks at this instant.
@@ -63,6 +64,11 @@ export function row(entry, view) {
 function heldBy({ lock }) {
   const slots = lock.spec.holders ?? 1;
   if (isMutex(lock)) return "(keys)";
+  if (isShards(lock)) {
+    const pods = new Set(holders(lock).map(({ pod }) => pod)).size;
+    const owned = `${shardCount(lock) - withoutOwner(lock).length} of ${shardCount(lock)} shards`;
+    return pods > 0 ? `${owned} on ${count(pods, "pod")}` : owned;
+  }
   if (isBlind(lock) && !isPaused(lock)) return "unknown";
   if (holders(lock).length === 0) return isPaused(lock) || pausedBy(lock).length > 0 ? "paused" : "nobody";
   return slots > 1 ? `${holders(lock).length} of ${slots} slots` : holders(lock)[0].pod;

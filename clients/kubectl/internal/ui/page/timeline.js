@@ -4,6 +4,9 @@
 /** @import { Past, Stretch } from "./lanes.js" */
 import { h } from "./dom.js";
 import { lanesByCluster } from "./lanes.js";
+import { isShards } from "./objects.js";
+import { shardLane } from "./shard-lane.js";
+import { shardsText } from "./shards.js";
 import { here } from "./sharing.js";
 import { count, moment, span } from "./words.js";
 
@@ -13,7 +16,8 @@ const TONES = 4;
 export function timeline(past, scale, now) {
   /** From the right edge, in steps that are smaller than a pixel. @param {number} at */
   const percent = (at) => Math.round(1000 * Math.min(1, Math.max(0, (now - at) / scale.millis))) / 10;
-  const shown = lanesByCluster(past, now).map(({ cluster, stretches }) => ({
+  const all = isShards(past.lock) ? [{ cluster: undefined, stretches: shardLane(past, now) }] : lanesByCluster(past, now);
+  const shown = all.map(({ cluster, stretches }) => ({
     cluster,
     stretches: stretches.filter(({ kind, until }) => kind !== "unused" && now - until < scale.millis),
   }));
@@ -21,7 +25,7 @@ export function timeline(past, scale, now) {
 
   /** @param {Stretch} stretch */
   const piece = (stretch) => {
-    const { kind, from, until, turn } = stretch;
+    const { kind, from, until, turn, shards = [] } = stretch;
     const style = {
       right: `${percent(until)}%`,
       width: `${Math.max(0, percent(from) - percent(until)).toFixed(1)}%`,
@@ -29,13 +33,15 @@ export function timeline(past, scale, now) {
     };
     const label = turn
       ? shortName(turn.cluster === here(past.lock) ? turn.pod : turn.pod.replace(/\.[^.]*$/, ""))
-      : kind === "paused" && "paused";
+      : kind === "held"
+        ? shards.length > 0 && `${shards.length} acquired`
+        : kind === "paused" && "paused";
     return h("i", { class: kind, style, title: title(stretch) }, label && h("span", {}, label));
   };
 
   /** @param {Stretch["kind"]} kind */
   const number = (kind) => new Set(shown.flatMap(({ stretches }) => stretches.filter((each) => each.kind === kind))).size;
-  const spoken = `last ${scale.name}: ${count(number("held"), "turn")}, ${count(number("gap"), "gap")}`;
+  const spoken = `last ${scale.name}: ${count(number("held"), isShards(past.lock) ? "change" : "turn")}, ${count(number("gap"), "gap")}`;
   return h(
     "span",
     { class: "lanes", role: "img", "aria-label": spoken },
@@ -54,7 +60,9 @@ export function timeline(past, scale, now) {
 const shortName = (pod) => /[^-]+(-\d{1,3})?$/.exec(pod)?.[0] ?? pod;
 
 /** @param {Stretch} stretch */
-function title({ kind, from, until, turn }) {
+function title({ kind, from, until, turn, shards }) {
+  if (shards && kind === "gap") return `no owner for ${shardsText(shards)}, within ${span(until - from)} from ${moment(from)}`;
+  if (shards) return `${shards.length > 0 ? `${shardsText(shards)} acquired` : "held"}, from ${moment(from)}`;
   if (turn && !turn.until) return `${turn.pod} since ${moment(from)}`;
   return `${turn?.pod ?? (kind === "paused" ? "paused" : "nobody")} for ${span(until - from)}, from ${moment(from)}`;
 }

@@ -1,7 +1,7 @@
 // Who held a lock when. This is rules/turns.go of the plugin; testdata/examples.json tests both.
 
 /** @import { Lock, LockEvent, Turn } from "./objects.js" */
-import { condition, holders, time } from "./objects.js";
+import { condition, holders, isShards, time } from "./objects.js";
 import { clusterOf, endsUnseen } from "./sharing.js";
 
 /**
@@ -19,6 +19,8 @@ export const slotOf = (turn) => turn.slot ?? 0;
  * @param {Lock} lock
  */
 export function hasHistory(lock) {
+  // Each operator that knows this mode writes a history, and its Events do not name each turn.
+  if (isShards(lock)) return true;
   const history = lock.status?.history ?? [];
   return history.length > 0 && holders(lock).every((holder) => history.some(sameAs(holder)));
 }

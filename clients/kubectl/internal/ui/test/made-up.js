@@ -102,6 +102,24 @@ export function sharedLock(key, story, fra = {}) {
   return [lock, ...pods];
 }
 
+/**
+ * A Shards lock whose shards are dealt among pods. The first pod vanished 20 minutes ago, and another took its shards a minute later.
+ * @param {string} key @param {number} shards @param {string[]} pods @param {number[]} [unowned] have had no owner for 5 minutes
+ */
+export function shardedLock(key, shards, [gone, ...pods], unowned = []) {
+  const turns = Array.from({ length: shards }, (_, slot) => {
+    const place = Math.floor((slot * pods.length) / shards);
+    const [until, ended] = unowned.includes(slot) ? [5, "Released"] : [];
+    /** @type {ShortTurn[]} */
+    const before = place === 0 ? [[gone, 50, 20, "Vanished", { slot }]] : [];
+    /** @type {ShortTurn} */
+    const last = [pods[place], place === 0 ? 19 : 50, until, ended, { slot }];
+    return [...before, last];
+  });
+  const byAge = turns.flat().sort((one, other) => other[1] - one[1]);
+  return lockWithPods(key, { spec: { mode: "Shards", shards }, turns: byAge, pods });
+}
+
 /** @param {string} key @param {string} reason @param {string} message @param {number} minutes */
 export const event = (key, reason, message, minutes) => ({
   ...object("Event", `${key}.${reason}.${minutes}`),

@@ -13,6 +13,7 @@ import {
   nodeSet,
   operatorLease,
   pausedFor,
+  shardedLock,
   sharedLock,
   threeLocks,
 } from "./made-up.js";
@@ -149,6 +150,42 @@ test("each slot has a lane, and a Mutex lock has none", async () => {
   await tab.shows(".by", ["(keys)", "2 of 3 slots"]);
   await tab.shows(".lane", ["a", "b"]);
   await tab.shows("code", ["kubectl holdfast keys orders -n shop"]);
+});
+
+test("64 shards have one lane and a map, which marks those without an owner by sign and edge", async () => {
+  await open(shardedLock("shop/orders", 64, ["gone", "a", "b"], [40, 41]));
+
+  await tab.shows(".needs-you .by", ["62 of 64 shards on 2 pods"]);
+  await tab.shows(".shards p", ["✕ no owner (2)", "a (32)", "b (30)"]);
+  await tab.shows(".unowned li", ["40", "41"]);
+  assert.deepEqual(await tab.each(".shards li:first-child", "getComputedStyle(it).borderStyle"), ["dashed", "solid", "solid"]);
+  assert.equal((await tab.each(".lane")).length, 1);
+  assert.deepEqual(await stretches(), ["held", "gap", "held", "gap"]);
+  await tab.shows(".turns td:last-child", ["shards 0-31", "shards 40-41", "shards 32-39, 42-63", "shards 0-31"]);
+  await tab.shows("section button", ["Copy"]);
+});
+
+test("a Shards lock of ./holdfast local has no hand-over either", async () => {
+  const objects = shardedLock("shop/orders", 4, ["gone", "a", "b"]);
+  objects[1].metadata.annotations["local.holdfast.dev/url"] = "http://127.0.0.1:4040";
+  await open(objects);
+
+  await tab.shows(".fine .pods-of-lock td:nth-child(3)", ["shards 0-1", "shards 2-3"]);
+  assert.deepEqual(await tab.each("section button"), []);
+});
+
+test("a lock with prefer shows its condition, and the rank of each pod", async () => {
+  const objects = lockWithPods("shop/pay", {
+    turns: [["a", 10]],
+    pods: ["a", "b"],
+    spec: { prefer: [{ size: "large" }] },
+    conditions: [{ type: "Preferred", status: "False", reason: "BetterPodSettling", message: "b is better" }],
+  });
+  objects[2].metadata.labels.size = "large";
+  await open(objects);
+
+  await tab.shows(".fine .preferred", ["Preferred: BetterPodSettling: b is better"]);
+  await tab.shows(".pods-of-lock td:nth-child(3) span", [" · rank 1 (no entry matches)", " · rank 0 (size=large)"]);
 });
 
 test("with an older operator, Events give the past", async () => {

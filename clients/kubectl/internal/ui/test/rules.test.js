@@ -7,6 +7,8 @@ import { test } from "node:test";
 import { readChoices, SCALES, writeChoices } from "../page/choices.js";
 import { lanes } from "../page/lanes.js";
 import { assess } from "../page/lock-rules.js";
+import { shardLane } from "../page/shard-lane.js";
+import { moves, ranges, rising } from "../page/shards.js";
 import { turns } from "../page/turns.js";
 import { millisOf, span } from "../page/words.js";
 import { lockWithPods, minutesAgo, pausedFor, sharedLock } from "./made-up.js";
@@ -46,6 +48,52 @@ test("turns are those of the examples, in any order of the Events", () => {
       const shuffled = [];
       for (const event of events) shuffled.splice(random(shuffled.length + 1), 0, event);
       assert.deepEqual({ name, seed, turns: compact(turns(lock, shuffled)) }, { name, seed, turns: want });
+    }
+  }
+});
+
+test("moves are those of the examples", () => {
+  assert.ok(examples.moves.length > 0);
+  for (const { name, turns, want } of examples.moves) assert.deepEqual({ name, moves: moves(turns) }, { name, moves: want });
+});
+
+test("ranges can be read back, and are the shortest", () => {
+  for (let seed = 1; seed <= 300; seed++) {
+    const random = seeded(seed);
+    const numbers = rising(Array.from({ length: 1 + random(100) }, () => random(64)));
+    const parts = ranges(numbers).split(", ");
+    const read = parts.flatMap((part) => {
+      const [first, last = first] = part.split("-").map(Number);
+      return Array.from({ length: last - first + 1 }, (_, i) => first + i);
+    });
+    assert.deepEqual(read, numbers, `seed ${seed}`);
+    assert.equal(parts.length, numbers.filter((number) => !numbers.includes(number + 1)).length, `seed ${seed}`);
+  }
+});
+
+test("the one lane of shards shows each gap of each shard, and no other", () => {
+  const now = Date.parse(minutesAgo(0));
+  for (let seed = 1; seed <= 100; seed++) {
+    const random = seeded(seed);
+    const past = [0, 1, 2, 3].flatMap((slot) => {
+      const end = 10 + random(30);
+      /** @type {import("./made-up.js").ShortTurn[]} */
+      const both = [
+        ["a", 50, end, "Vanished", { slot }],
+        ["b", end - random(4), undefined, undefined, { slot }],
+      ];
+      return both;
+    });
+    const [lock, ...pods] = lockWithPods("a/b", { spec: { mode: "Shards", shards: 4 }, turns: past });
+    const lane = shardLane(
+      { lock, pods, podsUnknown: false, assessment: assess({ lock, pods }, now), turns: turns(lock, []) },
+      now,
+    );
+    for (let minute = 0.5; minute < 50; minute++) {
+      const at = Date.parse(minutesAgo(minute));
+      const owned = past.filter(([, from, until = 0]) => from > minute && minute > until).length;
+      const shown = lane.filter(({ from, until }) => from < at && at < until).map(({ kind }) => kind);
+      assert.deepEqual(shown, [owned === 4 ? "held" : "gap"], `seed ${seed}, minute ${minute}`);
     }
   }
 });

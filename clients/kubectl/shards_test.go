@@ -1,0 +1,96 @@
+package main
+
+import "testing"
+
+const sharded = "all shards have an owner"
+
+func TestStatusOfShards(t *testing.T) {
+	newFake(t, sharded).expect("status", 0, `
+1 lock in namespace shop: all fine
+
+    LOCK  HELD BY                  FOR     STANDBY  WHY
+ok  pay   6 of 6 shards on 2 pods  10 min  0
+`)
+	f := newFake(t, "pods want no more shards")
+	f.expect("status pay", 0, `
+pay: 2 of 4 shards on 1 pod
+!! shards 2-3 have no owner; the pods that ask probably want no more (more=false), so add pods
+   kubectl -n shop describe dlock pay
+
+  nodes             the cluster's Redis
+  after a crash     free within 10s
+  acquired          2 times
+  without an owner  shards 2-3
+  without a shard   pay-b
+
+  POD    MACHINE  STATE  WHY
+  pay-a  node-a   holds  shards 0-1
+  pay-b  node-b   ready  takes part, and has no shard
+
+  FROM (UTC)       SHARDS  HOLDER  HELD THEM  NOBODY BEFORE  ENDED
+  Jan  1 11:50:00  0-1     pay-a   until now  ?
+`)
+	assertRun(t, "status pay -o json", 0, "\"of\": 4,\n        \"withoutOwner\": [\n          2,\n          3\n        ]")
+	f.on("get pods*", forbidden).install()
+	assertRun(t, "status pay", 0, "pay-a             shards 0-1\n")
+}
+
+func TestWhySpeaksOfAllShardsOnce(t *testing.T) {
+	newFake(t, sharded).expect("why pay", 0, `
+pay-a
+  ok pay: holds shards 0-2, 4
+pay-b
+  ok pay: holds shards 3, 5
+lock pay
+  ok all 6 shards have an owner, on 2 pods
+`)
+	newFake(t, sharded).expect("why", 0, `
+No pod in namespace shop needs you (2 with locks).
+`)
+	newFake(t, "three owners of a shard crash").expect("why", 0, `
+lock pay
+  !! shard 1 has lost an owner 3 times in 10 min, which points to a poison message
+     kubectl holdfast history pay --shard 1 -n shop
+No pod in namespace shop needs you (1 with locks).
+`)
+}
+
+func TestHistoryJoinsShardsOrFollowsOne(t *testing.T) {
+	f := newFake(t, "three owners of a shard crash")
+	f.expect("history pay", 0, `
+pay: 6 of 6 turns
+
+  FROM (UTC)       SHARDS  HOLDER  HELD THEM  NOBODY BEFORE  ENDED
+  Jan  1 11:59:00  0-1     pay-a   until now  4 min
+  Jan  1 11:57:00  1       pay-b   1 min      under 2 s      Vanished
+  Jan  1 11:55:10  1       pay-a   1 min      10 s           Released
+  Jan  1 11:53:00  0-1     pay-b   2 min      ?              Vanished
+`)
+	f.expect("history pay --shard 0", 0, `
+pay: the history has 2 turns of shard 0
+
+  FROM (UTC)       HOLDER  HELD IT    NOBODY BEFORE  TOKEN             ENDED
+  Jan  1 11:59:00  pay-a   until now  4 min          1798800000000100
+  Jan  1 11:53:00  pay-b   2 min      ?              1798800000000001  Vanished
+`)
+	f.expect("history pay --shard 2", 1, `
+error: pay has no shard "2"; write a number from 0 to 1
+`)
+	newFake(t, healthy).expect("history pay --shard 0", 1, `
+error: pay has no shards; leave out --shard
+`)
+}
+
+func TestShardsCannotBeSteered(t *testing.T) {
+	f := newFake(t, sharded)
+	f.expect("hand-over pay pay-b", 1, `
+error: pay has mode Shards, and its pods divide the shards themselves; to move the shards of a pod, delete that pod. See kubectl holdfast status shop/pay
+`)
+	f.expect("pause pay", 1, `
+error: pay has mode Shards, which cannot pause; scale its workloads to zero, and see kubectl holdfast status shop/pay
+`)
+	f.expect("keys pay", 1, `
+error: pay has mode Shards, and so no keys; kubectl holdfast status shop/pay shows which pod has which shards
+`)
+	f.expectCalls("patch")
+}
