@@ -68,6 +68,12 @@ func reports(lock, reason, token string) change {
 
 func holds(lock string) change { return reports(lock, "Held", "7") }
 
+// hasShards reports no token, because each shard has its own.
+func hasShards(p *cluster.Pod) {
+	set(p, cluster.Condition{Type: "holdfast.dev/shards", Status: "True", Reason: "Held", Message: "holds 2 of 4 shards of shards",
+		LastTransitionTime: p.SidecarStatus().State.Running.StartedAt})
+}
+
 func image(name string) change {
 	return func(p *cluster.Pod) {
 		p.Spec.InitContainers = slices.Clone(p.Spec.InitContainers)
@@ -113,7 +119,7 @@ func on(machine string) change { return func(p *cluster.Pod) { p.Spec.NodeName =
 // locks returns the locks of all tests. Their names say what is special about them.
 func locks() []cluster.Lock {
 	var all []cluster.Lock
-	for _, name := range []string{"plain", "other", "short", "service", "gate", "keys"} {
+	for _, name := range []string{"plain", "other", "short", "service", "gate", "keys", "shards"} {
 		var lock cluster.Lock
 		lock.Metadata = cluster.Metadata{Name: name, Namespace: "shop"}
 		lock.Spec.Mode, lock.Spec.LeaseDuration = "Leader", "10s"
@@ -122,6 +128,8 @@ func locks() []cluster.Lock {
 			lock.Spec.LeaseDuration = "9s"
 		case "service":
 			lock.Spec.Exposure.Service = &struct{}{}
+		case "shards":
+			lock.Spec.Mode = "Shards"
 		case "gate":
 			lock.Spec.Exposure.ReadinessGate = "Holder"
 		case "keys":

@@ -2,6 +2,7 @@ package upgrade
 
 import (
 	"encoding/json"
+	"errors"
 	"os"
 	"strings"
 	"testing"
@@ -24,6 +25,14 @@ func planned(r rules, group pods, locks []cluster.Lock) []string {
 	return lines
 }
 
+func TestAPodOfShardsHasRecoveredWhenItTakesPartAgain(t *testing.T) {
+	without, with := pod("a-1", "shards"), pod("a-1", "shards", hasShards)
+	if err := errors.Join(step{pod: without}.missing(with), step{pod: with}.missing(without)); err != nil {
+		t.Error(err)
+	}
+	assertError(t, step{pod: with}.missing(pod("a-1", "shards", reports("shards", "NotHeld", ""))), "neither holds shards nor campaigns")
+}
+
 func TestPlan(t *testing.T) {
 	const (
 		noVolume = "because the pod has no volume holdfast-state"
@@ -38,6 +47,10 @@ func TestPlan(t *testing.T) {
 		"the holder comes last, and keeps its lock": {
 			pods: pods{pod("a-1", "plain", holds("plain")), pod("a-2", "plain"), pod("a-3", "plain", image("v2"))},
 			want: []string{"a-2: restart its sidecar", "a-1: restart its sidecar; it keeps plain"},
+		},
+		"shards need no hand-over": {
+			pods: pods{pod("a-1", "shards", hasShards), pod("a-2", "shards")},
+			want: []string{"a-1: restart its sidecar; its shards of shards may move to other pods", "a-2: restart its sidecar"},
 		},
 		"an exposed lock moves first": {
 			pods: pods{pod("a-1", "gate,service", holds("gate"), holds("service")), pod("a-2", "gate,service", gated)},
