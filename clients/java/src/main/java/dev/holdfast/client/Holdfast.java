@@ -42,6 +42,7 @@ public final class Holdfast implements AutoCloseable {
     private final Sidecar sidecar;
     private final ScheduledThreadPoolExecutor timer;
     private final Map<String, Leader> leaders = new ConcurrentHashMap<>();
+    private final Map<String, ShardedLock> sharded = new ConcurrentHashMap<>();
     private final Set<Lease> open = ConcurrentHashMap.newKeySet();
 
     Holdfast(Sidecar sidecar) {
@@ -200,8 +201,17 @@ public final class Holdfast implements AutoCloseable {
     }
 
     /**
+     * Returns the shards of a lock, which the pods divide among them.
+     *
+     * @param lock a DistributedLock of mode Shards, which this pod names
+     */
+    public ShardedLock shards(String lock) {
+        return sharded.computeIfAbsent(lock, name -> new ShardedLock(name, this, sidecar));
+    }
+
+    /**
      * Returns the state of each lock of this pod, for monitoring. The HTTP API has the same states: {@code Leading},
-     * {@code Following}, {@code Serving}, and {@code NoQuorum} if too few Redis nodes vote.
+     * {@code Following}, {@code Serving}, {@code OtherShardCount}, and {@code NoQuorum} if too few Redis nodes vote.
      *
      * @throws HoldfastException if the sidecar does not answer within two seconds
      */
@@ -219,16 +229,27 @@ public final class Holdfast implements AutoCloseable {
         // In this order, a lease that is acquired meanwhile is either in the set or finds the timer shut down.
         timer.shutdownNow();
         open.forEach(lease -> lease.lose("this client was closed"));
+        sharded.values().forEach(ShardedLock::wake);
+    }
+
+    boolean isClosed() {
+        return timer.isShutdown();
     }
 
     Lease awaitLeadership(String lock) throws InterruptedException {
         while (true) {
+            Optional<Lease> lease = lease(lock, lock, keepAsking(lock, () -> sidecar.lead(lock, LONGEST_ANSWER)));
+            if (lease.isPresent()) {
+                return lease.get();
+            }
+        }
+    }
+
+    /** Repeats a request until the sidecar answers, however long that takes. */
+    TimedAnswer keepAsking(String lock, Supplier<CompletableFuture<Answer>> question) throws InterruptedException {
+        while (true) {
             try {
-                TimedAnswer reply = ask(lock, () -> sidecar.lead(lock, LONGEST_ANSWER), Duration.ZERO);
-                Optional<Lease> lease = lease(lock, lock, reply);
-                if (lease.isPresent()) {
-                    return lease.get();
-                }
+                return ask(lock, question, Duration.ZERO);
             } catch (HoldfastException e) {
                 if (!(e.getCause() instanceof IOException)) {
                     throw e;
@@ -243,14 +264,14 @@ public final class Holdfast implements AutoCloseable {
      *
      * @param patience how long to retry, but at least ten seconds
      */
-    private TimedAnswer ask(String lock, Supplier<CompletableFuture<Answer>> question, Duration patience)
+    TimedAnswer ask(String lock, Supplier<CompletableFuture<Answer>> question, Duration patience)
             throws InterruptedException {
         if (lock.isEmpty()) {
             throw new HoldfastException("the name of the lock is empty; name a DistributedLock of this pod", null);
         }
         long begun = System.nanoTime();
         while (true) {
-            if (timer.isShutdown()) {
+            if (isClosed()) {
                 throw new HoldfastException("this client was closed", null);
             }
             long asked = System.nanoTime();
@@ -289,7 +310,9 @@ public final class Holdfast implements AutoCloseable {
      */
     private Optional<Lease> lease(String lock, String name, TimedAnswer reply) {
         if (reply.answer() instanceof Held held) {
-            Lease lease = new Lease(lock, name, held, reply.asked(), sidecar, timer, open);
+            Lease lease =
+                    new Lease(name, held, reply.asked(), keepFor -> sidecar.release(lock, held, keepFor), timer, open);
+            lease.renewAt(sidecar, lock);
             if (lease.isHeld() && !held.isHandingOver()) {
                 return Optional.of(lease);
             }
@@ -298,10 +321,15 @@ public final class Holdfast implements AutoCloseable {
         return Optional.empty();
     }
 
+    /** Creates the lease of a shard. It does not renew itself, because one request renews all shards. */
+    Lease shardLease(String lock, Held held, long asked) {
+        return new Lease(lock, held, asked, keepFor -> sidecar.resign(lock, held), timer, open);
+    }
+
     /**
      * An answer of the sidecar.
      *
      * @param asked the reading of {@link System#nanoTime} before the request
      */
-    private record TimedAnswer(Answer answer, long asked) {}
+    record TimedAnswer(Answer answer, long asked) {}
 }

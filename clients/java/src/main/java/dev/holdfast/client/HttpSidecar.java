@@ -2,6 +2,8 @@ package dev.holdfast.client;
 
 import dev.holdfast.client.Sidecar.Answer.Held;
 import dev.holdfast.client.Sidecar.Answer.NotHeld;
+import dev.holdfast.client.Sidecar.Answer.Part;
+import dev.holdfast.client.Sidecar.Answer.Share;
 import java.io.IOException;
 import java.net.URI;
 import java.net.URLEncoder;
@@ -10,18 +12,16 @@ import java.net.http.HttpClient.Version;
 import java.net.http.HttpRequest;
 import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse.BodyHandler;
-import java.net.http.HttpResponse.BodyHandlers;
 import java.net.http.HttpResponse.BodySubscribers;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
-import java.util.concurrent.Flow.Subscriber;
-import java.util.concurrent.Flow.Subscription;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.regex.MatchResult;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -33,6 +33,8 @@ final class HttpSidecar implements Sidecar {
     private static final Duration TIMEOUT = Duration.ofSeconds(10);
 
     private static final Pattern STATE = Pattern.compile("\"lock\":\"([^\"]+)\"[^{}]*?\"state\":\"(\\w+)\"");
+
+    private static final Pattern OBJECT = Pattern.compile("\\{[^{}]*}");
 
     /** The longest lease, and also the longest lockDelay. */
     private static final Duration LONGEST_DELAY = Duration.ofMinutes(10);
@@ -82,6 +84,10 @@ final class HttpSidecar implements Sidecar {
             if (status != 200) {
                 return null;
             }
+            if (text(body, "mode").equals("Shards")) {
+                throw new HoldfastException(
+                        lock + " has mode Shards and no leader; call shards(\"" + lock + "\")", null);
+            }
             return number(body, "fencingToken") > 0 ? held(body) : new NotHeld("this pod no longer leads", false);
         });
     }
@@ -115,12 +121,48 @@ final class HttpSidecar implements Sidecar {
     /** Follows the events of a leadership. A key has no events, so its next renewal shows that it is lost. */
     @Override
     public Runnable listen(String lock, Held held, Runnable onChange) {
-        if (!held.leaseId().isEmpty()) {
-            return () -> {};
-        }
-        Events events = new Events(request(locks(lock) + "/events").build(), onChange);
+        return held.leaseId().isEmpty() ? follow(lock, onChange) : () -> {};
+    }
+
+    @Override
+    public Runnable follow(String lock, Runnable onChange) {
+        SidecarEvents events =
+                new SidecarEvents(client, request(locks(lock) + "/events").build(), onChange);
         events.open();
         return events::close;
+    }
+
+    /** Never sends {@code finished}, because other threads still work while this one asks. */
+    @Override
+    public CompletableFuture<Answer> shards(String lock, boolean wantsMore) {
+        return call(request(locks(lock) + (wantsMore ? "" : "?more=false")).timeout(TIMEOUT), (status, body) -> {
+            String mode = text(body, "mode");
+            if (status == 200 && mode.equals("Shards")) {
+                return share(body);
+            }
+            // The other modes refuse the parameter more.
+            if ((status == 200 && !mode.isEmpty()) || (status == 400 && !wantsMore)) {
+                throw new HoldfastException(
+                        lock + " has no shards; name a DistributedLock with mode: Shards, or call leader or withKey",
+                        null);
+            }
+            return null;
+        });
+    }
+
+    @Override
+    public CompletableFuture<Answer> resign(String lock, Held shard) {
+        String json = "{\"shard\":" + shard.slot() + ",\"fencingToken\":" + shard.fencingToken() + "}";
+        return call(
+                post(locks(lock) + "/resign", json).timeout(TIMEOUT),
+                (status, body) -> status < 300 ? new NotHeld("released", false) : null);
+    }
+
+    @Override
+    public CompletableFuture<Answer> leave(String lock) {
+        return call(
+                post(locks(lock) + "/resign", "{}").timeout(TIMEOUT),
+                (status, body) -> status < 300 ? share(body) : null);
     }
 
     @Override
@@ -143,7 +185,7 @@ final class HttpSidecar implements Sidecar {
         return request(path).header("Content-Type", "application/json").POST(BodyPublishers.ofString(json));
     }
 
-    /** Reads an answer, or returns null for an unexpected status. */
+    /** Reads an answer, or returns null for an unexpected status. It may throw a {@link HoldfastException}. */
     private interface Reader<T> {
         @Nullable
         T read(int status, String body);
@@ -160,11 +202,15 @@ final class HttpSidecar implements Sidecar {
         // pool, which the application may keep busy for longer than a lease.
         BodyHandler<String> handler =
                 head -> BodySubscribers.mapping(BodySubscribers.ofString(StandardCharsets.UTF_8), body -> {
-                    T known = reader.read(head.statusCode(), body);
-                    if (known == null) {
-                        result.completeExceptionally(refusal(head.statusCode(), body));
-                    } else if (!result.complete(known)) {
-                        onLate.accept(known);
+                    try {
+                        T known = reader.read(head.statusCode(), body);
+                        if (known == null) {
+                            result.completeExceptionally(refusal(head.statusCode(), body));
+                        } else if (!result.complete(known)) {
+                            onLate.accept(known);
+                        }
+                    } catch (HoldfastException refused) {
+                        result.completeExceptionally(refused);
                     }
                     return body;
                 });
@@ -188,6 +234,9 @@ final class HttpSidecar implements Sidecar {
     private Exception refusal(int status, String body) {
         String detail = text(body, "detail");
         String why = detail.isEmpty() ? address + " returned " + status + ", so it is not a Holdfast sidecar" : detail;
+        if (detail.contains("has mode Shards")) {
+            return new HoldfastException(detail + ", or in Java with holdfast.shards(lock).run", null);
+        }
         boolean mayPass = status == 429 || status == 503;
         return mayPass ? new IOException(why) : new HoldfastException(why, null);
     }
@@ -200,6 +249,31 @@ final class HttpSidecar implements Sidecar {
                 Duration.ofMillis(number(json, "waitedMs")),
                 Duration.ofMillis(number(json, "validForMs")),
                 json.contains("\"handingOver\":true"));
+    }
+
+    private static Share share(String json) {
+        Map<Integer, Part> shards = new TreeMap<>();
+        for (String list : List.of("shards", "leaving")) {
+            for (String shard : objects(json, list)) {
+                int slot = (int) number(shard, "shard");
+                Duration validFor = Duration.ofMillis(number(shard, "validForMs"));
+                Held held = new Held(
+                        "", number(shard, "fencingToken"), slot, Duration.ZERO, validFor, list.equals("leaving"));
+                shards.put(slot, new Part(held, text(shard, "shardSelector")));
+            }
+        }
+        return new Share((int) number(json, "of"), shards, text(json, "message"));
+    }
+
+    /** Returns the objects of a list, which must contain no further objects or lists. */
+    private static List<String> objects(String json, String field) {
+        Matcher list = Pattern.compile("\"" + field + "\":\\[([^\\]]*)]").matcher(json);
+        return list.find()
+                ? OBJECT.matcher(list.group(1))
+                        .results()
+                        .map(MatchResult::group)
+                        .toList()
+                : List.of();
     }
 
     private static String locks(String lock) {
@@ -221,58 +295,5 @@ final class HttpSidecar implements Sidecar {
         Matcher found =
                 Pattern.compile("\"" + field + "\":\"((?:[^\"\\\\]|\\\\.)*)\"").matcher(json);
         return found.find() ? found.group(1).replaceAll("\\\\(.)", "$1") : "";
-    }
-
-    /** Runs a callback for each event. It ignores the data, which may be old. */
-    private final class Events implements Subscriber<String> {
-
-        private final HttpRequest request;
-        private final Runnable onEvent;
-        private @Nullable Subscription subscription;
-        private boolean isClosed;
-
-        Events(HttpRequest request, Runnable onEvent) {
-            this.request = request;
-            this.onEvent = onEvent;
-        }
-
-        /** Opens the stream, and reopens it one second after it ends. */
-        synchronized void open() {
-            if (!isClosed) {
-                client.sendAsync(request, BodyHandlers.fromLineSubscriber(this))
-                        .whenCompleteAsync(
-                                (answer, failure) -> open(), CompletableFuture.delayedExecutor(1, TimeUnit.SECONDS));
-            }
-        }
-
-        synchronized void close() {
-            isClosed = true;
-            if (subscription != null) {
-                subscription.cancel();
-            }
-        }
-
-        @Override
-        public synchronized void onSubscribe(Subscription opened) {
-            subscription = opened;
-            if (isClosed) {
-                opened.cancel();
-            } else {
-                opened.request(Long.MAX_VALUE);
-            }
-        }
-
-        @Override
-        public void onNext(String line) {
-            if (line.startsWith("event:")) {
-                onEvent.run();
-            }
-        }
-
-        @Override
-        public void onError(Throwable failure) {}
-
-        @Override
-        public void onComplete() {}
     }
 }

@@ -15,7 +15,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Locks in the memory of this process, for tests of code that uses {@link Holdfast}. Each client behaves as if it ran
- * in its own pod. Every name is a lock with one holder. Thread-safe.
+ * in its own pod. Every name is a lock with one holder, unless you {@linkplain #declareShards declare shards}.
+ * Thread-safe.
  *
  * <pre>{@code
  * InMemoryLocks locks = new InMemoryLocks();
@@ -26,9 +27,23 @@ import org.jspecify.annotations.Nullable;
 public final class InMemoryLocks {
 
     /** As long as a sidecar's default lease, so that a slow test does not lose its lock. */
-    private static final Duration PROMISE = Duration.ofSeconds(10);
+    static final Duration PROMISE = Duration.ofSeconds(10);
 
     private final Map<Name, Entry> entries = new ConcurrentHashMap<>();
+
+    private final Map<String, InMemoryShards> sharded = new ConcurrentHashMap<>();
+
+    /**
+     * Declares a lock of mode Shards. The clients that run work for it divide its shards evenly, and at once.
+     *
+     * @param shards from 2 to 64
+     * @throws IllegalArgumentException for another number, or if the lock is already declared
+     */
+    public void declareShards(String lock, int shards) {
+        if (sharded.putIfAbsent(lock, new InMemoryShards(shards)) != null) {
+            throw new IllegalArgumentException(lock + " already has shards; declare each lock once");
+        }
+    }
 
     /** Creates a client that behaves as if it ran in its own pod. */
     public Holdfast pod() {
@@ -36,10 +51,13 @@ public final class InMemoryLocks {
     }
 
     /**
-     * Makes the leader hand over, as in a rollout, or the holders of all keys of this lock. Their work is interrupted.
-     * When it has ended, others can hold the lock.
+     * Makes the leader hand over, as in a rollout, or the holders of all keys or shards of this lock. Their work is
+     * interrupted. When it has ended, others can hold the lock.
      */
     public void handOver(String lock) {
+        if (sharded.containsKey(lock)) {
+            shardsOf(lock).handOver();
+        }
         entries.forEach((name, entry) -> {
             if (name.lock().equals(lock)) {
                 entry.handOver();
@@ -47,7 +65,19 @@ public final class InMemoryLocks {
         });
     }
 
+    private InMemoryShards shardsOf(String lock) {
+        InMemoryShards shards = sharded.get(lock);
+        if (shards == null) {
+            throw new HoldfastException(lock + " has no shards; call declareShards(\"" + lock + "\", 16) first", null);
+        }
+        return shards;
+    }
+
     private Entry entry(String lock, String key) {
+        if (sharded.containsKey(lock)) {
+            throw new HoldfastException(
+                    lock + " has mode Shards, and no leader or keys; call shards(\"" + lock + "\")", null);
+        }
         return entries.computeIfAbsent(new Name(lock, key), name -> new Entry());
     }
 
@@ -75,6 +105,28 @@ public final class InMemoryLocks {
         public CompletableFuture<Answer> release(String lock, Held held, Duration keepFor) {
             Duration kept = held.leaseId().isEmpty() ? Duration.ZERO : keepFor; // A leadership cannot be kept.
             return CompletableFuture.completedFuture(entry(lock, held.leaseId()).release(held, kept));
+        }
+
+        @Override
+        public CompletableFuture<Answer> shards(String lock, boolean wantsMore) {
+            return CompletableFuture.completedFuture(shardsOf(lock).ask(this, wantsMore));
+        }
+
+        @Override
+        public Runnable follow(String lock, Runnable onChange) {
+            shardsOf(lock).join(this, onChange);
+            return () -> {};
+        }
+
+        @Override
+        public CompletableFuture<Answer> resign(String lock, Held shard) {
+            shardsOf(lock).resign(shard);
+            return CompletableFuture.completedFuture(new NotHeld("it was released", false));
+        }
+
+        @Override
+        public CompletableFuture<Answer> leave(String lock) {
+            return CompletableFuture.completedFuture(shardsOf(lock).leave(this));
         }
 
         @Override

@@ -16,6 +16,8 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Function;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -28,14 +30,13 @@ public final class Lease implements AutoCloseable {
 
     private static final Logger LOG = System.getLogger(Lease.class.getName());
 
-    private final String lock;
     private final String name;
     private final Held first;
-    private final Sidecar sidecar;
+    private final Function<Duration, CompletableFuture<Answer>> releaser;
     private final ScheduledExecutorService timer;
     private final Set<Lease> open;
     private final AtomicBoolean isClosed = new AtomicBoolean();
-    private final Runnable stopListening;
+    private volatile Runnable stopListening = () -> {};
     private volatile @Nullable Future<?> nextRenewal;
     private volatile @Nullable Future<?> nextCheck;
 
@@ -57,31 +58,36 @@ public final class Lease implements AutoCloseable {
     private volatile Duration promise;
 
     /**
-     * Creates a lease that this process has acquired, and starts to renew it.
+     * Creates a lease that this process has acquired, and starts to watch its deadline. Call {@link #renewAt} next, or
+     * pass it the sidecar's answers with {@link #accept}.
      *
      * @param asked the reading of {@link System#nanoTime} before the request
+     * @param releaser sends the release, with its {@code keepFor}
      * @param open the open leases of the client, which contain this one until it is closed
      */
     Lease(
-            String lock,
             String name,
             Held answer,
             long asked,
-            Sidecar sidecar,
+            Function<Duration, CompletableFuture<Answer>> releaser,
             ScheduledExecutorService timer,
             Set<Lease> open) {
-        this.lock = lock;
         this.name = name;
         this.first = answer;
-        this.sidecar = sidecar;
+        this.releaser = releaser;
         this.timer = timer;
         this.open = open;
         open.add(this);
         promise = answer.validFor();
         deadline = asked + answer.waited().plus(promise).toNanos();
-        stopListening = sidecar.listen(lock, answer, this::renew);
-        nextRenewal = after(period(), this::keepRenewing);
         nextCheck = after(timeToWork(), this::watchDeadline);
+    }
+
+    /** Starts to renew this lease with requests of its own. */
+    void renewAt(Sidecar sidecar, String lock) {
+        Supplier<CompletableFuture<Answer>> request = () -> sidecar.renew(lock, first);
+        stopListening = sidecar.listen(lock, first, () -> renew(request));
+        nextRenewal = after(period(), () -> keepRenewing(request));
     }
 
     /**
@@ -160,9 +166,7 @@ public final class Lease implements AutoCloseable {
         for (long left = deadline - begun; left > 0; left = deadline - System.nanoTime()) {
             try {
                 // An interrupt does not end join, because an interrupted thread must release its lease too.
-                sidecar.release(lock, first, keepFor)
-                        .orTimeout(left, TimeUnit.NANOSECONDS)
-                        .join();
+                releaser.apply(keepFor).orTimeout(left, TimeUnit.NANOSECONDS).join();
                 return true;
             } catch (CompletionException e) {
                 if (!(e.getCause() instanceof IOException) || System.nanoTime() - begun > Holdfast.PATIENCE.toNanos()) {
@@ -229,25 +233,34 @@ public final class Lease implements AutoCloseable {
         }
     }
 
-    private CompletableFuture<Answer> renew() {
+    private CompletableFuture<Answer> renew(Supplier<CompletableFuture<Answer>> request) {
         long asked = System.nanoTime();
-        return sidecar.renew(lock, first).whenComplete((answer, failure) -> {
+        return request.get().whenComplete((answer, failure) -> {
             if (failure == null) {
-                answeredAt = System.nanoTime();
-            }
-            if (answer instanceof Held held && held.fencingToken() == fencingToken()) {
-                extend(asked, held.validFor());
-                if (held.isHandingOver()) {
-                    lose("this pod is handing over");
-                }
-            } else if (answer instanceof NotHeld refused) {
-                lose(refused.why());
-            } else if (answer != null) {
-                lose("this pod has lost it, and then acquired it again with a new token");
+                accept(answer, asked);
             } else if (failure instanceof HoldfastException refused) {
                 lose(String.valueOf(refused.getMessage()));
             }
         });
+    }
+
+    /**
+     * Extends or ends this lease, as the sidecar has answered.
+     *
+     * @param asked the reading of {@link System#nanoTime} before the request
+     */
+    void accept(Answer answer, long asked) {
+        answeredAt = System.nanoTime();
+        if (answer instanceof Held held && held.fencingToken() == fencingToken()) {
+            extend(asked, held.validFor());
+            if (held.isHandingOver()) {
+                lose("this pod is handing over");
+            }
+        } else if (answer instanceof NotHeld refused) {
+            lose(refused.why());
+        } else {
+            lose("this pod has lost it, and then acquired it again with a new token");
+        }
     }
 
     /** Moves the deadline only forward, because an earlier promise stays valid. */
@@ -266,10 +279,11 @@ public final class Lease implements AutoCloseable {
         }
     }
 
-    private void keepRenewing() {
+    private void keepRenewing(Supplier<CompletableFuture<Answer>> request) {
         if (isHeld()) {
-            renew().whenComplete((answer, failure) ->
-                    nextRenewal = after(failure == null ? period() : period().dividedBy(10), this::keepRenewing));
+            renew(request)
+                    .whenComplete((answer, failure) -> nextRenewal =
+                            after(failure == null ? period() : period().dividedBy(10), () -> keepRenewing(request)));
         }
     }
 
@@ -286,7 +300,8 @@ public final class Lease implements AutoCloseable {
         }
     }
 
-    private Duration period() {
+    /** Returns the time from one renewal to the next. */
+    Duration period() {
         return promise.dividedBy(3);
     }
 

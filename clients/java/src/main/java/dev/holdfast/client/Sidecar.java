@@ -29,6 +29,18 @@ interface Sidecar {
     /** Runs {@code onChange} when {@link #renew} may have a new answer. Run the returned task to stop this. */
     Runnable listen(String lock, Held held, Runnable onChange);
 
+    /** Returns an {@link Answer.Share}. The pod takes part from now on, but gets no further shards unless it wants more. */
+    CompletableFuture<Answer> shards(String lock, boolean wantsMore);
+
+    /** Runs {@code onChange} when {@link #shards} may have a new answer. Run the returned task to stop this. */
+    Runnable follow(String lock, Runnable onChange);
+
+    /** Releases one shard at once. */
+    CompletableFuture<Answer> resign(String lock, Held shard);
+
+    /** Stops taking part. Each shard stays until it is resigned or its promise ends. An {@link Answer.Share} lists them. */
+    CompletableFuture<Answer> leave(String lock);
+
     /** Returns the state of each lock of this pod. */
     CompletableFuture<Map<String, String>> states();
 
@@ -77,5 +89,21 @@ interface Sidecar {
          * @param isKept whether the last holder released the key with a {@code keepFor} that has not passed yet
          */
         record NotHeld(String why, boolean isKept) implements Answer {}
+
+        /**
+         * The shards of this pod.
+         *
+         * @param of how many shards the lock has
+         * @param shards by their numbers, with those that are leaving
+         * @param obstacle why this pod gets no shards; usually empty
+         */
+        record Share(int of, Map<Integer, Part> shards, String obstacle) implements Answer {}
+
+        /**
+         * One shard of a {@link Share}.
+         *
+         * @param held has the shard's number as its slot
+         */
+        record Part(Held held, String selector) {}
     }
 }

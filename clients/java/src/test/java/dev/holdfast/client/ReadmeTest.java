@@ -32,7 +32,26 @@ class ReadmeTest {
                 interface Bank { void pay(String order, long token); }
                 interface Database { void migrate(); }
                 interface Reports { void write(long token); }
+                interface Outbox { void sendAll(int shard, int of, long token); }
                 static int written;
+
+                static void shards() {
+                    InMemoryLocks locks = new InMemoryLocks();
+                    locks.declareShards("outbox", 16);
+                    Holdfast holdfast = locks.pod();
+                    Outbox outbox = (shard, of, token) -> {
+                        if (shard == 3) {
+                            System.out.println("sent 3 of " + of);
+                            holdfast.close();
+                        }
+                    };
+                    java.util.logging.LogManager.getLogManager().reset();
+                    try {
+                        sharded();
+                    } catch (HoldfastException | InterruptedException closed) {
+                        System.out.println(closed.getMessage());
+                    }
+                }
 
                 public static void main(String[] args) throws Exception {
                     Bank bank = (order, token) -> System.out.println("paid " + order);
@@ -47,6 +66,7 @@ class ReadmeTest {
                         System.out.println(enough.getMessage());
                     }
                     second();
+                    shards();
                 }
             }
             """;
@@ -59,10 +79,12 @@ class ReadmeTest {
                 .results()
                 .map(found -> found.group(1))
                 .toList();
-        assertThat(blocks).hasSize(2);
+        assertThat(blocks).hasSize(3);
         Path program = Files.writeString(
                 directory.resolve("Program.java"),
-                PROGRAM.replace("first();", blocks.get(0)).replace("second();", blocks.get(1)));
+                PROGRAM.replace("first();", blocks.get(0))
+                        .replace("sharded();", blocks.get(1))
+                        .replace("second();", blocks.get(2)));
 
         // This proxy answers every request with 404.
         HttpServer proxy = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
@@ -89,7 +111,15 @@ class ReadmeTest {
             String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
 
             assertThat(process.waitFor()).as(output).isZero();
-            assertThat(output.lines()).containsExactly("paid order-7", "migrated", "report 1", "report 2", "enough");
+            assertThat(output.lines())
+                    .containsExactly(
+                            "paid order-7",
+                            "migrated",
+                            "report 1",
+                            "report 2",
+                            "enough",
+                            "sent 3 of 16",
+                            "this client was closed");
         } finally {
             proxy.stop(0);
         }

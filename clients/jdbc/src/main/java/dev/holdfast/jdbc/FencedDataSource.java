@@ -1,10 +1,12 @@
 package dev.holdfast.jdbc;
 
 import dev.holdfast.client.Lease;
+import dev.holdfast.client.Shard;
 import java.io.PrintWriter;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.sql.SQLFeatureNotSupportedException;
+import java.util.function.BooleanSupplier;
 import java.util.logging.Logger;
 import javax.sql.DataSource;
 import org.jspecify.annotations.Nullable;
@@ -82,12 +84,24 @@ public final class FencedDataSource implements DataSource {
      * @throws IllegalStateException if this thread already runs guarded work
      */
     public <E extends Exception> void run(Lease lease, Work<E> work) throws E, SQLException {
+        run(new Fence(lease.fence(), lease.fencingToken(), table), lease::isHeld, work);
+    }
+
+    /**
+     * Runs the work of a shard, like {@link #run(Lease, Work)}. Each shard has a token of its own. So let the work change
+     * only rows of this shard.
+     */
+    public <E extends Exception> void run(Shard shard, Work<E> work) throws E, SQLException {
+        run(new Fence(shard.fence(), shard.fencingToken(), table), shard::isHeld, work);
+    }
+
+    private <E extends Exception> void run(Fence wanted, BooleanSupplier isHeld, Work<E> work) throws E, SQLException {
         if (current.get() != null) {
             throw new IllegalStateException("this thread already runs guarded work; finish that first");
         }
         Fence fence;
         try (Connection connection = database.getConnection()) {
-            fence = new Takeover(connection).run(new Fence(lease.fence(), lease.fencingToken(), table), lease::isHeld);
+            fence = new Takeover(connection).run(wanted, isHeld);
         }
         current.set(fence);
         try {

@@ -11,6 +11,7 @@ import com.zaxxer.hikari.HikariDataSource;
 import dev.holdfast.client.Holdfast;
 import dev.holdfast.client.InMemoryLocks;
 import dev.holdfast.client.Lease;
+import dev.holdfast.client.Shard;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.sql.Connection;
@@ -20,13 +21,17 @@ import java.sql.SQLException;
 import java.sql.Statement;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Random;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.CyclicBarrier;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
+import java.util.concurrent.LinkedBlockingQueue;
 import javax.sql.DataSource;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -79,6 +84,37 @@ abstract class DatabaseContract {
     @AfterEach
     void release() {
         holdfast.close();
+    }
+
+    @Test
+    void eachShardHasItsOwnToken() throws Exception {
+        InMemoryLocks locks = new InMemoryLocks();
+        locks.declareShards("outbox", 2);
+        BlockingQueue<Shard> owned = new LinkedBlockingQueue<>();
+        try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor();
+                Holdfast pod = locks.pod()) {
+            threads.submit(() -> {
+                pod.shards("outbox").run(shard -> {
+                    owned.add(shard);
+                    new CountDownLatch(1).await();
+                });
+                return "never";
+            });
+            List<Shard> old = new ArrayList<>(List.of(owned.take(), owned.take()));
+            old.sort(Comparator.comparing(Shard::number));
+            locks.handOver("outbox");
+            List<Shard> next = new ArrayList<>(List.of(owned.take(), owned.take()));
+            next.sort(Comparator.comparing(Shard::number));
+
+            fenced.run(next.get(1), () -> {});
+
+            assertThatThrownBy(() -> fenced.run(old.get(1), () -> {}))
+                    .isInstanceOf(StaleTokenException.class)
+                    .hasMessageContaining("outbox#1");
+            fenced.run(old.get(0), () -> {}); // Its token is lower than that of shard 1.
+            fenced.run(next.get(0), () -> {});
+            assertThatThrownBy(() -> fenced.run(old.get(0), () -> {})).isInstanceOf(StaleTokenException.class);
+        }
     }
 
     Lease acquire(String key) throws InterruptedException {

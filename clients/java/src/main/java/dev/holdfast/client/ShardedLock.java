@@ -1,0 +1,166 @@
+package dev.holdfast.client;
+
+import dev.holdfast.client.Holdfast.TimedAnswer;
+import dev.holdfast.client.Sidecar.Answer;
+import dev.holdfast.client.Sidecar.Answer.Share;
+import java.lang.System.Logger;
+import java.lang.System.Logger.Level;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+
+/** A lock whose shards the pods divide among them. Each shard has one owner at a time. Thread-safe. */
+public final class ShardedLock {
+
+    private static final Logger LOG = System.getLogger(ShardedLock.class.getName());
+
+    /** Without an answer, the sidecar leaves by itself when it has had no question for ten seconds. */
+    private static final Duration LEAVING = Duration.ofSeconds(1);
+
+    private final String lock;
+    private final Holdfast holdfast;
+    private final Sidecar sidecar;
+    private final ShardWorkers workers;
+    private final AtomicBoolean isRunning = new AtomicBoolean();
+    private final Semaphore changes = new Semaphore(0);
+    private volatile boolean wantsMore = true;
+
+    ShardedLock(String lock, Holdfast holdfast, Sidecar sidecar) {
+        this.lock = lock;
+        this.holdfast = holdfast;
+        this.sidecar = sidecar;
+        this.workers = new ShardWorkers(lock, holdfast);
+    }
+
+    /**
+     * Runs work for each shard of this pod, on one thread for each, until this thread is interrupted or the client is
+     * closed. Then it interrupts all work, waits for its end, and hands the shards over.
+     *
+     * <ul>
+     *   <li>A shard's thread is interrupted when the shard must go. As soon as the work has ended, the next pod owns it.
+     *   <li>If the work returns while this pod keeps the shard, it runs again after a second.
+     *   <li>If the work throws, the client logs that and gives up only this shard. If the shard comes back, its work
+     *       starts a second after the failure. That pause doubles with each failure in a row, up to 30 seconds.
+     *   <li>The work of a shard never runs twice at once, even if it ignores the interrupt and the shard comes back.
+     * </ul>
+     *
+     * <p>All containers of a pod own the same shards, so run the work of a lock with only one client.
+     *
+     * @throws HoldfastException if this pod has no such lock of mode Shards, or when the client is closed
+     * @throws IllegalStateException if this client already runs work for this lock
+     */
+    public void run(ShardWork work) throws InterruptedException {
+        if (isRunning.getAndSet(true)) {
+            throw new IllegalStateException("work for " + lock + " is already running; do both in the same run");
+        }
+        try {
+            // Only an answer shows the mode. To leave a lock of mode Leader would end this pod's leadership.
+            TimedAnswer first = holdfast.keepAsking(lock, this::question);
+            new Run(work).from(first);
+        } finally {
+            isRunning.set(false);
+        }
+    }
+
+    /**
+     * Tells the other pods about this one. Call it before the application reports Ready, so that a rollout moves the
+     * shards of an old pod straight to this one. Then call {@link #run} at once, because shards now come to this pod. If
+     * you do not, they leave again after ten seconds, or after one lease if that is longer.
+     *
+     * @throws HoldfastException if this pod has no such lock of mode Shards, or the sidecar did not answer
+     */
+    public void join() throws InterruptedException {
+        holdfast.ask(lock, this::question, Duration.ZERO);
+    }
+
+    /**
+     * Sets whether this pod takes further shards, which it does at first. An overloaded pod says false, and goes on with
+     * those that it has. If all pods say so, shards can stay without an owner. This does not wait for the sidecar.
+     */
+    public void takeMore(boolean more) {
+        if (wantsMore != more) {
+            wantsMore = more;
+            wake();
+        }
+    }
+
+    /** Makes {@link #run} ask the sidecar now. */
+    void wake() {
+        changes.release();
+    }
+
+    private CompletableFuture<Answer> question() {
+        return sidecar.shards(lock, wantsMore);
+    }
+
+    /** One call of {@link #run}. It asks for all shards at once, one request after the other, so no answer is overtaken. */
+    private final class Run {
+
+        private final ShardWork work;
+        private final Runnable stopFollowing = sidecar.follow(lock, ShardedLock.this::wake);
+        private volatile boolean isEnding;
+        private boolean hasLeft;
+        private Optional<TimedAnswer> farewell = Optional.empty();
+
+        Run(ShardWork work) {
+            this.work = work;
+        }
+
+        void from(TimedAnswer first) throws InterruptedException {
+            try {
+                String reported = "";
+                for (TimedAnswer reply = first; ; reply = holdfast.keepAsking(lock, ShardedLock.this::question)) {
+                    Share share = (Share) reply.answer();
+                    if (!share.obstacle().isEmpty() && !share.obstacle().equals(reported)) {
+                        LOG.log(Level.WARNING, "{0}: {1}", lock, share.obstacle());
+                    }
+                    reported = share.obstacle();
+                    workers.update(share, reply.asked(), work, this::beforeResigning, ShardedLock.this::wake);
+                    if (changes.tryAcquire(workers.period().toNanos(), TimeUnit.NANOSECONDS)) {
+                        changes.drainPermits();
+                    }
+                }
+            } finally {
+                isEnding = true;
+                workers.stop();
+                leave().ifPresent(reply -> workers.resignIdle((Share) reply.answer(), reply.asked()));
+                workers.awaitEnd();
+            }
+        }
+
+        /** The pod leaves first, or else the others would plan the free shard for it again. */
+        private void beforeResigning() {
+            if (isEnding || holdfast.isClosed()) {
+                leave();
+            }
+        }
+
+        /** Leaves once, and returns the shards that the pod still had then. */
+        private synchronized Optional<TimedAnswer> leave() {
+            if (!hasLeft) {
+                hasLeft = true;
+                stopFollowing.run();
+                // At first the sidecar may only have closed an idle connection.
+                farewell = tryToLeave().or(this::tryToLeave);
+            }
+            return farewell;
+        }
+
+        private Optional<TimedAnswer> tryToLeave() {
+            long asked = System.nanoTime();
+            try {
+                Answer answer = sidecar.leave(lock)
+                        .orTimeout(LEAVING.toNanos(), TimeUnit.NANOSECONDS)
+                        .join();
+                return Optional.of(new TimedAnswer(answer, asked));
+            } catch (CompletionException e) {
+                LOG.log(Level.DEBUG, () -> "the sidecar did not confirm that this pod leaves " + lock, e);
+                return Optional.empty();
+            }
+        }
+    }
+}
