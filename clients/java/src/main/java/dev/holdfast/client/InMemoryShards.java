@@ -74,7 +74,7 @@ final class InMemoryShards {
 
     /** Gives free shards to the emptiest pods. If no shard is on its way, the fullest pod then gives one away. */
     private void divide() {
-        Comparator<Sidecar> byLoad = Comparator.comparing(pod -> keptBy(pod).size());
+        Comparator<Sidecar> byLoad = Comparator.comparingInt(pod -> keptBy(pod).size());
         List<Sidecar> takers =
                 pods.keySet().stream().filter(pod -> !full.contains(pod)).toList();
         if (!takers.isEmpty()) {

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
@@ -33,8 +34,7 @@ class ShardedLockTest {
     private final CompletableFuture<Boolean> mayEnd = new CompletableFuture<>();
     private ScriptedShards sidecar;
     private Holdfast holdfast;
-    private FutureTask<String> run;
-    private Thread caller;
+    private final List<Thread> callers = new ArrayList<>();
 
     @BeforeEach
     void start() throws IOException {
@@ -48,19 +48,20 @@ class ShardedLockTest {
         mayEnd.complete(true);
         sidecar.isAway = false;
         holdfast.close();
-        if (caller != null) {
+        for (Thread caller : callers) {
             caller.join();
         }
         sidecar.close();
         logger.setFilter(null);
     }
 
-    private void run(ShardWork work) {
-        run = new FutureTask<>(() -> {
+    private FutureTask<String> run(ShardWork work) {
+        FutureTask<String> run = new FutureTask<>(() -> {
             holdfast.shards("orders").run(work);
             return "never";
         });
-        caller = Thread.ofPlatform().daemon().start(run);
+        callers.add(Thread.ofPlatform().daemon().start(run));
+        return run;
     }
 
     /** Works until it is interrupted, and then until the test lets it end. */
@@ -213,7 +214,7 @@ class ShardedLockTest {
     void closedClientLeavesBeforeItResigns() throws Exception {
         mayEnd.complete(true);
         sidecar.own(shard(3, 30));
-        run(this::linger);
+        FutureTask<String> run = run(this::linger);
         started.take();
 
         holdfast.close();
@@ -228,11 +229,11 @@ class ShardedLockTest {
     @Test
     void interruptedRunWaitsForItsWork() throws Exception {
         sidecar.own(shard(3, 30));
-        run(this::linger);
+        FutureTask<String> run = run(this::linger);
         started.take();
         assertThatThrownBy(() -> holdfast.shards("orders").run(this::linger)).isInstanceOf(IllegalStateException.class);
 
-        caller.interrupt();
+        callers.getFirst().interrupt();
 
         interrupted.take();
         soon(() -> assertThat(sidecar.resigned()).containsExactly("{}"));

@@ -54,7 +54,11 @@ class SidecarShardsTest extends ShardsContract {
                 LEASE,
                 cluster.set(),
                 cluster.set().nodes(),
-                Map.of("HOLDFAST_CONFIG", config.toString()),
+                Map.of(
+                        "HOLDFAST_CONFIG",
+                        config.toString(),
+                        "HOLDFAST_STATE",
+                        Files.createDirectory(directory.resolve(pod + "-state")).toString()),
                 List.of());
     }
 
@@ -68,6 +72,24 @@ class SidecarShardsTest extends ShardsContract {
     @Override
     Holdfast connect(String pod) {
         return Holdfast.connect(URI.create((pod.equals("a") ? a : b).base()));
+    }
+
+    @Test
+    @Tag("nightly")
+    void workGoesOnWhileTheSidecarRestarts() throws Exception {
+        try (Holdfast one = connect("a")) {
+            work("a", one);
+            awaitShards(SHARDS, 0);
+            Map<Integer, Long> before = tokens();
+
+            a.kill();
+            a.startAgain();
+
+            // After a whole lease, only answers of the new process can have kept the work alive.
+            Thread.sleep(LEASE);
+            awaitShards(SHARDS, 0);
+            assertThat(tokens()).isEqualTo(before);
+        }
     }
 
     @Test

@@ -101,10 +101,10 @@ abstract class DatabaseContract {
                 return "never";
             });
             List<Shard> old = new ArrayList<>(List.of(owned.take(), owned.take()));
-            old.sort(Comparator.comparing(Shard::number));
+            old.sort(Comparator.comparingInt(Shard::number));
             locks.handOver("outbox");
             List<Shard> next = new ArrayList<>(List.of(owned.take(), owned.take()));
-            next.sort(Comparator.comparing(Shard::number));
+            next.sort(Comparator.comparingInt(Shard::number));
 
             fenced.run(next.get(1), () -> {});
 
