@@ -142,7 +142,7 @@ class PodMistakesTest {
             holdfast.dev/inject: 'true' | holdfast.dev/locks: lock, shards.holdfast.dev/lock: '2 0:7:1', holdfast.dev/shard-counts: lock=2 |
             holdfast.dev/inject: 'false'  | holdfast.dev/locks: a, holdfast.dev/start: WhenHeld          | works without the lock
             holdfast.dev/inject: 'true'   | holdfast.dev/locks: a, holdfast.dev/start-timeout: 1m        | annotation holdfast.dev/start-timeout, which this version
-            holdfast.dev/inject: 'true'   | holdfast.dev/locks: a, shards.holdfast.dev/a: '1'            | annotation shards.holdfast.dev/a, which this version
+            holdfast.dev/inject: 'true'   | holdfast.dev/locks: a, weight.holdfast.dev/a: '1'            | annotation weight.holdfast.dev/a, which this version
             holdfast.dev/state: a         |                                                              | label holdfast.dev/state, which this version
             holdfast.dev/inject: 'true'   | holdfast.dev/locks: a, holdfast.dev/inject: 'true'           | annotation holdfast.dev/inject, which this version
             holdfast.dev/inject: 'true'   | holdfast.dev/locks: a, holdfast.dev/Start: Always            | annotation holdfast.dev/Start, which this version

@@ -54,6 +54,16 @@ class PodInjectorTest {
         assertThat(injector.decide(pod, "elsewhere")).isEqualTo(new Skip(Skip.Reason.NAMESPACE_NOT_WATCHED));
     }
 
+    /** Otherwise the operator would take the pod for one of mode Shards when its lock is applied again. */
+    @Test
+    void aCopiedNumberOfShardsIsDropped() {
+        Pod copy = TestPod.of("holdfast.dev/shard-counts: payments=16", null, null)
+                .injected()
+                .model();
+
+        assertThat(copy.getMetadata().getAnnotations()).containsEntry("holdfast.dev/shard-counts", "");
+    }
+
     @Test
     void aPodOfFormat1GetsNoSecondSidecar() {
         assertThat(decideAboutPodsOf(Released.version("6b8e1d52")))

@@ -7,7 +7,6 @@ metadata:
     holdfast.dev/inject: "true"
   annotations:
     holdfast.dev/locks: orders,jobs
-    holdfast.dev/shard-counts: orders=4,jobs=2 # copied from a pod of earlier locks
   ownerReferences:
     - apiVersion: apps/v1
       kind: ReplicaSet
