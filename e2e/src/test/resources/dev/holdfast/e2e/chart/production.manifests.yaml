@@ -3831,9 +3831,9 @@ spec:
               )
               or increase(holdfast_shard_acquisitions_total[10m])
             )) > 5
-            unless on (namespace, lock, shard)
+            unless on (namespace, lock)
             (
-              sum by (namespace, lock, shard) (floor(increase(holdfast_shard_abandonments_total[10m]))) < 3
+              max by (namespace, lock) (sum by (namespace, lock, shard) (floor(increase(holdfast_shard_abandonments_total[10m])))) < 3
               and on (namespace, lock) (
                 (max_over_time(holdfast_lock_shards[10m]) unless holdfast_lock_shards)
                 or (holdfast_lock_shards unless holdfast_lock_shards offset 10m)
