@@ -23,10 +23,10 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: holdfast-VERSION
 rules:
-  # To find out whether another machine can take a Redis node.
+  # To find out whether another machine can take a Redis node, and which machines are cordoned.
   - apiGroups: [""]
     resources: [nodes]
-    verbs: [list]
+    verbs: [list, watch]
   # To find out whether its volume can follow it.
   - apiGroups: [""]
     resources: [persistentvolumes]

@@ -2952,10 +2952,10 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: holdfast-VERSION
 rules:
-  # To find out whether another machine can take a Redis node.
+  # To find out whether another machine can take a Redis node, and which machines are cordoned.
   - apiGroups: [""]
     resources: [nodes]
-    verbs: [list]
+    verbs: [list, watch]
   # To find out whether its volume can follow it.
   - apiGroups: [""]
     resources: [persistentvolumes]
@@ -4180,7 +4180,7 @@ spec:
     - name: known
       expression: >-
         '^label (holdfast[.]dev/inject|holder[.]holdfast[.]dev/.+)$|' +
-        '^annotation (holdfast[.]dev/(locks|start|on-lost|node-sets)|(fencing-token|resign|rollout|nudge)[.]holdfast[.]dev/.+)$|' +
+        '^annotation (holdfast[.]dev/(locks|start|on-lost|node-sets|shard-counts)|(fencing-token|shards|resign|rollout|nudge)[.]holdfast[.]dev/.+)$|' +
         '^annotation holdfast[.]dev/sidecar-(port|health-port|(cpu|memory)-(request|limit))$'
     # `meant` is set if the key asks for something that the pod does not get by the right key. Any other key may be one of a
     # newer version, so it must not stop a pod after a rollback.
@@ -4321,7 +4321,7 @@ spec:
     - name: known
       expression: >-
         '^label (holdfast[.]dev/inject|holder[.]holdfast[.]dev/.+)$|' +
-        '^annotation (holdfast[.]dev/(locks|start|on-lost|node-sets)|(fencing-token|resign|rollout|nudge)[.]holdfast[.]dev/.+)$|' +
+        '^annotation (holdfast[.]dev/(locks|start|on-lost|node-sets|shard-counts)|(fencing-token|shards|resign|rollout|nudge)[.]holdfast[.]dev/.+)$|' +
         '^annotation holdfast[.]dev/sidecar-(port|health-port|(cpu|memory)-(request|limit))$'
     # `meant` is set if the key asks for something that the pod does not get by the right key. Any other key may be one of a
     # newer version, so it must not stop a pod after a rollback.
@@ -4482,7 +4482,7 @@ spec:
     - name: known
       expression: >-
         '^label (holdfast[.]dev/inject|holder[.]holdfast[.]dev/.+)$|' +
-        '^annotation (holdfast[.]dev/(locks|start|on-lost|node-sets)|(fencing-token|resign|rollout|nudge)[.]holdfast[.]dev/.+)$|' +
+        '^annotation (holdfast[.]dev/(locks|start|on-lost|node-sets|shard-counts)|(fencing-token|shards|resign|rollout|nudge)[.]holdfast[.]dev/.+)$|' +
         '^annotation holdfast[.]dev/sidecar-(port|health-port|(cpu|memory)-(request|limit))$'
     # `meant` is set if the key asks for something that the pod does not get by the right key. Any other key may be one of a
     # newer version, so it must not stop a pod after a rollback.
@@ -4785,9 +4785,9 @@ spec:
     - name: locks
       expression: >-
         object.metadata.?annotations[?'holdfast.dev/locks'].orValue('').split(',').map(lock, 'holdfast.dev/' + lock.trim())
-    # The annotations with the fencing tokens of these locks.
+    # The annotations with the fencing tokens and the shards of these locks.
     - name: tokens
-      expression: variables.locks.map(lock, 'fencing-token.' + lock)
+      expression: variables.locks.map(lock, 'fencing-token.' + lock) + variables.locks.map(lock, 'shards.' + lock)
     - name: newAnnotations
       expression: object.metadata.?annotations.orValue({})
     - name: oldAnnotations
@@ -4830,6 +4830,11 @@ spec:
         variables.newAnnotations.all(k, !k.startsWith('fencing-token.holdfast.dev/') || size(variables.newAnnotations[k]) <= 64 ||
           (k in variables.oldAnnotations && variables.newAnnotations[k] == variables.oldAnnotations[k]))
       message: the annotation of a fencing token has at most 64 characters
+      reason: Forbidden
+    - expression: >-
+        variables.newAnnotations.all(k, !k.startsWith('shards.holdfast.dev/') || size(variables.newAnnotations[k]) <= 2048 ||
+          (k in variables.oldAnnotations && variables.newAnnotations[k] == variables.oldAnnotations[k]))
+      message: the annotation with a pod's shards has at most 2048 characters
       reason: Forbidden
     - expression: >-
         variables.newStatus.all(k, k == 'conditions' ||
