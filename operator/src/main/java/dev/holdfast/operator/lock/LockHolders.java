@@ -205,8 +205,8 @@ record LockHolders(String lock, List<Hold> holds, List<Pod> claims, List<Pod> li
         return condition(lock, pod)
                 .filter(condition -> condition.getStatus().equals("True"))
                 .map(condition -> hold(lock, pod, condition))
-                // The owner of shards holds no slot. See ShardOwners.
-                .filter(hold -> hold.token != 0 || ShardOwners.report(lock, pod).isEmpty());
+                // The owner of shards holds no slot. See ShardClaims.
+                .filter(hold -> hold.token != 0 || ShardClaims.report(lock, pod).isEmpty());
     }
 
     /**

@@ -206,7 +206,7 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
             Optional<LockNodes.Waiting> notNamed,
             Context<DistributedLock> context) {
         Set<Pod> pods = context.getSecondaryResources(Pod.class);
-        LockHolders owners = ShardOwners.of(lock, division.shards(), pods);
+        LockHolders owners = ShardClaims.of(lock, division.shards(), pods);
         ApplyErrors errors = apply(lock, division, owners, false, context);
         owners.claims().forEach(pod -> errors.applyOrThrow("Pod", () -> patches.withdraw(owners.lock(), pod)));
         LockNodes shown = errors.isEmpty() ? division.nodes() : refused(division.nodes(), errors);

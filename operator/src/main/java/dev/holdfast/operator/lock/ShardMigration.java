@@ -153,7 +153,7 @@ final class ShardMigration {
 
     private static Stream<Integer> reported(LockHolders pods) {
         return pods.living().stream()
-                .flatMap(pod -> ShardOwners.report(pods.lock(), pod).stream())
+                .flatMap(pod -> ShardClaims.report(pods.lock(), pod).stream())
                 .map(ShardReport::of)
                 .filter(count -> count <= LockFile.MOST_SHARDS)
                 .sorted();
@@ -162,7 +162,7 @@ final class ShardMigration {
     /** What the pod's sidecar reports, or else what the webhook has noted. Empty for a pod of another mode. */
     private static Optional<Integer> count(String lock, Pod pod) {
         String notes = pod.getMetadata().getAnnotations().getOrDefault(PodContract.SHARD_COUNTS_ANNOTATION, "");
-        return ShardOwners.report(lock, pod)
+        return ShardClaims.report(lock, pod)
                 .map(ShardReport::of)
                 .or(() -> Stream.of(notes.split(",", -1))
                         .filter(note -> note.startsWith(lock + '='))
@@ -199,7 +199,7 @@ final class ShardMigration {
     /** A pod that was created in the moment of a change may still have got the old number. */
     private static Optional<Waiting> strays(int count, LockHolders pods) {
         List<Pod> strays = pods.living().stream()
-                .filter(pod -> ShardOwners.report(pods.lock(), pod)
+                .filter(pod -> ShardClaims.report(pods.lock(), pod)
                         .filter(report -> report.of() != count)
                         .isPresent())
                 .toList();

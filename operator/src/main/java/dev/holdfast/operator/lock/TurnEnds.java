@@ -152,7 +152,7 @@ record TurnEnds(DistributedLockSpec spec, LockHolders pods, Instant now) {
     }
 
     private boolean keepsOnlyOtherShards(Pod pod, Turn turn) {
-        return ShardOwners.report(pods.lock(), pod)
+        return ShardClaims.report(pods.lock(), pod)
                 .filter(report -> report.shards().stream()
                         .noneMatch(owned ->
                                 owned.shard() == LockHistory.slot(turn.slot()) && owned.token() == turn.fencingToken()))

@@ -23,9 +23,9 @@ import java.util.stream.Stream;
  * Reads from the pods of a Shards lock who owns which shard. If several pods claim a shard, the one with the greatest token
  * acquired it last.
  */
-final class ShardOwners {
+final class ShardClaims {
 
-    private ShardOwners() {}
+    private ShardClaims() {}
 
     /**
      * A hold for each shard that has an owner. A pod counts as a wrong claim only when it has no shard left. Until then its
@@ -53,7 +53,7 @@ final class ShardOwners {
                                     owned.shard(),
                                     owned.token(),
                                     owned.since().toString()))
-                            .forEach(hold -> byShard.merge(hold.slot(), hold, ShardOwners::later));
+                            .forEach(hold -> byShard.merge(hold.slot(), hold, ShardClaims::later));
                 }
             });
         }

@@ -23,7 +23,7 @@ import java.util.TreeMap;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
-class ShardOwnersTest {
+class ShardClaimsTest {
 
     private static final Instant START = Instant.parse(AFTER_LOCK);
 
@@ -47,7 +47,7 @@ class ShardOwnersTest {
                 pods.add(owning(running("pod-" + i, AFTER_LOCK, ""), new ShardReport(64, claimed)));
             }
 
-            LockHolders owners = ShardOwners.of(lock, 64, pods);
+            LockHolders owners = ShardClaims.of(lock, 64, pods);
 
             assertThat(owners.holds().stream().map(hold -> Map.entry(hold.slot(), hold.token())))
                     .as("seed %d", seed)
@@ -57,13 +57,13 @@ class ShardOwnersTest {
                             .filter(pod -> !owners.pods().contains(pod))
                             .toList());
             Collections.shuffle(pods, random);
-            assertThat(ShardOwners.of(lock, 64, pods).holds()).isEqualTo(owners.holds());
+            assertThat(ShardClaims.of(lock, 64, pods).holds()).isEqualTo(owners.holds());
         }
     }
 
     @Test
     void aPodWithAnotherNumberNeitherOwnsNorIsCorrected() {
-        LockHolders owners = ShardOwners.of(lock, 16, List.of(pod("a", 1, 0, 3)));
+        LockHolders owners = ShardClaims.of(lock, 16, List.of(pod("a", 1, 0, 3)));
 
         assertThat(owners.holds()).isEmpty();
         assertThat(owners.claims()).isEmpty();
@@ -74,7 +74,7 @@ class ShardOwnersTest {
         Pod copy = pod("a", 1, 0, 3);
         copy.getStatus().setConditions(List.of());
 
-        assertThat(ShardOwners.of(lock, 64, List.of(copy)).holds()).isEmpty();
+        assertThat(ShardClaims.of(lock, 64, List.of(copy)).holds()).isEmpty();
     }
 
     @Test
@@ -82,7 +82,7 @@ class ShardOwnersTest {
         Pod stale = restarted(pod("a", 1, 0, 3));
         Pod fresh = restarted(pod("b", 1, 20, 4));
 
-        LockHolders owners = ShardOwners.of(lock, 64, List.of(stale, fresh));
+        LockHolders owners = ShardClaims.of(lock, 64, List.of(stale, fresh));
 
         assertThat(owners.holds()).extracting(Hold::slot).containsExactly(4);
         assertThat(owners.claims()).containsExactly(stale);
@@ -121,7 +121,7 @@ class ShardOwnersTest {
     }
 
     private void see(int second, Pod... pods) {
-        LockHolders owners = ShardOwners.of(lock, 64, List.of(pods));
+        LockHolders owners = ShardClaims.of(lock, 64, List.of(pods));
         List<Holder> holders = owners.holds().stream()
                 .map(hold -> new Holder(
                         hold.pod().getMetadata().getName(),
