@@ -11,7 +11,6 @@ import io.javaoperatorsdk.operator.processing.event.ResourceID;
 import io.javaoperatorsdk.operator.processing.event.source.inbound.SimpleInboundEventSource;
 import java.net.HttpURLConnection;
 import java.time.Duration;
-import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
@@ -89,7 +88,7 @@ final class CordonedMachines extends SimpleInboundEventSource<DistributedLock> {
                 .addEventHandler(new CordonChanges());
         latest = informer;
         asked = nanoClock.getAsLong();
-        informer.stopped().whenComplete((_, failure) -> ended(failure));
+        var _ = informer.stopped().whenComplete((_, failure) -> ended(failure));
         return informer.start()
                 .handle((_, failure) -> {
                     if (failure == null) {
@@ -112,9 +111,13 @@ final class CordonedMachines extends SimpleInboundEventSource<DistributedLock> {
     }
 
     private static boolean isRefusal(Throwable failure) {
-        return Stream.iterate(failure, Objects::nonNull, Throwable::getCause)
-                .anyMatch(cause -> cause instanceof KubernetesClientException refusal
-                        && refusal.getCode() == HttpURLConnection.HTTP_FORBIDDEN);
+        for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
+            if (cause instanceof KubernetesClientException refusal
+                    && refusal.getCode() == HttpURLConnection.HTTP_FORBIDDEN) {
+                return true;
+            }
+        }
+        return false;
     }
 
     private void wake(String machine) {

@@ -48,7 +48,7 @@ class PreferredConditionTest {
 
     @Test
     void theMessageChangesOnceAMinuteUntilTheLockHasMoved() {
-        lock.skip(ofHours(1)).add("a", "a").skip(ofSeconds(120));
+        lock.skip(ofHours(1)).add("a", "a").skip(ofMinutes(2));
         String settling = "False/BetterPodSettling: a is better, ready for 2 of 5 minutes";
         assertThat(said(lock)).isEqualTo(settling);
         assertThat(said(lock.skip(ofSeconds(59)))).isEqualTo(settling);
