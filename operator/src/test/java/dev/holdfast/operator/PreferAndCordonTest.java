@@ -49,13 +49,16 @@ class PreferAndCordonTest {
     @Test
     void theOperatorWakesWhenTheFiveMinutesAreOverAndSaysWhyTheLockMoved() {
         holdInZoneC("{prefer: [{zone: a}]}");
+        namespace.awaitLock(LOCK, "Preferred", "NoPodHasLabel");
         Instant began = Instant.now();
 
         pods.create("a", "a", Duration.ofSeconds(297));
 
         await().atMost(SOON).until(() -> pods.request("c").equals("100 a"));
         assertThat(Instant.now()).isAfter(began.plusSeconds(2));
+        namespace.awaitLock(LOCK, "Preferred", "MovingToBetterPod");
         pods.handOver("c", "a", 200);
+        namespace.awaitLock(LOCK, "Preferred", "BestPodHolds");
         assertThat(pods.firstEnd()).isEqualTo("HandedOver: to a preferred pod");
         assertThat(pods.events("HandOverRequested"))
                 .containsExactly("c has a worse rank in spec.prefer; the operator requests a hand-over to a");

@@ -179,7 +179,13 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
                     "Pod", () -> nudges.send(lock, holders, isPausedElsewhere).ifPresent(next::add));
         }
         LockNodes shown = errors.isEmpty() ? nodes : refused(nodes, errors);
-        boolean isShown = status.show(lock, shown, holders, suspension.shown(lock, nodes, finding, holders), across);
+        boolean isShown = status.show(
+                lock,
+                shown,
+                holders,
+                suspension.shown(lock, nodes, finding, holders),
+                across,
+                PreferredCondition.of(succession));
         boolean areAllTold = waiting.tell(lock, holders);
         if (lock.getSpec().suspends()) {
             next.add(Suspension.untilNextStep(nodes, finding, holders));

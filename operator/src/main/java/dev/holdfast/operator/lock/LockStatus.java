@@ -64,7 +64,8 @@ final class LockStatus {
             LockNodes nodes,
             LockHolders lockHolders,
             Suspension.Shown pause,
-            AcrossClusters across) {
+            AcrossClusters across,
+            Optional<PreferredCondition> preferred) {
         Optional<DistributedLockStatus> before = Optional.ofNullable(lock.getStatus());
         List<Holder> known = before.map(LockStatus::holders).orElse(List.of());
         boolean isOneOfSeveral =
@@ -97,6 +98,7 @@ final class LockStatus {
             String slots = holders.size() + " of " + lock.getSpec().holders() + " slots are held";
             conditions.set("Held", true, "Held", isOneOfSeveral ? slots : holds(holders.getFirst()));
         }
+        preferred.ifPresent(it -> it.addTo(conditions));
         across.standby().ifPresent(it -> conditions.set(Standby.TYPE, it.isReady(), it.reason(), it.message()));
         across.handover().ifPresent(it -> conditions.set(ClusterHandover.TYPE, it.isDone(), it.reason(), it.message()));
         Stream<Holder> knownElsewhere =

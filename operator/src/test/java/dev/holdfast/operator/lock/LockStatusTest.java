@@ -40,7 +40,8 @@ class LockStatusTest {
                         new LockNodes.Waiting("NodeSetMissing", "none"),
                         LockHolders.of("late", List.of()),
                         Suspension.Shown.NOTHING,
-                        AcrossClusters.NOTHING))
+                        AcrossClusters.NOTHING,
+                        Optional.empty()))
                 .isInstanceOfSatisfying(
                         KubernetesClientException.class,
                         refused -> assertThat(refused.getCode()).isEqualTo(422));
@@ -59,7 +60,8 @@ class LockStatusTest {
                         new LockNodes.Waiting("NodeSetStarting", "newer"),
                         none,
                         Suspension.Shown.NOTHING,
-                        AcrossClusters.NOTHING))
+                        AcrossClusters.NOTHING,
+                        Optional.empty()))
                 .isTrue();
 
         assertThat(status.show(
@@ -67,7 +69,8 @@ class LockStatusTest {
                         new LockNodes.Waiting("NodeSetMissing", "older"),
                         none,
                         Suspension.Shown.NOTHING,
-                        AcrossClusters.NOTHING))
+                        AcrossClusters.NOTHING,
+                        Optional.empty()))
                 .isFalse();
 
         assertThat(client.resource(cached)
@@ -94,7 +97,8 @@ class LockStatusTest {
                 new LockNodes.Waiting("NodeSetStarting", "starting"),
                 LockHolders.of("late", pods),
                 Suspension.Shown.NOTHING,
-                AcrossClusters.NOTHING);
+                AcrossClusters.NOTHING,
+                Optional.empty());
 
         DistributedLockStatus shown = client.resource(lock).get().getStatus();
         client.resource(lock).delete();
