@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.holdfast.redlock.redis.CutProxy;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
 import dev.holdfast.redlock.redis.RedisCluster;
-import dev.holdfast.sidecar.faults.ShardWorker.Turn;
+import dev.holdfast.sidecar.faults.AskingApplication.Turn;
 import io.vertx.core.json.JsonObject;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -39,7 +39,7 @@ class ShardFaultsTest {
 
     private static final Duration PATIENCE = Duration.ofSeconds(60);
 
-    private final List<ShardWorker> workers = new ArrayList<>();
+    private final List<AskingApplication> workers = new ArrayList<>();
     private final List<CutProxy> proxies = new ArrayList<>();
     private RedisCluster cluster;
 
@@ -53,7 +53,7 @@ class ShardFaultsTest {
 
     @AfterEach
     void stopAndCheckThePromises() throws Exception {
-        workers.forEach(ShardWorker::close);
+        workers.forEach(AskingApplication::close);
         for (CutProxy proxy : proxies) {
             proxy.close();
         }
@@ -77,11 +77,11 @@ class ShardFaultsTest {
         });
     }
 
-    private ShardWorker start(String pod) throws IOException {
+    private AskingApplication start(String pod) throws IOException {
         return start(pod, SHARDS, LEASE, cluster.set().nodes());
     }
 
-    private ShardWorker start(String pod, int shards, Duration lease, List<Endpoint> nodes) throws IOException {
+    private AskingApplication start(String pod, int shards, Duration lease, List<Endpoint> nodes) throws IOException {
         Path config = folder.resolve(pod);
         JsonObject lock = SidecarProcess.config("jobs", "Shards", lease, cluster.set(), nodes)
                 .put("shards", shards);
@@ -91,8 +91,8 @@ class ShardFaultsTest {
                 "HOLDFAST_STATE",
                         Files.createDirectories(config.resolve("state")).toString(),
                 "HOLDFAST_MACHINE", "machine-of-" + pod);
-        workers.add(
-                new ShardWorker(new SidecarProcess(pod, "jobs", lease, cluster.set(), nodes, environment, List.of())));
+        workers.add(new AskingApplication(
+                new SidecarProcess(pod, "jobs", lease, cluster.set(), nodes, environment, List.of())));
         return workers.getLast();
     }
 
@@ -101,11 +101,11 @@ class ShardFaultsTest {
     }
 
     /** Waits until these applications have all shards, and differ by one at most. Returns the token of each shard. */
-    private static Map<Integer, Long> awaitEven(ShardWorker... among) {
+    private static Map<Integer, Long> awaitEven(AskingApplication... among) {
         Map<Integer, Long> all = new HashMap<>();
         await().untilAsserted(() -> {
             all.clear();
-            for (ShardWorker worker : among) {
+            for (AskingApplication worker : among) {
                 Map<Integer, Long> own = worker.tokens();
                 assertThat(own)
                         .as(worker.sidecar.log())
@@ -123,9 +123,9 @@ class ShardFaultsTest {
 
     @Test
     void threeSidecarsDivideTheShardsAndOutliveAStopAndACrash() throws Exception {
-        ShardWorker a = start("pod-a");
-        ShardWorker b = start("pod-b");
-        ShardWorker c = start("pod-c");
+        AskingApplication a = start("pod-a");
+        AskingApplication b = start("pod-b");
+        AskingApplication c = start("pod-c");
         awaitEven(a, b, c);
         // Four looks at the roster. Before a pod has seen the last moves there, it may name other heirs.
         Thread.sleep(LEASE.dividedBy(2));
@@ -150,9 +150,9 @@ class ShardFaultsTest {
         for (Endpoint node : cluster.set().nodes()) {
             proxies.add(new CutProxy(node));
         }
-        ShardWorker a = start(
+        AskingApplication a = start(
                 "pod-a", SHARDS, LEASE, proxies.stream().map(CutProxy::endpoint).toList());
-        ShardWorker b = start("pod-b");
+        AskingApplication b = start("pod-b");
         awaitEven(a, b);
 
         a.sidecar.signal("STOP");
@@ -170,8 +170,8 @@ class ShardFaultsTest {
     @Test
     @Tag("nightly")
     void applicationThatStopsAskingLosesItsShardsAlthoughItsPodIsProbedAndListed() throws Exception {
-        ShardWorker a = start("pod-a");
-        ShardWorker b = start("pod-b");
+        AskingApplication a = start("pod-a");
+        AskingApplication b = start("pod-b");
         awaitEven(a, b);
 
         a.stopAsking();
@@ -187,10 +187,10 @@ class ShardFaultsTest {
     @Test
     @Tag("nightly")
     void podWithAnotherNumberTakesNothingUntilTheOldPodHasEnded() throws Exception {
-        ShardWorker old = start("pod-a");
+        AskingApplication old = start("pod-a");
         Map<Integer, Long> tokens = awaitEven(old);
         old.sidecar.change(lock -> lock.put("shards", 32));
-        ShardWorker next = start("pod-b", 32, LEASE, cluster.set().nodes());
+        AskingApplication next = start("pod-b", 32, LEASE, cluster.set().nodes());
 
         next.sidecar.await(PATIENCE, state -> state.getString("state").equals("OtherShardCount"));
         await().until(() -> old.sidecar.log().contains("changed from 16 to 32, and this pod keeps 16"));
@@ -207,8 +207,8 @@ class ShardFaultsTest {
     @Test
     @Tag("nightly")
     void restartedSidecarKeepsItsShardsAndTokens() throws Exception {
-        ShardWorker a = start("pod-a", SHARDS, LONG_LEASE, cluster.set().nodes());
-        ShardWorker b = start("pod-b", SHARDS, LONG_LEASE, cluster.set().nodes());
+        AskingApplication a = start("pod-a", SHARDS, LONG_LEASE, cluster.set().nodes());
+        AskingApplication b = start("pod-b", SHARDS, LONG_LEASE, cluster.set().nodes());
         Map<Integer, Long> tokens = awaitEven(a, b);
 
         a.sidecar.kill();

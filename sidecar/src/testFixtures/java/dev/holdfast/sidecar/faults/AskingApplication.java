@@ -10,7 +10,7 @@ import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 
 /** An application that asks its sidecar for shards ten times a second, resigns those that leave, and notes each promise. */
-final class ShardWorker implements AutoCloseable {
+final class AskingApplication implements AutoCloseable {
 
     /**
      * The time in which an application may work on a shard under one token, by {@link System#nanoTime}.
@@ -26,7 +26,7 @@ final class ShardWorker implements AutoCloseable {
     private final Thread thread;
     private volatile Map<Integer, Long> tokens = Map.of();
 
-    ShardWorker(SidecarProcess sidecar) {
+    AskingApplication(SidecarProcess sidecar) {
         this.sidecar = sidecar;
         this.thread = Thread.ofVirtual().name("shard-worker").start(this::run);
     }
