@@ -5,7 +5,7 @@ import dev.holdfast.crds.RedisNodeSetStatus.State;
 import dev.holdfast.operator.api.ApplyErrors;
 import dev.holdfast.operator.nodeset.LocalNodes.Applied;
 import dev.holdfast.operator.nodeset.NodeClient.Credentials;
-import dev.holdfast.operator.nodeset.NodeReplacement.Plan;
+import dev.holdfast.operator.nodeset.NodeReplacement.ReplacementPlan;
 import dev.holdfast.redlock.redis.RestartTurn;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.apps.StatefulSet;
@@ -39,7 +39,7 @@ final class LocalNodeRestart {
     }
 
     /** The plan counts only the node of this cluster. */
-    Plan advance(Applied applied, Credentials credentials, List<Node> seen, ApplyErrors errors) {
+    ReplacementPlan advance(Applied applied, Credentials credentials, List<Node> seen, ApplyErrors errors) {
         LocalNode node = applied.node();
         if (applied.statefulSet().isEmpty()) {
             return waiting("node " + node.name() + " has a StatefulSet");
@@ -57,9 +57,9 @@ final class LocalNodeRestart {
                 return true;
             });
         }
-        Plan.Member member = Plan.Member.of(statefulSet, Plan.Vote.UNKNOWN);
+        ReplacementPlan.Member member = ReplacementPlan.Member.of(statefulSet, ReplacementPlan.Vote.UNKNOWN);
         if (member.isUpToDate()) {
-            return new Plan(1, 1, Optional.empty(), Optional.empty());
+            return new ReplacementPlan(1, 1, Optional.empty(), Optional.empty());
         }
         if (isEnding || !member.isOutdated()) {
             return waiting("node " + node.name() + " has a new pod");
@@ -74,7 +74,7 @@ final class LocalNodeRestart {
             return waiting(obstacle.get());
         }
         errors.collect("Eviction", () -> replacement.replace(node.set(), statefulSet));
-        return new Plan(1, 0, Optional.of(node.objectName()), Optional.empty());
+        return new ReplacementPlan(1, 0, Optional.of(node.objectName()), Optional.empty());
     }
 
     /**
@@ -123,7 +123,7 @@ final class LocalNodeRestart {
                 shared -> work.apply(new RestartTurn(shared.set(NodeSetNames.uid(node.set())), node.name())));
     }
 
-    private static Plan waiting(String until) {
-        return new Plan(1, 0, Optional.empty(), Optional.of(until));
+    private static ReplacementPlan waiting(String until) {
+        return new ReplacementPlan(1, 0, Optional.empty(), Optional.of(until));
     }
 }

@@ -6,7 +6,7 @@ import dev.holdfast.operator.api.ApplyErrors;
 import dev.holdfast.operator.api.ManagedResources;
 import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.operator.nodeset.LocalNodeFiles.UnusableCredentialsException;
-import dev.holdfast.operator.nodeset.NodeReplacement.Plan;
+import dev.holdfast.operator.nodeset.NodeReplacement.ReplacementPlan;
 import io.fabric8.kubernetes.api.model.HasMetadata;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.Service;
@@ -95,7 +95,7 @@ final class LocalNodes {
     }
 
     /** Shows the node's vote on its pod, and replaces a pod with an old template if that is safe now. */
-    Plan advance(Applied applied, NodeClient.Credentials credentials, List<Node> seen, ApplyErrors errors) {
+    ReplacementPlan advance(Applied applied, NodeClient.Credentials credentials, List<Node> seen, ApplyErrors errors) {
         return restart.advance(applied, credentials, seen, errors);
     }
 }

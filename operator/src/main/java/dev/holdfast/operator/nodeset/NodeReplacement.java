@@ -54,7 +54,7 @@ final class NodeReplacement {
      * @param lookAgain inspects the nodes again, because a pod that answered before may have been deleted since
      * @param errors gets a refused eviction, for example if two disruption budgets include the pod
      */
-    Plan advance(
+    ReplacementPlan advance(
             RedisNodeSet set,
             List<StatefulSet> before,
             List<Node> seen,
@@ -62,13 +62,15 @@ final class NodeReplacement {
             Supplier<List<Node>> lookAgain,
             ApplyErrors errors) {
         int size = set.getSpec().nodes();
-        Plan plan = Plan.of(size, before, seen);
+        ReplacementPlan plan = ReplacementPlan.of(size, before, seen);
         if (heldUntil.isPresent()) {
             return plan.heldUntil("all sidecars have the nodes' new secrets, at " + heldUntil.get());
         }
         plan.next()
                 .filter(node -> !isUnderWay(before)
-                        && Plan.of(size, before, lookAgain.get()).next().equals(Optional.of(node)))
+                        && ReplacementPlan.of(size, before, lookAgain.get())
+                                .next()
+                                .equals(Optional.of(node)))
                 .flatMap(name -> before.stream()
                         .filter(node -> node.getMetadata().getName().equals(name))
                         .findAny())
@@ -176,10 +178,10 @@ final class NodeReplacement {
      * @param next the StatefulSet whose pod is replaced next
      * @param waitsUntil what must happen before the next replacement
      */
-    record Plan(int size, int upToDate, Optional<String> next, Optional<String> waitsUntil) {
+    record ReplacementPlan(int size, int upToDate, Optional<String> next, Optional<String> waitsUntil) {
 
         /** Plans from the StatefulSets and the inspected nodes. */
-        static Plan of(int size, List<StatefulSet> sets, List<Node> seen) {
+        static ReplacementPlan of(int size, List<StatefulSet> sets, List<Node> seen) {
             Map<String, State> states = seen.stream().collect(Collectors.toMap(Node::name, Node::state));
             return of(
                     size,
@@ -208,9 +210,9 @@ final class NodeReplacement {
          * @param members in order, read before the nodes were inspected. A pod that is replaced in between then still
          *     counts as the old one
          */
-        static Plan of(int size, List<Member> members) {
+        static ReplacementPlan of(int size, List<Member> members) {
             if (members.size() < size) {
-                return new Plan(size, 0, Optional.empty(), Optional.of("each node has a StatefulSet"));
+                return new ReplacementPlan(size, 0, Optional.empty(), Optional.of("each node has a StatefulSet"));
             }
             int upToDate = (int) members.stream().filter(Member::isUpToDate).count();
             Optional<String> without = named(members, member -> member.isOutdated() && member.vote() == Vote.NONE);
@@ -218,7 +220,7 @@ final class NodeReplacement {
             Optional<String> unknown = named(members, member -> member.isOutdated() && member.vote() == Vote.UNKNOWN);
             Optional<String> with = named(members, Member::isOutdated);
             Optional<String> next = without.or(() -> absent.isPresent() ? Optional.empty() : unknown.or(() -> with));
-            return new Plan(
+            return new ReplacementPlan(
                     members.size(),
                     upToDate,
                     next,
@@ -230,8 +232,8 @@ final class NodeReplacement {
         }
 
         /** The same plan, but without a replacement for now. */
-        Plan heldUntil(String what) {
-            return next.isEmpty() ? this : new Plan(size, upToDate, Optional.empty(), Optional.of(what));
+        ReplacementPlan heldUntil(String what) {
+            return next.isEmpty() ? this : new ReplacementPlan(size, upToDate, Optional.empty(), Optional.of(what));
         }
 
         boolean isOver() {

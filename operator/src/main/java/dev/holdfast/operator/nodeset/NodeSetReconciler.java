@@ -16,7 +16,7 @@ import dev.holdfast.operator.api.StatusPatch;
 import dev.holdfast.operator.api.TidyEventSource;
 import dev.holdfast.operator.api.UnknownValues;
 import dev.holdfast.operator.nodeset.NodeBootstrap.Progress;
-import dev.holdfast.operator.nodeset.NodeReplacement.Plan;
+import dev.holdfast.operator.nodeset.NodeReplacement.ReplacementPlan;
 import dev.holdfast.operator.nodeset.NodeSpread.Survey;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.Secret;
@@ -286,7 +286,7 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
         if (NodeSetNames.clusters(set).isEmpty()) {
             watchQuarantine(set, tenants, seen, credentials);
         }
-        Optional<Plan> plan = local.map(it -> localNodes.advance(it, credentials, seen, errors));
+        Optional<ReplacementPlan> plan = local.map(it -> localNodes.advance(it, credentials, seen, errors));
         return new NodeSetStatus(
                 set,
                 admitted,
@@ -320,7 +320,7 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
         errors.applyOrThrow("Pod", () -> replacement.showVotes(before, seen));
         Optional<Instant> heldUntil =
                 NodeCertificates.heldUntil(files, settings.secretPropagationTimeout(), wallClock.instant());
-        Plan plan = replacement.advance(set, before, seen, heldUntil, inspection, errors);
+        ReplacementPlan plan = replacement.advance(set, before, seen, heldUntil, inspection, errors);
         Optional<SpreadCondition> placed = spread.advance(
                 survey,
                 before,

@@ -7,7 +7,7 @@ import dev.holdfast.crds.RedisNodeSetStatus.State;
 import dev.holdfast.operator.api.ApplyErrors;
 import dev.holdfast.operator.api.Conditions;
 import dev.holdfast.operator.nodeset.NodeBootstrap.Progress;
-import dev.holdfast.operator.nodeset.NodeReplacement.Plan;
+import dev.holdfast.operator.nodeset.NodeReplacement.ReplacementPlan;
 import io.fabric8.kubernetes.api.model.Condition;
 import java.time.Clock;
 import java.util.List;
@@ -30,7 +30,7 @@ record NodeSetStatus(
         RedisNodeSet set,
         Progress bootstrap,
         List<Node> seen,
-        Optional<Plan> plan,
+        Optional<ReplacementPlan> plan,
         String usage,
         boolean isPasswordChanging,
         String refused,
@@ -73,7 +73,7 @@ record NodeSetStatus(
     }
 
     boolean isWell() {
-        return voting() == size() && plan.map(Plan::isOver).orElse(true) && !isPasswordChanging;
+        return voting() == size() && plan.map(ReplacementPlan::isOver).orElse(true) && !isPasswordChanging;
     }
 
     boolean allVote() {
@@ -160,7 +160,7 @@ record NodeSetStatus(
                 .orElse(message);
     }
 
-    private void describe(Plan progress, Conditions conditions) {
+    private void describe(ReplacementPlan progress, Conditions conditions) {
         boolean isOver = progress.isOver() && !isPasswordChanging;
         String reason = progress.isOver() ? "ChangingPassword" : "Replacing";
         conditions.set(

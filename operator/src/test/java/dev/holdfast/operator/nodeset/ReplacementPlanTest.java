@@ -2,9 +2,9 @@ package dev.holdfast.operator.nodeset;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.holdfast.operator.nodeset.NodeReplacement.Plan;
-import dev.holdfast.operator.nodeset.NodeReplacement.Plan.Member;
-import dev.holdfast.operator.nodeset.NodeReplacement.Plan.Vote;
+import dev.holdfast.operator.nodeset.NodeReplacement.ReplacementPlan;
+import dev.holdfast.operator.nodeset.NodeReplacement.ReplacementPlan.Member;
+import dev.holdfast.operator.nodeset.NodeReplacement.ReplacementPlan.Vote;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -15,7 +15,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 class ReplacementPlanTest {
 
     /** Two characters a node. Vote: V yes, - no, ~ unknown. Template: o old, n new, ? not observed yet, 0 no pod. */
-    private static Plan of(String nodes) {
+    private static ReplacementPlan of(String nodes) {
         List<Member> members = new ArrayList<>();
         for (String node : Arrays.asList(nodes.split(" "))) {
             int pods = node.charAt(1) == '0' ? 0 : 1;
@@ -27,7 +27,7 @@ class ReplacementPlanTest {
             };
             members.add(new Member("node-" + members.size(), vote, pods, updated, node.charAt(1) != '?'));
         }
-        return Plan.of(members.size(), members);
+        return ReplacementPlan.of(members.size(), members);
     }
 
     @ParameterizedTest
@@ -53,7 +53,7 @@ class ReplacementPlanTest {
         "Vo Vo ~n, none, node-2",
     })
     void atMostOneVoteIsMissing(String nodes, String next, String waitsFor) {
-        Plan plan = of(nodes);
+        ReplacementPlan plan = of(nodes);
         assertThat(plan.next().orElse("none")).isEqualTo(next);
         assertThat(plan.waitsUntil().orElse("none"))
                 .isEqualTo(waitsFor.equals("none") ? waitsFor : waitsFor + " votes again");
@@ -63,8 +63,8 @@ class ReplacementPlanTest {
     void whileANodeHasNoStatefulSetNoneIsReplaced() {
         List<Member> two =
                 List.of(new Member("node-0", Vote.HAS, 1, 0, true), new Member("node-1", Vote.HAS, 1, 0, true));
-        assertThat(Plan.of(3, two).next()).isEmpty();
-        assertThat(Plan.of(3, two).isOver()).isFalse();
+        assertThat(ReplacementPlan.of(3, two).next()).isEmpty();
+        assertThat(ReplacementPlan.of(3, two).isOver()).isFalse();
     }
 
     @Test
