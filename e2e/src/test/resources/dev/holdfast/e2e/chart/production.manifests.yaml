@@ -3831,9 +3831,9 @@ spec:
               )
               or increase(holdfast_shard_acquisitions_total[10m])
             )) > 5
-            unless on (namespace, lock, shard)
+            unless on (namespace, lock)
             (
-              sum by (namespace, lock, shard) (floor(increase(holdfast_shard_abandonments_total[10m]))) < 3
+              max by (namespace, lock) (sum by (namespace, lock, shard) (floor(increase(holdfast_shard_abandonments_total[10m])))) < 3
               and on (namespace, lock) (
                 (max_over_time(holdfast_lock_shards[10m]) unless holdfast_lock_shards)
                 or (holdfast_lock_shards unless holdfast_lock_shards offset 10m)
@@ -4180,7 +4180,7 @@ spec:
     - name: known
       expression: >-
         '^label (holdfast[.]dev/inject|holder[.]holdfast[.]dev/.+)$|' +
-        '^annotation (holdfast[.]dev/(locks|start|on-lost|node-sets|shard-counts)|(fencing-token|shards|resign|rollout|nudge)[.]holdfast[.]dev/.+)$|' +
+        '^annotation (holdfast[.]dev/(locks|start|on-lost|node-sets|shard-counts)|(fencing-token|shards|resign|rollout|named|nudge)[.]holdfast[.]dev/.+)$|' +
         '^annotation holdfast[.]dev/sidecar-(port|health-port|(cpu|memory)-(request|limit))$'
     # `meant` is set if the key asks for something that the pod does not get by the right key. Any other key may be one of a
     # newer version, so it must not stop a pod after a rollback.
@@ -4321,7 +4321,7 @@ spec:
     - name: known
       expression: >-
         '^label (holdfast[.]dev/inject|holder[.]holdfast[.]dev/.+)$|' +
-        '^annotation (holdfast[.]dev/(locks|start|on-lost|node-sets|shard-counts)|(fencing-token|shards|resign|rollout|nudge)[.]holdfast[.]dev/.+)$|' +
+        '^annotation (holdfast[.]dev/(locks|start|on-lost|node-sets|shard-counts)|(fencing-token|shards|resign|rollout|named|nudge)[.]holdfast[.]dev/.+)$|' +
         '^annotation holdfast[.]dev/sidecar-(port|health-port|(cpu|memory)-(request|limit))$'
     # `meant` is set if the key asks for something that the pod does not get by the right key. Any other key may be one of a
     # newer version, so it must not stop a pod after a rollback.
@@ -4482,7 +4482,7 @@ spec:
     - name: known
       expression: >-
         '^label (holdfast[.]dev/inject|holder[.]holdfast[.]dev/.+)$|' +
-        '^annotation (holdfast[.]dev/(locks|start|on-lost|node-sets|shard-counts)|(fencing-token|shards|resign|rollout|nudge)[.]holdfast[.]dev/.+)$|' +
+        '^annotation (holdfast[.]dev/(locks|start|on-lost|node-sets|shard-counts)|(fencing-token|shards|resign|rollout|named|nudge)[.]holdfast[.]dev/.+)$|' +
         '^annotation holdfast[.]dev/sidecar-(port|health-port|(cpu|memory)-(request|limit))$'
     # `meant` is set if the key asks for something that the pod does not get by the right key. Any other key may be one of a
     # newer version, so it must not stop a pod after a rollback.
