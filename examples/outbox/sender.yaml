@@ -82,7 +82,7 @@ data:
 
     # Asking is joining. With finished=true, shards that must go leave at once, because the last round is over.
     ask() {
-        timeout 2 wget -qO- "$lock?finished=true"
+        timeout 8 wget -qO- "$lock?finished=true"
     }
 
     database() {

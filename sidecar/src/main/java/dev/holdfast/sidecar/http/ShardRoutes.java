@@ -28,8 +28,12 @@ final class ShardRoutes {
         }
         Input query = Input.ofQuery(call, "finished", "more");
         boolean isFinished = query.truth("finished").orElse(false);
-        lock.shards().asked(query.truth("more").orElse(true));
-        call.answer(200, isFinished ? lock.finishAndPromise() : lock.promise());
+        Runnable answer = () -> call.answer(200, isFinished ? lock.finishAndPromise() : lock.promise());
+        if (lock.shards().asked(query.truth("more").orElse(true))) {
+            call.when(lock.whenJoined(), _ -> answer.run());
+        } else {
+            answer.run();
+        }
     }
 
     static void events(Call call, ShardState lock) {

@@ -1,5 +1,7 @@
 package dev.holdfast.sidecar.http;
 
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.CompletableFuture;
 import dev.holdfast.redlock.NodeStatus;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Leadership;
@@ -14,6 +16,9 @@ import java.util.Optional;
 /** The state of a lock of mode Shards as JSON, computed at the time of the call. Use it on the event loop only. */
 final class ShardState {
 
+    /** A sidecar that has just started on a busy machine needs seconds to reach its nodes. */
+    private static final Duration LONGEST_JOIN = Duration.ofSeconds(5);
+
     private final Shards shards;
     private final ShardEvents events;
     private final List<String> selectors;
@@ -21,12 +26,15 @@ final class ShardState {
     /** For each shard, the token that the application has finished. Its release is on the way, so it gets no promise. */
     private final long[] finished;
 
+    private volatile CompletableFuture<Boolean> joined = new CompletableFuture<>();
+
     /** Create it before the shards start, or it misses events. */
     ShardState(Shards shards) {
         this.shards = shards;
         this.events = new ShardEvents(shards);
         this.selectors = ShardSelectors.of(shards.elections().size());
         this.finished = new long[selectors.size()];
+        shards.observe(this::checkJoined);
     }
 
     Shards shards() {
@@ -35,6 +43,23 @@ final class ShardState {
 
     ShardEvents events() {
         return events;
+    }
+
+    /**
+     * Completes when the other pods can see this one, or after five seconds. An application reports Ready after its first
+     * answer, and a rollout then stops an old pod, whose shards must come here.
+     */
+    CompletableFuture<Boolean> whenJoined() {
+        joined = new CompletableFuture<Boolean>().completeOnTimeout(false, LONGEST_JOIN.toMillis(), TimeUnit.MILLISECONDS);
+        checkJoined();
+        return joined;
+    }
+
+    private void checkJoined() {
+        Participation now = shards.participation();
+        if (now instanceof Participation.Enlisted || now instanceof Participation.OtherCount) {
+            joined.complete(true);
+        }
     }
 
     /** The state for an answer. A hand-over of a shard waits until its {@code validForMs} has passed. */

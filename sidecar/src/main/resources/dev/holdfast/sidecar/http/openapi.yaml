@@ -71,8 +71,8 @@ paths:
       tags: [locks]
       summary: The state of a lock, now or as soon as this pod holds it
       description: |
-        For mode Shards the answer lists the shards of this pod, and asking is joining. The pod gets shards after your first question, so
-        the first answer has none. It hands them over 10 seconds after your last question, or after one lease if that is longer.
+        For mode Shards the answer lists the shards of this pod, and asking is joining. The first answer comes when the other pods can see
+        this one, after 5 seconds at most, and usually has no shards yet. The pod hands them over 10 seconds after your last question, or after one lease if that is longer.
       parameters:
         - name: until
           in: query
@@ -850,7 +850,7 @@ components:
         mode: {type: string, enum: [Shards]}
         state:
           type: string
-          enum: [Starting, Serving, NoQuorum, Stopping, OtherShardCount]
+          enum: [Serving, NoQuorum, Stopping, OtherShardCount]
           description: With OtherShardCount this pod takes no shard, because a pod with another number of shards lives.
         message:
           type: string

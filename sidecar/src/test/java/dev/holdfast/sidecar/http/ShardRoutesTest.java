@@ -76,6 +76,16 @@ class ShardRoutesTest {
                 .isEqualTo("shardRange(object.metadata.uid, '0xc000000000000000', '0x10000000000000000')");
     }
 
+    /** The application reports Ready after it, and a rollout stops an old pod then. */
+    @Test
+    void firstAnswerComesWhenThePodIsInTheRoster() throws Exception {
+        ShardedPod pod = pod("joined", 4);
+
+        pod.ask("");
+
+        assertThat(pod.shards.participation()).isEqualTo(new Participation.Enlisted());
+    }
+
     @Test
     void listShowsShardsAndPromisesNone() throws Exception {
         ShardedPod pod = pod("listed", 2);
