@@ -26,6 +26,7 @@
  *   <li>A {@code SlotContender} makes one {@code Attempt} after the other, when its {@code WaitQueue} gives it a turn.
  *       The waiters of a process stand in a {@code Line} for that. A {@code Contender} has one {@code SlotContender}
  *       for each slot, or else a {@code Resumption}, which goes on with a saved lease.
+ *   <li>A {@code Roster} lists the processes that share a lock's shards. No lease depends on it.
  *   <li>{@code Redlock} has the public calls.
  * </ol>
  */

@@ -3,10 +3,12 @@ package dev.holdfast.redlock;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.redlock.Lease.Departure;
+import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import org.assertj.core.api.AbstractStringAssert;
@@ -659,6 +661,67 @@ public abstract class LockNodeContract {
         assertThat(change.record().attempt()).isEqualTo("x@p");
         assertThat(change.record().leaseMillis()).isEqualTo(2000);
         assertThat(change.number()).isEqualTo(5);
+    }
+
+    // ------ rosters
+
+    private Map<String, Long> enlist(String entry, long millis) {
+        return ((Reply.Listed) ask(new Request.Enlist("a#pods", entry, millis))).entries();
+    }
+
+    @Test
+    void nodeThatIsNotAdmittedKeepsNoRoster() {
+        assertThat(ask(new Request.Enlist("a#pods", "p 1", 60_000))).isInstanceOf(Reply.NoVote.class);
+        admit(0);
+
+        assertThat(enlist("", 0)).isEmpty();
+    }
+
+    @Test
+    void entryReplacesOnlyThoseWithTheSameFirstWord() {
+        admit(0);
+        enlist("p-1 old", 600_000);
+        enlist("p-10 other", 600_000);
+
+        Map<String, Long> entries = enlist("p-1 new", 60_000);
+
+        assertThat(entries).containsOnlyKeys("p-1 new", "p-10 other").containsEntry("p-1 new", 60_000L);
+        assertThat(entries.get("p-10 other")).isBetween(500_000L, 600_000L);
+        assertThat(enlist("", 0)).containsOnlyKeys("p-1 new", "p-10 other");
+        assertThat(observe().record()).isEqualTo(NOT_HELD);
+    }
+
+    @Test
+    void entryLapsesUnlessItIsWrittenAgain() {
+        admit(0);
+        enlist("p 1", 20);
+        enlist("q 1", 20);
+        enlist("q 1", 60_000);
+
+        pause(50);
+
+        assertThat(enlist("", 0)).containsOnlyKeys("q 1");
+    }
+
+    /** Otherwise each look of a pod would make all others look. */
+    @Test
+    void subscriberOfARosterLearnsOnlyOfNewEntries() throws InterruptedException {
+        admit(0);
+        Semaphore news = new Semaphore(0);
+        Semaphore later = new Semaphore(0);
+        node().subscribe("a#pods", news::release, _ -> news.release());
+        node().subscribe("a", () -> {}, _ -> later.release());
+        node().flush();
+        assertThat(news.tryAcquire(10, TimeUnit.SECONDS)).as("subscribed").isTrue();
+
+        enlist("p 1", 60_000);
+        enlist("p 1", 60_000);
+        enlist("", 0);
+        enlist("p 2", 60_000);
+        acquire("x@p", 5);
+
+        assertThat(later.tryAcquire(10, TimeUnit.SECONDS)).as("in order").isTrue();
+        assertThat(news.availablePermits()).isEqualTo(2);
     }
 
     // ------ all together

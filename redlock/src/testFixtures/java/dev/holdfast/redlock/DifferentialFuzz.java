@@ -4,7 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.redlock.Lease.Departure;
 import java.util.ArrayDeque;
+import java.util.Map;
 import java.util.Random;
+import java.util.TreeMap;
 
 /** Sends the same random requests to a node and to the model, and compares the replies. */
 final class DifferentialFuzz {
@@ -15,6 +17,7 @@ final class DifferentialFuzz {
         "", "1@u", "2@v", "3@w", "4@v", "0.p.dub", "5@u.dub", "6@u.fra", "7@v.dub", "8@u.dub"
     };
     private static final String[] NAMES = {"", "u", "v", "w", "u.dub", ".dub", ".dub", ".fra"};
+    private static final String[] ENTRIES = {"", "u 1", "u 2", "u 2 3", "uu 1", "u.dub 1", "u-% 1", "v 1"};
     private static final Departure[] DEPARTURES = Departure.values();
     private static final long[] LEASES = {1000, 2000, 5000};
     private static final long KEPT = 600_000;
@@ -84,6 +87,12 @@ final class DifferentialFuzz {
             case Reply.Admitted admitted -> new Reply.Admitted("", "", admitted.max());
             case Reply.Forgotten loss ->
                 new Reply.Forgotten("", "", loss.generation().isEmpty() ? "" : "some", loss.max(), loss.durable());
+            // The nodes' clocks differ, so only the time that an entry was written with can be compared.
+            case Reply.Listed(var entries) -> {
+                Map<String, Long> rounded = new TreeMap<>(entries);
+                rounded.replaceAll((_, left) -> Math.ceilDiv(left, KEPT));
+                yield new Reply.Listed(rounded);
+            }
             default -> reply;
         };
     }
@@ -120,7 +129,7 @@ final class DifferentialFuzz {
         long lease = LEASES[random.nextInt(LEASES.length)];
         long keep = random.nextBoolean() ? 0 : 3_600_000;
         long number = Math.max(0, at.number() - 2 + random.nextInt(5));
-        return switch (random.nextInt(10)) {
+        return switch (random.nextInt(11)) {
             case 0, 1, 2 ->
                 new Request.Acquire(lock, attempt, operation, lease, keep, witness(at), waiter, hint(number));
             case 3, 4 -> new Request.Renew(lock, attempt, operation, lease, keep, witness(at), number);
@@ -136,6 +145,9 @@ final class DifferentialFuzz {
                         300);
             case 7 -> new Request.Observe(lock, waiter, 600_000);
             case 8 -> new Request.Keep(lock, attempt, random.nextInt(5), KEPT);
+            case 9 ->
+                new Request.Enlist(
+                        lock + "#pods", ENTRIES[random.nextInt(ENTRIES.length)], KEPT * (1 + random.nextInt(3)));
             default -> waiter.isEmpty() ? new Request.Observe(lock, "", 0) : new Request.Withdraw(lock, waiter);
         };
     }

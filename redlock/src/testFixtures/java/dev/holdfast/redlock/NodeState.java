@@ -313,8 +313,12 @@ final class NodeState {
         roster.values().removeIf(until -> until < now);
         if (!ask.entry().isEmpty()) {
             String name = ask.entry().substring(0, ask.entry().indexOf(' ') + 1);
+            boolean isNew = !roster.containsKey(ask.entry());
             roster.keySet().removeIf(entry -> entry.startsWith(name));
             roster.put(ask.entry(), now + ask.millis());
+            if (isNew) { // The script publishes an empty text. A roster's subscribers read neither.
+                publisher.accept(ask.lock(), new Reply.Observed(new LockRecord(LockRecord.FREE, 0, 0), 0, 0));
+            }
         }
         Map<String, Long> left = new TreeMap<>(roster);
         left.replaceAll((_, until) -> until - now);

@@ -1,25 +1,34 @@
 package dev.holdfast.redlock.election;
 
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collections;
 import java.util.Comparator;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
-import java.util.Objects;
-import java.util.Optional;
 import java.util.function.BiPredicate;
+import java.util.function.IntPredicate;
 
 /**
  * Who should own which shard. Each pod computes the same plan from the same roster. A wrong plan only costs time, because
  * each shard is a lock.
  *
- * @param members in any order
- * @param owners the pod of each shard. {@link #NOBODY}, or a pod that is no member, stands for none
+ * <p>A plan stays the same while pods carry it out, in whatever order. Otherwise a shard would arrive at a pod for which it
+ * is not planned any more, and move again. So a deal first decides how many shards each pod gets, and then which.
  */
-record Plan(List<Sharer> members, List<String> owners) {
+final class Plan {
 
     static final String NOBODY = "";
+
+    private static final int NONE = -1;
+
+    /** Of equal pods the youngest gets a shard first. In a rollout it is a new one, which keeps what it gets. */
+    private static final Comparator<Sharer> YOUNGEST_FIRST =
+            Comparator.comparingLong(Sharer::since).reversed().thenComparing(Sharer::pod);
+
+    private final List<Sharer> members;
+
+    /** For each shard, the index of its owner in the members. */
+    private final int[] owners;
 
     /**
      * A pod that takes part.
@@ -29,105 +38,152 @@ record Plan(List<Sharer> members, List<String> owners) {
      */
     record Sharer(String pod, String machine, long since, boolean takes) {}
 
-    /** Owners keep their shards, and each other shard goes to the pod with the fewest. */
+    /**
+     * A plan for one state of the roster.
+     *
+     * @param members in any order
+     * @param owners the pod of each shard. {@link #NOBODY}, or a pod that is no member, stands for none
+     */
+    Plan(List<Sharer> members, List<String> owners) {
+        this.members = members.stream().sorted(YOUNGEST_FIRST).toList();
+        List<String> pods = this.members.stream().map(Sharer::pod).toList();
+        this.owners = owners.stream().mapToInt(pods::indexOf).toArray();
+    }
+
+    boolean isOwned(int shard) {
+        return owners[shard] != NONE;
+    }
+
+    /** Owners keep their shards, and the other shards go to the pods with the fewest. */
     List<String> filled() {
-        return new Deal(members).fill();
+        return names(new Deal(_ -> true).shards());
     }
 
     /** As {@link #filled}. Then shards move from the fullest pod to the emptiest, until the two differ by one at most. */
     List<String> levelled() {
-        Deal deal = new Deal(members);
-        deal.fill();
-        return deal.level();
+        Deal deal = new Deal(_ -> true);
+        deal.level();
+        return names(deal.shards());
     }
 
     /** Who gets each shard if its owner goes. The shards of one owner spread over the other pods. */
     List<String> heirs() {
-        return heirsAmong((owner, other) -> !other.equals(owner));
+        return names(firstHeirs());
     }
 
     /** Who gets each shard if its owner's machine goes with the heir on it. {@link #NOBODY} for all other shards. */
     List<String> secondHeirs() {
-        Map<String, String> machines = new HashMap<>();
-        members.forEach(member -> machines.put(member.pod, member.machine));
-        List<String> first = heirs();
-        List<String> second = heirsAmong((owner, other) -> !other.machine.equals(owner.machine));
-        for (int shard = 0; shard < owners.size(); shard++) {
-            if (!Objects.equals(machines.get(first.get(shard)), machines.get(owners.get(shard)))) {
-                second.set(shard, NOBODY);
-            }
-        }
-        return second;
+        int[] first = firstHeirs();
+        return names(heirsAmong(
+                shard -> first[shard] != NONE && shareMachine(first[shard], owners[shard]),
+                (owner, other) -> !shareMachine(owner, other)));
     }
 
-    private List<String> heirsAmong(BiPredicate<Sharer, Sharer> survives) {
-        List<String> heirs = new ArrayList<>(Collections.nCopies(owners.size(), NOBODY));
-        for (Sharer owner : members) {
-            if (owners.contains(owner.pod)) {
-                List<String> after = new Deal(members.stream()
-                                .filter(other -> survives.test(owner, other))
-                                .toList())
-                        .fill();
-                for (int shard = 0; shard < owners.size(); shard++) {
-                    if (owners.get(shard).equals(owner.pod)) {
-                        heirs.set(shard, after.get(shard));
-                    }
+    private int[] firstHeirs() {
+        return heirsAmong(this::isOwned, (owner, other) -> !other.equals(owner));
+    }
+
+    private boolean shareMachine(int one, int other) {
+        return members.get(one).machine.equals(members.get(other).machine);
+    }
+
+    private int[] heirsAmong(IntPredicate needsHeir, BiPredicate<Integer, Integer> survives) {
+        int[][] without = new int[members.size()][];
+        int[] heirs = new int[owners.length];
+        Arrays.fill(heirs, NONE);
+        for (int shard = 0; shard < owners.length; shard++) {
+            int owner = owners[shard];
+            if (needsHeir.test(shard)) {
+                if (without[owner] == null) {
+                    without[owner] = new Deal(other -> survives.test(owner, other)).shards();
                 }
+                heirs[shard] = without[owner][shard];
             }
         }
         return heirs;
     }
 
-    /** The shards, while they are dealt among some of the members. */
+    private List<String> names(int[] dealt) {
+        List<String> names = new ArrayList<>(Collections.nCopies(dealt.length, NOBODY));
+        for (int shard = 0; shard < dealt.length; shard++) {
+            if (dealt[shard] != NONE) {
+                names.set(shard, members.get(dealt[shard]).pod);
+            }
+        }
+        return names;
+    }
+
+    /** How many shards each of some members gets. At first it keeps its own, and gets its part of those without an owner. */
     private final class Deal {
-        private final List<Sharer> among;
-        private final List<String> dealt = new ArrayList<>(owners);
-        private final Map<String, Integer> loads = new HashMap<>();
+        private final int[] shares = new int[members.size()];
+        private final boolean[] takes = new boolean[members.size()];
 
-        /** Of equal pods the youngest comes first. In a rollout it is a new one, which keeps what it gets. */
-        private final Comparator<Sharer> emptiestFirst = Comparator.comparingInt(this::load)
-                .thenComparing(Sharer::since, Comparator.reverseOrder())
-                .thenComparing(Sharer::pod);
-
-        Deal(List<Sharer> among) {
-            this.among = among;
-            among.forEach(member -> loads.put(member.pod, 0));
-            dealt.replaceAll(owner -> loads.containsKey(owner) ? owner : NOBODY);
-            dealt.forEach(owner -> loads.merge(owner, 1, Integer::sum));
+        Deal(IntPredicate takesPart) {
+            for (int member = 0; member < takes.length; member++) {
+                takes[member] = takesPart.test(member) && members.get(member).takes;
+            }
+            int free = 0;
+            for (int owner : owners) {
+                if (owner != NONE && takesPart.test(owner)) {
+                    shares[owner]++;
+                } else {
+                    free++;
+                }
+            }
+            for (int taker = emptiest(); free > 0 && taker != NONE; taker = emptiest()) {
+                shares[taker]++;
+                free--;
+            }
         }
 
-        List<String> fill() {
-            for (int shard = 0; shard < dealt.size(); shard++) {
-                int free = shard;
-                if (dealt.get(free).equals(NOBODY)) {
-                    emptiest().ifPresent(taker -> give(free, taker));
+        void level() {
+            for (int taker = emptiest(); taker != NONE && shares[fullest()] - shares[taker] > 1; taker = emptiest()) {
+                shares[fullest()]--;
+                shares[taker]++;
+            }
+        }
+
+        /** Owners keep their first shards. The others go in one run to each pod that has room, so each arrival leaves the rest. */
+        int[] shards() {
+            int[] room = shares.clone();
+            int[] dealt = new int[owners.length];
+            for (int shard = 0; shard < dealt.length; shard++) {
+                int owner = owners[shard];
+                dealt[shard] = owner != NONE && room[owner] > 0 ? owner : NONE;
+                if (dealt[shard] != NONE) {
+                    room[owner]--;
+                }
+            }
+            int taker = 0;
+            for (int shard = 0; shard < dealt.length; shard++) {
+                while (taker < room.length && room[taker] == 0) {
+                    taker++;
+                }
+                if (dealt[shard] == NONE && taker < room.length) {
+                    dealt[shard] = taker;
+                    room[taker]--;
                 }
             }
             return dealt;
         }
 
-        List<String> level() {
-            for (Optional<Sharer> taker = emptiest(); taker.isPresent(); taker = emptiest()) {
-                Sharer fullest = Collections.max(among, emptiestFirst);
-                if (load(fullest) - load(taker.get()) < 2) {
-                    break;
+        private int emptiest() {
+            int emptiest = NONE;
+            for (int member = 0; member < shares.length; member++) {
+                if (takes[member] && (emptiest == NONE || shares[member] < shares[emptiest])) {
+                    emptiest = member;
                 }
-                give(dealt.lastIndexOf(fullest.pod), taker.get());
             }
-            return dealt;
+            return emptiest;
         }
 
-        private Optional<Sharer> emptiest() {
-            return among.stream().filter(Sharer::takes).min(emptiestFirst);
-        }
-
-        private void give(int shard, Sharer taker) {
-            loads.merge(dealt.set(shard, taker.pod), -1, Integer::sum);
-            loads.merge(taker.pod, 1, Integer::sum);
-        }
-
-        private int load(Sharer member) {
-            return loads.getOrDefault(member.pod, 0);
+        /** Of equal pods the oldest. */
+        private int fullest() {
+            int fullest = 0;
+            for (int member = 0; member < shares.length; member++) {
+                fullest = shares[member] >= shares[fullest] ? member : fullest;
+            }
+            return fullest;
         }
     }
 }

@@ -110,6 +110,11 @@ record RosterEntry(
         return stance == Stance.TAKES || stance == Stance.FULL;
     }
 
+    /** Whether the pod's application may work on a shard, now or soon. */
+    boolean mayWork() {
+        return spareMillis > 0;
+    }
+
     Plan.Sharer sharer() {
         return new Plan.Sharer(pod, machine, since, stance == Stance.TAKES);
     }

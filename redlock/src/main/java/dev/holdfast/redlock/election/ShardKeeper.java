@@ -53,6 +53,9 @@ final class ShardKeeper {
     /** Whether nodes may have an entry of this pod that it has not taken back. */
     private boolean isListed;
 
+    /** When the roster last showed an earlier process of this pod, whose promises may still run. */
+    private @Nullable Tick predecessorSeenAt;
+
     private @Nullable Tick enlistedAt;
     private @Nullable Tick lookedAt;
     private boolean isLooking;
@@ -225,7 +228,9 @@ final class ShardKeeper {
                 : (started.holdsAny() ? Stance.LEAVES : Stance.GONE);
         boolean joins = mayEnlist && !own.isMember();
         // One lease for which this pod counts itself as listed, and one for its last promises.
-        long spare = stance == Stance.GONE ? 0 : 2 * lease.get().toMillis();
+        long spare = stance != Stance.GONE || mayPredecessorHavePromised()
+                ? 2 * lease.get().toMillis()
+                : 0;
         RosterEntry now = new RosterEntry(
                 own.pod(),
                 own.machine(),
@@ -237,6 +242,11 @@ final class ShardKeeper {
                 started.awaits(),
                 spare);
         own = now.equals(own) ? own : now.next();
+    }
+
+    private boolean mayPredecessorHavePromised() {
+        return predecessorSeenAt != null
+                && environment.now().leastSince(predecessorSeenAt) < lease.get().toNanos();
     }
 
     private synchronized void onRead(ShardMoves started, Optional<Map<String, Long>> read, Stance written, Tick sent) {
@@ -257,7 +267,7 @@ final class ShardKeeper {
             return;
         }
         Optional<RosterEntry> stranger = entries.stream()
-                .filter(entry -> entry.count() != own.count() && entry.stance() != Stance.GONE)
+                .filter(entry -> entry.count() != own.count() && entry.mayWork())
                 .findFirst();
         if (stranger.isPresent() && !isEnlisted(now)) {
             participation = new Participation.OtherCount(
@@ -281,6 +291,9 @@ final class ShardKeeper {
     }
 
     private void see(List<RosterEntry> entries, Tick now) {
+        if (own.since() == 0 && entries.stream().anyMatch(entry -> entry.pod().equals(own.pod()) && entry.mayWork())) {
+            predecessorSeenAt = now;
+        }
         List<RosterEntry> members = entries.stream()
                 .filter(entry -> entry.isMember()
                         && entry.count() == own.count()

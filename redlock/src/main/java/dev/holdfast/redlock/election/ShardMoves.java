@@ -20,6 +20,8 @@ final class ShardMoves {
 
     private final List<? extends ShardLock> locks;
     private final boolean[] wanted;
+
+    /** To whom this pod hands each shard, until the roster shows an owner. */
     private final String[] successors;
 
     /** When the plan last gave each shard to this pod, or made it an heir. */
@@ -72,21 +74,28 @@ final class ShardMoves {
     void follow(RosterEntry own, List<RosterEntry> others, boolean levels, Tick now, long lingers) {
         List<RosterEntry> members = new ArrayList<>(others);
         members.add(own);
-        Plan plan = plan(members);
+        List<String> owners = owners(members);
+        Plan plan = new Plan(sharers(members), owners);
         List<String> planned = levels ? plan.levelled() : plan.filled();
-        List<String> heirs = plan.heirs();
-        List<String> secondHeirs = plan.secondHeirs();
+        // The heirs of the levelled state wait in time for a pod that stops right after the last move.
+        Plan next = levels ? new Plan(sharers(members), planned) : plan;
+        List<String> heirs = next.heirs();
+        List<String> secondHeirs = next.secondHeirs();
         for (int shard = 0; shard < wanted.length; shard++) {
-            if (List.of(planned.get(shard), heirs.get(shard), secondHeirs.get(shard))
-                    .contains(own.pod())) {
+            boolean isHeir =
+                    heirs.get(shard).equals(own.pod()) || secondHeirs.get(shard).equals(own.pod());
+            if (planned.get(shard).equals(own.pod())
+                    || (isHeir && owners.get(shard).equals(planned.get(shard)))) {
                 calledAt[shard] = now;
+            }
+            if (plan.isOwned(shard)) {
+                successors[shard] = NOBODY;
             }
             Tick called = calledAt[shard];
             boolean isCalled = called != null && now.leastSince(called) < lingers;
             if (locks.get(shard).tenure() != Tenure.NONE) {
                 handToWaiting(shard, planned.get(shard), others);
-            } else if (own.sharer().takes()
-                    && (isCalled || (wanted[shard] && plan.owners().get(shard).equals(NOBODY)))) {
+            } else if (own.sharer().takes() && (isCalled || (wanted[shard] && !plan.isOwned(shard)))) {
                 want(shard);
             } else {
                 giveUp(shard, Reason.HANDED_OVER, NOBODY);
@@ -112,14 +121,25 @@ final class ShardMoves {
 
     /** Hands all shards to their heirs. Without a name, the pod that has waited longest would get most of them. */
     void leave(List<RosterEntry> others, Reason reason) {
-        List<String> planned = plan(others).filled();
+        List<String> owners = owners(others);
+        for (int shard = 0; shard < wanted.length; shard++) {
+            // The roster does not show yet where a shard is that this pod has just released.
+            if (owners.get(shard).equals(NOBODY) && locks.get(shard).tenure() == Tenure.NONE) {
+                owners.set(shard, successors[shard]);
+            }
+        }
+        List<String> planned = new Plan(sharers(others), owners).filled();
         for (int shard = 0; shard < wanted.length; shard++) {
             giveUp(shard, reason, locks.get(shard).tenure() == Tenure.NONE ? NOBODY : planned.get(shard));
         }
     }
 
+    private static List<Plan.Sharer> sharers(List<RosterEntry> members) {
+        return members.stream().map(RosterEntry::sharer).toList();
+    }
+
     /** A shard that is leaving has no owner, so that it counts for its next one. Of two claims, the later one counts. */
-    private Plan plan(List<RosterEntry> members) {
+    private List<String> owners(List<RosterEntry> members) {
         List<String> owners = new ArrayList<>(Collections.nCopies(wanted.length, NOBODY));
         for (RosterEntry member : members) {
             for (int shard = 0; shard < wanted.length; shard++) {
@@ -128,13 +148,12 @@ final class ShardMoves {
                 }
             }
         }
-        return new Plan(members.stream().map(RosterEntry::sharer).toList(), owners);
+        return owners;
     }
 
     private void want(int shard) {
         if (!wanted[shard]) {
             wanted[shard] = true;
-            successors[shard] = NOBODY;
             locks.get(shard).want();
         }
     }
@@ -142,7 +161,7 @@ final class ShardMoves {
     private void giveUp(int shard, Reason reason, String successor) {
         if (wanted[shard] || !(successor.equals(NOBODY) || successor.equals(successors[shard]))) {
             wanted[shard] = false;
-            successors[shard] = successor;
+            successors[shard] = successor.equals(NOBODY) ? successors[shard] : successor;
             locks.get(shard).giveUp(reason, successor);
         }
     }

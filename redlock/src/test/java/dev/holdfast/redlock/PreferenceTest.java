@@ -1,0 +1,165 @@
+package dev.holdfast.redlock;
+
+import static dev.holdfast.redlock.Standing.LAST_PREFERENCE;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Random;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
+import java.util.stream.LongStream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+
+/** Standings and preferences are one order of the waiters, in which the standing counts first. */
+class PreferenceTest {
+
+    private static final Duration LEASE = Duration.ofSeconds(10);
+    private static final Duration MOMENT = Duration.ofMillis(50);
+    private static final Lock LOCK = Lock.named("payments", LEASE);
+    private static final long NOW = 1_790_000_000_000_000L;
+    private static final long YEAR = Duration.ofDays(365).toSeconds() * 1_000_000;
+
+    private final FakeNodes nodes = new FakeNodes(LEASE);
+
+    private final class Candidate {
+        final CompletableFuture<Lease> lease = new CompletableFuture<>();
+        final FakeProcess process;
+        final Redlock client;
+        final Contender contender;
+        int rank;
+
+        Candidate(String name) {
+            this.process = new FakeProcess(nodes.time.environment(name.hashCode()));
+            this.client = nodes.engine(name, process, SafetyRules.ALL).start();
+            this.contender = client.contend(LOCK, Contender.FOREVER, result -> {
+                if (result instanceof Acquisition.Acquired(var acquired)) {
+                    lease.complete(acquired);
+                }
+            });
+        }
+
+        void stand(Standing standing, int preference) {
+            rank = standing.ordinal() * (LAST_PREFERENCE + 1) + preference;
+            contender.stand(standing, preference);
+        }
+
+        void standAnywhere(Random random) {
+            stand(random.nextInt(3) == 0 ? Standing.STARTING : Standing.WORKS, random.nextInt(LAST_PREFERENCE + 1));
+        }
+    }
+
+    private Candidate candidate(String name, int preference) {
+        Candidate candidate = new Candidate(name);
+        candidate.stand(Standing.WORKS, preference);
+        candidate.contender.start();
+        nodes.time.pass(MOMENT);
+        return candidate;
+    }
+
+    static LongStream seeds() {
+        return LongStream.range(0, Extent.of(30, 1000));
+    }
+
+    static IntStream preferences() {
+        return IntStream.rangeClosed(0, LAST_PREFERENCE);
+    }
+
+    /** Released versions compare places with the same fronts, and have the places of preference 0. */
+    @Test
+    void noPreferenceCrossesTheFrontOfAStandingHoweverLongTheWaiterHasWaited() {
+        Random random = new Random(37);
+        for (int i = 0; i < 2000; i++) {
+            Standing standing = Standing.values()[random.nextInt(4)];
+            long place = standing.place(NOW - random.nextLong(-YEAR, YEAR), random.nextInt(-1, LAST_PREFERENCE + 3));
+
+            for (Standing other : Standing.values()) {
+                assertThat(place < other.front(NOW)).isEqualTo(standing.compareTo(other) < 0);
+            }
+            assertThat(Standing.couldWork(place, NOW)).isEqualTo(standing.compareTo(Standing.FAILING) < 0);
+            assertThat(Long.toString(place)).as("nodes compare places as text").hasSize(16);
+        }
+        assertThat(Standing.values())
+                .extracting(standing -> (standing.place(NOW, 0) - NOW) / 1e15)
+                .containsExactly(0.0, 4.0, 6.0, 7.0);
+    }
+
+    @ParameterizedTest
+    @MethodSource("seeds")
+    void bestLivingCandidateAcquiresAfterEachReleaseOrCrash(long seed) {
+        Random random = new Random(seed * 7919);
+        Candidate holder = candidate("holder", 0);
+        List<Candidate> waiting = new ArrayList<>();
+        for (int i = random.nextInt(2, 8); i > 0; i--) {
+            waiting.add(candidate("p" + i, 0));
+            waiting.getLast().standAnywhere(random);
+        }
+
+        long deadWaitsUntil = 0; // A dead waiter keeps its place for three polls, and gets its head start.
+        while (!waiting.isEmpty()) {
+            waiting.get(random.nextInt(waiting.size())).standAnywhere(random);
+            nodes.time.pass(Duration.ofMillis(2 + random.nextInt(2000)));
+            waiting.sort(Comparator.comparingInt(one -> one.rank));
+            if (waiting.size() > 1 && random.nextInt(3) == 0) {
+                waiting.removeFirst().process.kill();
+                deadWaitsUntil = nodes.time.now + LEASE.toNanos() * 3 / 8;
+            }
+            if (random.nextBoolean()) {
+                holder.lease.join().release();
+                nodes.time.pass(nodes.time.now <= deadWaitsUntil ? MOMENT.plusMillis(1250) : MOMENT);
+            } else {
+                holder.process.kill();
+                nodes.time.pass(LEASE.plus(MOMENT));
+            }
+
+            List<Candidate> holders =
+                    waiting.stream().filter(one -> one.lease.isDone()).toList();
+            assertThat(holders).extracting(one -> one.rank).containsExactly(waiting.getFirst().rank);
+            holder = holders.getFirst();
+            waiting.remove(holder);
+        }
+    }
+
+    @ParameterizedTest
+    @MethodSource("preferences")
+    void onlyCandidateAcquiresAtOnce(int preference) {
+        assertThat(candidate("alone", preference).lease).isDone();
+    }
+
+    @ParameterizedTest
+    @MethodSource("preferences")
+    void candidateBehindADeadOneIsAQuarterOfASecondLaterForEachRankAtMost(int preference) {
+        Candidate holder = candidate("holder", 0);
+        Candidate dead = candidate("dead", 0);
+        Candidate worse = candidate("worse", preference);
+        dead.process.kill();
+
+        holder.lease.join().release();
+        if (preference > 0) {
+            nodes.time.pass(Duration.ofMillis(150L * preference));
+            assertThat(worse.lease).isNotDone();
+        }
+        nodes.time.pass(Duration.ofMillis(100L * preference).plus(FakeNodes.ROUND_TRIP.multipliedBy(5)));
+
+        assertThat(worse.lease).isDone();
+    }
+
+    /** Otherwise a holder that is starting would keep the lock from a pod that works in the wrong zone. */
+    @ParameterizedTest
+    @MethodSource("preferences")
+    void waiterThatWorksIsBetterThanAHolderThatStartsAndNoBetterThanOneThatWorks(int preference) {
+        Candidate holder = candidate("holder", LAST_PREFERENCE);
+        candidate("waiter", preference);
+
+        CompletableFuture<Boolean> thanStarting = holder.client.isBetterWaiting(LOCK, 0, Standing.STARTING);
+        CompletableFuture<Boolean> thanWorking = holder.client.isBetterWaiting(LOCK, 0, Standing.WORKS);
+        nodes.time.pass(MOMENT);
+
+        assertThat(thanStarting).isCompletedWithValue(true);
+        assertThat(thanWorking).isCompletedWithValue(false);
+    }
+}

@@ -1,0 +1,109 @@
+package dev.holdfast.redlock.election;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.holdfast.redlock.election.RosterEntry.Stance;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+
+class RosterEntryTest {
+
+    private static final long SPARE = 20_000;
+
+    private final Random random = new Random(37);
+
+    private RosterEntry any() {
+        return new RosterEntry(
+                "pod-" + random.nextInt(100),
+                Integer.toHexString(random.nextInt()),
+                random.nextLong(Long.MAX_VALUE),
+                random.nextLong(Long.MAX_VALUE),
+                random.nextInt(2, Shards.MOST + 1),
+                Stance.values()[random.nextInt(Stance.values().length)],
+                random.nextLong(),
+                random.nextLong(),
+                random.nextInt(1_200_000));
+    }
+
+    private static RosterEntry entry(String pod, long since, long sequence, Stance stance) {
+        return new RosterEntry(pod, "m", since, sequence, 64, stance, 1L << 63, 2, SPARE);
+    }
+
+    /** Other versions read this text. */
+    @Test
+    void textHasItsReleasedForm() {
+        assertThat(entry("a", 5, 7, Stance.TAKES).text()).isEqualTo("a m 5 7 64 TAKES 8000000000000000 2 20000");
+    }
+
+    @Test
+    void everyEntryComesBackFromItsTextAlsoWithWordsOfALaterVersion() {
+        for (int i = 0; i < 1000; i++) {
+            RosterEntry entry = any();
+
+            assertThat(RosterEntry.parse(entry.text())).contains(entry);
+            assertThat(RosterEntry.parse(entry.text() + " more words")).contains(entry);
+        }
+    }
+
+    @Test
+    void damagedTextIsNoEntryOrOneThatCanBeWrittenAgain() {
+        int refused = 0;
+        for (int i = 0; i < 3000; i++) {
+            StringBuilder text = new StringBuilder(any().text());
+            int at = random.nextInt(text.length());
+            text.replace(
+                    at,
+                    at + random.nextInt(30),
+                    List.of("", " ", "-", "x", "9".repeat(20)).get(random.nextInt(5)));
+
+            RosterEntry entry = RosterEntry.parse(text.toString()).orElse(null);
+            if (entry == null) {
+                refused++;
+            } else {
+                assertThat(RosterEntry.parse(entry.text())).contains(entry);
+            }
+        }
+        assertThat(refused).isBetween(1500, 2999);
+    }
+
+    @Test
+    void laterJoinCountsAndThenTheLaterChange() {
+        RosterEntry restarted = entry("a", 2, 1, Stance.FULL);
+        RosterEntry changed = entry("b", 1, 10, Stance.GONE);
+        long left = SPARE + 1;
+
+        assertThat(RosterEntry.newest(Map.of(
+                        entry("a", 1, 9, Stance.TAKES).text(),
+                        left,
+                        restarted.text(),
+                        left,
+                        entry("b", 1, 9, Stance.TAKES).text(),
+                        left,
+                        changed.text(),
+                        left,
+                        "no entry",
+                        left)))
+                .containsExactly(restarted, changed);
+    }
+
+    @Test
+    void podThatHasNotWrittenInTimeOwnsNothingButKeepsItsCount() {
+        RosterEntry lost = RosterEntry.newest(
+                        Map.of(entry("a", 1, 1, Stance.TAKES).text(), SPARE))
+                .getFirst();
+
+        assertThat(lost).isEqualTo(new RosterEntry("a", "m", 1, 1, 64, Stance.LEAVES, 0, 0, SPARE));
+    }
+
+    @Test
+    void eachShardHasItsBitAndOnlyAPodThatTakesAwaitsOne() {
+        RosterEntry takes = entry("a", 1, 1, Stance.TAKES);
+
+        assertThat(IntStream.range(0, 64).filter(takes::owns)).containsExactly(63);
+        assertThat(IntStream.range(0, 64).filter(takes::awaits)).containsExactly(1);
+        assertThat(entry("a", 1, 1, Stance.FULL).awaits(1)).isFalse();
+    }
+}

@@ -1,0 +1,194 @@
+package dev.holdfast.redlock.election;
+
+import static java.time.Duration.ofSeconds;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.holdfast.redlock.Extent;
+import dev.holdfast.redlock.election.VirtualPod.Habit;
+import java.time.Duration;
+import java.util.List;
+import java.util.Random;
+import java.util.function.Consumer;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+
+/** Shards while rosters, nodes and pods fail, in virtual time. {@link ShardSimulation} checks the rules. */
+class ShardFaultsTest {
+
+    private static final int FIRST = Integer.getInteger("shards.first", 1);
+    private static final int SCHEDULES = Integer.getInteger("shards.schedules", Extent.of(20, 250));
+
+    /** A dead pod's lease, the time until its entry lapses, the settling, and the last promise of a shard that moves. */
+    private static final Duration RECOVERY = ofSeconds(30);
+
+    /** An entry with another count stays for two more leases. */
+    private static final Duration RECOVERY_OF_TWO_COUNTS = RECOVERY.plusSeconds(20);
+
+    @Test
+    void rulesHoldAndShardsAreEvenSoonAfterAnyFaults() {
+        play(false, RECOVERY);
+    }
+
+    /** Here one node is full at most. On a quorum of full nodes a pod keeps its shards, but not its entry. */
+    @Test
+    void noWorkRunsUnderTwoCountsWhileTheRostersAnswer() {
+        play(true, RECOVERY_OF_TWO_COUNTS);
+    }
+
+    private static void play(boolean hasTwoCounts, Duration recovery) {
+        for (int seed = FIRST; seed < FIRST + SCHEDULES; seed++) {
+            ShardSimulation run = new ShardSimulation(seed);
+            new Schedule(run, hasTwoCounts).play();
+            run.nodes.pass(recovery);
+            assertThat(run.isEven()).as("seed %d: %s", seed, run.running()).isTrue();
+
+            run.measure();
+            run.nodes.pass(ofSeconds(15));
+            assertThat(run.moves())
+                    .as("seed %d: moves after the recovery", seed)
+                    .isZero();
+        }
+    }
+
+    @Test
+    void fullNodesEndNoLeaseAndMoveNoShard() {
+        ShardSimulation run = new ShardSimulation(1);
+        List.of("a", "b", "c").forEach(name -> run.start(name, 16, Habit.FOLLOWS));
+        run.awaitEven(ofSeconds(10));
+        run.measure();
+
+        IntStream.range(0, 3).forEach(node -> run.nodes.full(node, true));
+        VirtualPod late = run.start("late", 16, Habit.FOLLOWS);
+        run.nodes.pass(ofSeconds(120));
+        assertThat(run.running()).map(VirtualPod::held).containsExactlyInAnyOrder(6, 5, 5, 0);
+        assertThat(late.keeper.participation()).isEqualTo(new Participation.Joining());
+
+        IntStream.range(0, 3).forEach(node -> run.nodes.full(node, false));
+        run.awaitEven(ofSeconds(10));
+        assertThat(run.moves()).isEqualTo(4);
+    }
+
+    @Test
+    void podThatReturnsAfterPodsWithAnotherCountHaveBegunGetsNothing() {
+        VirtualPod old = returnAfterAnotherCountHasBegun(new ShardSimulation(1));
+
+        assertThat(old.keeper.participation()).isEqualTo(new Participation.OtherCount("new", 16));
+    }
+
+    /** The new process has no saved leases, and replaces the entry of the one that made the promises. */
+    @Test
+    void anotherCountWaitsForThePromisesOfASidecarThatRestartedAndThenStopped() {
+        ShardSimulation run = new ShardSimulation(1);
+        VirtualPod first = run.start("old", 16, Habit.POLLS);
+        run.awaitEven(ofSeconds(1));
+        first.kill();
+        VirtualPod second = run.start(first.self, Habit.POLLS);
+        run.nodes.pass(ofSeconds(1));
+        second.stop();
+
+        run.start("new", 32, Habit.POLLS);
+
+        run.awaitEven(RECOVERY_OF_TWO_COUNTS);
+    }
+
+    @Test
+    void simulationNoticesAPodThatBeginsByItsOldPlan() {
+        ShardSimulation run = new ShardSimulation(1);
+        run.beginsWithoutAsking = true;
+
+        assertThatThrownBy(() -> returnAfterAnotherCountHasBegun(run)).hasMessageContaining("under another count");
+    }
+
+    /** The old pod's shards from 16 on are free when it returns, and its looks at the roster fail at first. */
+    private static VirtualPod returnAfterAnotherCountHasBegun(ShardSimulation run) {
+        VirtualPod old = run.start("old", 32, Habit.FOLLOWS);
+        run.awaitEven(ofSeconds(1));
+        old.process.cutOff(true);
+        VirtualPod next = run.start("new", 16, Habit.FOLLOWS);
+        run.await("the new pod has all shards", ofSeconds(40), () -> next.held() == 16);
+
+        run.nodes.mistreatRosters(1);
+        old.process.cutOff(false);
+        run.nodes.pass(ofSeconds(2));
+        run.nodes.mistreatRosters(0);
+        run.nodes.pass(ofSeconds(5));
+        return old;
+    }
+
+    /** A minute of random faults, which all have ended afterwards. */
+    private static final class Schedule {
+        private final ShardSimulation run;
+        private final Random random;
+        private final boolean hasTwoCounts;
+        private final int count;
+        private long lastEnd;
+        private int names;
+
+        Schedule(ShardSimulation run, boolean hasTwoCounts) {
+            this.run = run;
+            this.random = run.nodes.random;
+            this.hasTwoCounts = hasTwoCounts;
+            this.count = random.nextInt(2, 17);
+        }
+
+        void play() {
+            IntStream.range(0, random.nextInt(1, 5)).forEach(_ -> start("pod-" + names++));
+            while (run.nodes.now() < ofSeconds(60).toNanos()) {
+                run.nodes.pass(run.millis(0, random.nextBoolean() ? 300 : 8000));
+                List<VirtualPod> pods = run.running();
+                strike(pods.get(random.nextInt(pods.size())));
+                if (run.running().isEmpty()) {
+                    start("pod-" + names++);
+                }
+            }
+            run.nodes.pass(Duration.ofNanos(Math.max(0, lastEnd - run.nodes.now())));
+        }
+
+        private void start(String name) {
+            int shards = hasTwoCounts && random.nextBoolean() ? 2 * count : count;
+            Habit habit = random.nextBoolean() ? Habit.FOLLOWS : Habit.POLLS;
+            run.start(new ShardKeeper.Self(name, "m" + random.nextInt(3), shards), habit);
+        }
+
+        private void strike(VirtualPod pod) {
+            int kind = random.nextInt(11);
+            log(kind + " strikes " + pod);
+            switch (kind) {
+                case 0, 1 -> start("pod-" + names++);
+                case 2 -> pod.stop();
+                case 3 -> pod.kill();
+                case 4 -> { // Its sidecar starts again, without saved leases.
+                    pod.kill();
+                    run.start(pod.self, Habit.FOLLOWS);
+                }
+                case 5 -> forAWhile(pod.process::freeze);
+                case 6 -> forAWhile(pod.process::cutOff);
+                case 7 -> forAWhile(pod::hang);
+                case 8 -> forAWhile(isOn -> pod.ask(!isOn));
+                case 9 -> {
+                    double share = random.nextDouble(hasTwoCounts ? 0.4 : 1);
+                    forAWhile(isOn -> run.nodes.mistreatRosters(isOn ? share : 0));
+                }
+                default -> {
+                    int nodes = hasTwoCounts ? 1 : random.nextInt(1, 4);
+                    forAWhile(isOn -> IntStream.range(0, nodes).forEach(node -> run.nodes.full(node, isOn)));
+                }
+            }
+        }
+
+        private void log(String text) {
+            if (Boolean.getBoolean("simulation.log")) {
+                System.out.println(run.nodes.now() / 1_000_000 + " ms: " + text);
+            }
+        }
+
+        private void forAWhile(Consumer<Boolean> fault) {
+            long lasts = run.millis(0, random.nextBoolean() ? 5000 : 40_000).toNanos();
+            lastEnd = Math.max(lastEnd, run.nodes.now() + lasts);
+            log("for " + lasts / 1_000_000 + " ms");
+            fault.accept(true);
+            run.nodes.after(lasts, () -> fault.accept(false));
+        }
+    }
+}

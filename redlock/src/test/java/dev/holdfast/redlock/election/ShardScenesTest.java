@@ -1,0 +1,268 @@
+package dev.holdfast.redlock.election;
+
+import static java.time.Duration.ofMillis;
+import static java.time.Duration.ofSeconds;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.holdfast.redlock.Extent;
+import dev.holdfast.redlock.election.VirtualPod.Habit;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.DoubleSummaryStatistics;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Consumer;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+
+/** What happens to shards every day, in virtual time. Each scene prints its figures. */
+class ShardScenesTest {
+
+    private static final int SEEDS = Integer.getInteger("shards.seeds", Extent.of(4, 16));
+    private static final int SEEDS_OF_FIFTY_PODS = Math.max(1, SEEDS / 4);
+    private static final Duration NO_GAP = ofMillis(100);
+    private static final Duration WITHIN_THE_LEASE = ShardSimulation.LEASE.plusMillis(20);
+
+    /** Five seconds of settling, and a few looks at the roster. */
+    private static final Duration LEVELLING = ofSeconds(8);
+
+    private final Map<String, DoubleSummaryStatistics> figures = new LinkedHashMap<>();
+
+    /** Each run begins with pods that share evenly, and ends when nothing has moved for a while. */
+    private void play(String title, int seeds, int pods, int count, Habit habit, Consumer<ShardSimulation> scene) {
+        for (int seed = 1; seed <= seeds; seed++) {
+            ShardSimulation run = new ShardSimulation(seed);
+            for (int pod = 0; pod < pods; pod++) {
+                // The first two pods share a machine.
+                run.start(new ShardKeeper.Self("old-" + pod, "m" + Math.max(1, pod), count), habit);
+                run.nodes.pass(run.millis(0, 200));
+            }
+            run.awaitEven(ofSeconds(30));
+            run.nodes.pass(run.millis(8000, 12_000));
+            run.measure();
+
+            scene.accept(run);
+
+            int moves = run.moves();
+            run.nodes.pass(ofSeconds(10));
+            long requests = run.nodes.requests();
+            run.nodes.pass(ofSeconds(10));
+            assertThat(run.moves()).as("seed %d: moves after the scene", seed).isEqualTo(moves);
+            note("moves for each shard", (double) moves / count);
+            note("longest gap in s", run.longestGap().toNanos() / 1e9);
+            note("requests a second afterwards", (run.nodes.requests() - requests) / 10.0);
+        }
+        StringBuilder line = new StringBuilder("%s, %s, %d seeds".formatted(title, habit, seeds));
+        figures.forEach(
+                (name, all) -> line.append("; %s %.2f (most %.3f)".formatted(name, all.getAverage(), all.getMax())));
+        System.out.println(line);
+    }
+
+    private void note(String figure, double value) {
+        figures.computeIfAbsent(figure, _ -> new DoubleSummaryStatistics()).accept(value);
+    }
+
+    private void awaitEven(ShardSimulation run, Duration atMost) {
+        note("s until even", run.awaitEven(atMost).toMillis() / 1e3);
+    }
+
+    private void assertAtMost(double movesForEachShard, Duration gap) {
+        assertThat(figures)
+                .hasEntrySatisfying(
+                        "moves for each shard", all -> assertThat(all.getMax()).isLessThanOrEqualTo(movesForEachShard))
+                .hasEntrySatisfying(
+                        "longest gap in s", all -> assertThat(all.getMax()).isLessThanOrEqualTo(gap.toMillis() / 1e3));
+    }
+
+    /** A shard of an application that only polls also waits for its last promise. */
+    private static Duration levelling(Habit habit) {
+        return habit == Habit.POLLS ? LEVELLING.plus(ShardSimulation.LEASE) : LEVELLING;
+    }
+
+    private static List<VirtualPod> shuffled(ShardSimulation run) {
+        List<VirtualPod> pods = new ArrayList<>(run.running());
+        Collections.shuffle(pods, run.nodes.random);
+        return pods;
+    }
+
+    /** A new pod asks before it is ready, and then an old one stops. */
+    @ParameterizedTest
+    @EnumSource(Habit.class)
+    void rolloutOfADeploymentMovesEachShardOnce(Habit habit) {
+        play("rollout of 3", SEEDS, 3, 16, habit, run -> {
+            for (VirtualPod old : shuffled(run)) {
+                run.nodes.pass(run.millis(5000, 20_000));
+                run.start("new-" + old.self.pod(), 16, habit);
+                run.nodes.pass(run.millis(50, 1000));
+                old.stop();
+            }
+            awaitEven(run, levelling(habit));
+        });
+        assertAtMost(1.2, NO_GAP);
+    }
+
+    @ParameterizedTest
+    @EnumSource(Habit.class)
+    void rolloutOfAStatefulSetMovesEachShardTwiceAtMost(Habit habit) {
+        play("StatefulSet of 3", SEEDS, 3, 16, habit, run -> {
+            for (VirtualPod old : run.running().reversed()) {
+                old.stop();
+                run.await("the pod has ended", ofSeconds(11), () -> !old.process.isAlive());
+                run.nodes.pass(run.millis(5000, 20_000));
+                run.start(old.self, habit);
+                run.nodes.pass(run.millis(50, 1000));
+            }
+            awaitEven(run, levelling(habit));
+        });
+        assertAtMost(2, NO_GAP);
+    }
+
+    private void scaleUp(ShardSimulation run, int count, int to, int withinMillis) {
+        for (int pod = 3; pod < to; pod++) {
+            run.nodes.pass(run.millis(0, 2 * withinMillis / (to - 3)));
+            run.start("new-" + pod, count, Habit.FOLLOWS);
+        }
+        awaitEven(run, LEVELLING);
+    }
+
+    @Test
+    void fromThreePodsToEightOnlyTheSurplusMoves() {
+        play("3 to 8 pods", SEEDS, 3, 16, Habit.FOLLOWS, run -> scaleUp(run, 16, 8, 5000));
+        assertAtMost(10 / 16.0, NO_GAP);
+    }
+
+    @Test
+    void fromThreePodsToFiftyOnlyTheSurplusMoves() {
+        play("3 to 50 pods", SEEDS_OF_FIFTY_PODS, 3, 64, Habit.FOLLOWS, run -> scaleUp(run, 64, 50, 15_000));
+        assertAtMost(58 / 64.0, NO_GAP);
+    }
+
+    /** Heirs stop too, so a shard may move several times. */
+    @Test
+    void fromFiftyPodsToThreeWithinTwoSeconds() {
+        play("50 to 3 pods", SEEDS_OF_FIFTY_PODS, 50, 64, Habit.FOLLOWS, run -> {
+            for (VirtualPod pod : shuffled(run).subList(3, 50)) {
+                run.nodes.pass(run.millis(0, 85));
+                pod.stop();
+            }
+            awaitEven(run, LEVELLING);
+        });
+        assertAtMost(4, ofSeconds(1));
+    }
+
+    /** The roster does not show the last move yet. Rarely, the named heir does not wait yet either. */
+    @Test
+    void podThatStopsRightAfterItGaveShardsAwayLeavesTheOthersEven() {
+        int runs = 5 * SEEDS;
+        int uneven = 0;
+        for (int seed = 1; seed <= runs; seed++) {
+            ShardSimulation run = new ShardSimulation(seed);
+            VirtualPod first = run.start("a", 16, Habit.FOLLOWS);
+            run.awaitEven(ofSeconds(1));
+            run.start("b", 16, Habit.FOLLOWS);
+            run.nodes.pass(run.millis(0, 2000));
+            run.start("c", 16, Habit.FOLLOWS);
+            run.awaitEven(LEVELLING);
+
+            first.stop();
+            run.nodes.pass(ofSeconds(1));
+
+            uneven += run.isEven() ? 0 : 1;
+        }
+        assertThat(uneven).isLessThanOrEqualTo(runs / 40);
+    }
+
+    @Test
+    void shardsOfAPodThatCrashesHaveOwnersWithinTheLease() {
+        play("1 of 3 pods crashes", SEEDS, 3, 16, Habit.FOLLOWS, run -> {
+            shuffled(run).getFirst().kill();
+            awaitEven(run, WITHIN_THE_LEASE.plus(LEVELLING));
+        });
+        // Six shards at most. Three of them have a second heir, which may win and then passes them on.
+        assertAtMost(9 / 16.0, WITHIN_THE_LEASE);
+    }
+
+    @Test
+    void shardsOfAMachineWithTwoPodsHaveOwnersWithinTheLease() {
+        play("a machine with 2 of 5 pods dies", SEEDS, 5, 16, Habit.FOLLOWS, run -> {
+            run.running().subList(0, 2).forEach(VirtualPod::kill);
+            awaitEven(run, WITHIN_THE_LEASE.plus(LEVELLING));
+        });
+        assertAtMost(0.75, WITHIN_THE_LEASE);
+    }
+
+    @Test
+    void applicationThatHangsLosesItsShardsAfterTenSecondsAndGetsSomeWhenItAsksAgain() {
+        play("an application hangs, and returns", SEEDS, 3, 16, Habit.POLLS, run -> {
+            VirtualPod pod = shuffled(run).getFirst();
+            pod.hang(true);
+            run.nodes.pass(ofMillis(9990).minusNanos(run.nodes.now() - pod.askedAt));
+            assertThat(run.moves()).isZero();
+            assertThat(pod.held()).isBetween(5, 6);
+
+            run.nodes.pass(NO_GAP);
+            assertThat(run.running()).map(VirtualPod::held).containsExactlyInAnyOrder(0, 8, 8);
+
+            run.nodes.pass(ofSeconds(30));
+            pod.hang(false);
+            awaitEven(run, levelling(Habit.POLLS).plusSeconds(1));
+        });
+        assertAtMost(11 / 16.0, NO_GAP);
+    }
+
+    @Test
+    void podThatWantsNoMoreKeepsItsShardsAndGetsNoOthers() {
+        play("a pod wants no more, and another stops", SEEDS, 3, 16, Habit.FOLLOWS, run -> {
+            List<VirtualPod> pods = shuffled(run);
+            int held = pods.get(0).held();
+            pods.get(0).ask(false);
+            run.nodes.pass(run.millis(0, 1000));
+            pods.get(1).stop();
+            run.nodes.pass(ofSeconds(20));
+
+            assertThat(pods).map(VirtualPod::held).containsExactly(held, 0, 16 - held);
+        });
+        assertAtMost(6 / 16.0, ofMillis(300));
+    }
+
+    @Test
+    void podsWithAnotherCountWaitUntilTheLastOldOneHasEnded() {
+        play("16 beside 32", SEEDS, 3, 16, Habit.POLLS, run -> {
+            List<VirtualPod> old = run.running();
+            List<VirtualPod> next = List.of(run.start("a", 32, Habit.POLLS), run.start("b", 32, Habit.POLLS));
+            old.get(0).stop();
+            old.get(1).stop();
+            run.nodes.pass(ofSeconds(60));
+            assertThat(next)
+                    .map(pod -> pod.keeper.participation())
+                    .containsOnly(new Participation.OtherCount("old-2", 16));
+            assertThat(old.get(2).held()).isEqualTo(16);
+
+            if (run.nodes.random.nextBoolean()) {
+                old.get(2).stop();
+            } else {
+                old.get(2).kill();
+            }
+            awaitEven(run, ofSeconds(45));
+        });
+    }
+
+    @Test
+    void ofTwoCountsThatStartAtOnceOneGetsAllItsShards() {
+        for (int seed = 1; seed <= 10 * SEEDS; seed++) {
+            ShardSimulation run = new ShardSimulation(seed);
+            for (int pod = 0; pod < 2 + seed % 5; pod++) {
+                run.start("pod-" + pod, pod % 2 == 0 ? 16 : 32, Habit.FOLLOWS);
+                run.nodes.pass(run.millis(0, 1));
+            }
+            run.await(
+                    "a pod has a shard",
+                    ofSeconds(3),
+                    () -> run.running().stream().anyMatch(pod -> pod.held() > 0));
+            run.awaitEven(LEVELLING.plusSeconds(2));
+        }
+    }
+}

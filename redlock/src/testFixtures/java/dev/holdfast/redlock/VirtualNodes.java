@@ -1,0 +1,216 @@
+package dev.holdfast.redlock;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+
+/**
+ * Three admitted nodes in virtual time, for many processes and many locks. One seed decides everything. Nodes can be full,
+ * and the network can mistreat requests on rosters. {@link Simulation} has the faults that concern a single lock.
+ */
+public final class VirtualNodes {
+
+    /** In nanoseconds. A message takes from half this time to all of it. */
+    private static final long ONE_WAY = 700_000;
+
+    private static final long LATEST_ENTRY = Duration.ofSeconds(3).toNanos();
+
+    public final Random random;
+
+    private final EventQueue events = new EventQueue();
+    private final List<Server> servers = Stream.generate(Server::new).limit(3).toList();
+    private long now;
+    private double rosterFaults;
+
+    public VirtualNodes(long seed) {
+        this.random = new Random(new SimRandom(seed).nextLong());
+    }
+
+    /** In nanoseconds. */
+    public long now() {
+        return now;
+    }
+
+    public void after(long nanos, Runnable event) {
+        events.add(now + Math.min(nanos, Long.MAX_VALUE / 2), event);
+    }
+
+    public void pass(Duration duration) {
+        long until = now + duration.toNanos();
+        while (!events.isEmpty() && events.firstTime() <= until) {
+            now = events.firstTime();
+            events.remove().run();
+        }
+        now = until;
+    }
+
+    /** A client that has started. */
+    public Redlock client(String name, Duration longestLease, VirtualProcess process) {
+        List<LockNode> links = servers.stream()
+                .<LockNode>map(server -> new Link(server, process))
+                .toList();
+        return new Redlock(
+                        links,
+                        name,
+                        longestLease,
+                        process,
+                        RedlockObserver.NONE,
+                        SafetyRules.ALL,
+                        Membership.ONE_CLUSTER)
+                .start();
+    }
+
+    /** This share of the requests on rosters is late or lost, each node by itself, and as many notifications are lost. */
+    public void mistreatRosters(double share) {
+        rosterFaults = share;
+    }
+
+    /** A full node only renews, releases and shows what it has, as the function {@code full} does. */
+    public void full(int node, boolean isFull) {
+        servers.get(node).isFull = isFull;
+    }
+
+    /** How many requests the first node has received. */
+    public long requests() {
+        return servers.getFirst().requests;
+    }
+
+    private boolean isMistreated() {
+        return rosterFaults > 0 && random.nextDouble() < rosterFaults;
+    }
+
+    private record Subscriber(Link link, Runnable missed, Consumer<Reply.Observed> observer) {}
+
+    private final class Server {
+        private final NodeState state = new NodeState(NodeRules.ALL, "1", this::publish);
+        private final Map<String, List<Subscriber>> subscribers = new HashMap<>();
+        private boolean isFull;
+        private long requests;
+
+        Server() {
+            state.beginGeneration("first", false);
+        }
+
+        Reply apply(Request request) {
+            requests++;
+            long millis = now / 1_000_000;
+            if (!isFull) {
+                return state.apply(request, millis);
+            }
+            return switch (request) {
+                case Request.Acquire _, Request.Withdraw _, Request.Enlist _ -> new Reply.NoVote("full");
+                case Request.Renew renew
+                when !state.entry(renew.lock(), millis).attempt().equals(renew.attempt()) -> new Reply.NoVote("full");
+                case Request.Observe observe -> state.apply(new Request.Observe(observe.lock(), "", 0), millis);
+                case Request.Release(var lock, var attempt, var operation, var keep, var departure, var _, var _) ->
+                    state.apply(new Request.Release(lock, attempt, operation, keep, departure, "", 0), millis);
+                default -> state.apply(request, millis);
+            };
+        }
+
+        private void publish(String lock, Reply.Observed change) {
+            for (Subscriber subscriber : subscribers.getOrDefault(lock, List.of())) {
+                if (subscriber.link.process.isConnected() && !(lock.endsWith("#pods") && isMistreated())) {
+                    subscriber.link.toClient(() -> subscriber.observer.accept(change));
+                }
+            }
+        }
+    }
+
+    /** One process's connection to a node. It keeps the order of messages in each direction. */
+    private final class Link implements LockNode {
+        private final Server server;
+        private final VirtualProcess process;
+        private final List<Subscriber> subscribed = new ArrayList<>();
+        private long lastToServer;
+        private long lastToClient;
+
+        Link(Server server, VirtualProcess process) {
+            this.server = server;
+            this.process = process;
+            process.onConnection(() -> {
+                if (process.isConnected()) {
+                    subscribed.forEach(subscriber -> toClient(subscriber.missed));
+                }
+            });
+        }
+
+        private long arrival(long last) {
+            return Math.max(last, now + random.nextLong(ONE_WAY / 2, ONE_WAY));
+        }
+
+        private void toClient(Runnable message) {
+            lastToClient = arrival(lastToClient);
+            events.add(lastToClient, () -> process.run(message));
+        }
+
+        @Override
+        public void send(Request request, Consumer<Reply> reply) {
+            if (!process.isConnected()) {
+                timeOut(request, reply);
+            } else if (request instanceof Request.Enlist && isMistreated()) {
+                mistreat(request, reply);
+            } else {
+                lastToServer = arrival(lastToServer);
+                events.add(lastToServer, () -> {
+                    Reply answer = server.apply(request);
+                    toClient(() -> reply.accept(answer));
+                });
+            }
+        }
+
+        private void timeOut(Request request, Consumer<Reply> reply) {
+            process.after(request.timeout().toNanos(), () -> reply.accept(new Reply.Unreachable("no answer in time")));
+        }
+
+        private void mistreat(Request request, Consumer<Reply> reply) {
+            switch (random.nextInt(3)) {
+                case 0 -> timeOut(request, reply);
+                case 1 -> { // It may overwrite a later entry.
+                    after(random.nextLong(LATEST_ENTRY), () -> server.apply(request));
+                    timeOut(request, reply);
+                }
+                default -> {
+                    Reply answer = server.apply(request);
+                    process.after(random.nextLong(request.timeout().toNanos()), () -> reply.accept(answer));
+                }
+            }
+        }
+
+        @Override
+        public Subscription subscribe(String lock, Runnable missed, Consumer<Reply.Observed> observer) {
+            Subscriber subscriber = new Subscriber(this, missed, observer);
+            List<Subscriber> all = server.subscribers.computeIfAbsent(lock, _ -> new ArrayList<>());
+            all.add(subscriber);
+            subscribed.add(subscriber);
+            if (process.isConnected()) {
+                process.after(2 * ONE_WAY, missed);
+            }
+            return () -> {
+                all.remove(subscriber);
+                subscribed.remove(subscriber);
+            };
+        }
+
+        @Override
+        public void observe(Runnable changed) {
+            process.onConnection(changed);
+        }
+
+        @Override
+        public String address() {
+            return "virtual";
+        }
+
+        @Override
+        public void flush() {}
+
+        @Override
+        public void close() {}
+    }
+}

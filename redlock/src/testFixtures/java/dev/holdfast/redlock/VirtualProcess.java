@@ -1,0 +1,108 @@
+package dev.holdfast.redlock;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.Executor;
+import java.util.random.RandomGenerator;
+
+/** A process in the time of {@link VirtualNodes}. It can be killed, frozen and cut off. Its wall clock is a little off. */
+public final class VirtualProcess implements Environment {
+
+    private static final long EPOCH = 1_790_000_000_000_000L;
+    private static final int MOST_SKEW_MICROS = 100_000;
+
+    private final VirtualNodes world;
+    private final long skew;
+    private final List<Runnable> backlog = new ArrayList<>();
+    private final List<Runnable> onConnection = new ArrayList<>();
+    private boolean isAlive = true;
+    private boolean isFrozen;
+    private boolean isCutOff;
+
+    public VirtualProcess(VirtualNodes world) {
+        this.world = world;
+        this.skew = world.random.nextInt(MOST_SKEW_MICROS);
+    }
+
+    public void kill() {
+        isAlive = false;
+    }
+
+    public boolean isAlive() {
+        return isAlive;
+    }
+
+    public void freeze(boolean now) {
+        isFrozen = now;
+        if (!now) {
+            List<Runnable> due = List.copyOf(backlog);
+            backlog.clear();
+            due.forEach(this::run);
+        }
+    }
+
+    public void cutOff(boolean now) {
+        isCutOff = now;
+        List.copyOf(onConnection).forEach(this::run);
+    }
+
+    boolean isConnected() {
+        return isAlive && !isCutOff;
+    }
+
+    void onConnection(Runnable task) {
+        onConnection.add(task);
+    }
+
+    /** Runs the task now, or when this process is thawed, or never. */
+    public void run(Runnable task) {
+        if (isAlive && isFrozen) {
+            backlog.add(task);
+        } else if (isAlive) {
+            task.run();
+        }
+    }
+
+    @Override
+    public Timer after(long nanos, Runnable task) {
+        boolean[] isCancelled = {false};
+        world.after(
+                nanos,
+                () -> run(() -> {
+                    if (!isCancelled[0]) {
+                        task.run();
+                    }
+                }));
+        return () -> isCancelled[0] = true;
+    }
+
+    @Override
+    public Tick now() {
+        return Tick.of(world.now());
+    }
+
+    @Override
+    public double drift() {
+        return 0.05;
+    }
+
+    @Override
+    public long wallMicros() {
+        return EPOCH + skew + world.now() / 1000;
+    }
+
+    @Override
+    public RandomGenerator random() {
+        return world.random;
+    }
+
+    @Override
+    public Executor callbacks() {
+        return Runnable::run;
+    }
+
+    @Override
+    public void report(Throwable bug) {
+        throw bug instanceof AssertionError failure ? failure : new AssertionError(bug);
+    }
+}
