@@ -14,7 +14,7 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 /** Shards while rosters, nodes and pods fail, in virtual time. {@link ShardSimulation} checks the rules. */
-class ShardFaultsTest {
+class ShardSimulationTest {
 
     private static final int FIRST = Integer.getInteger("shards.first", 1);
     private static final int SCHEDULES = Integer.getInteger("shards.schedules", Extent.of(20, 250));

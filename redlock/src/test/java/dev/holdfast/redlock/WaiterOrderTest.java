@@ -16,7 +16,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** Standings and preferences are one order of the waiters, in which the standing counts first. */
-class PreferenceTest {
+class WaiterOrderTest {
 
     private static final Duration LEASE = Duration.ofSeconds(10);
     private static final Duration MOMENT = Duration.ofMillis(50);
