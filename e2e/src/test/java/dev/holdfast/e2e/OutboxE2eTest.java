@@ -155,6 +155,7 @@ class OutboxE2eTest {
 
     @Test
     @Order(7)
+    @Tag("nightly")
     void eightPodsGetTwoShardsEach() {
         longestWait("scaling from 3 to 8 pods", 8, () -> outbox.scale(8));
         long before = outbox.newestMessage();

@@ -99,8 +99,8 @@ final class ShardKeeper {
         return gone;
     }
 
-    /** Changes what the application wants, and acts on it without waiting for the nodes. */
-    synchronized void change(BiConsumer<Presence, Tick> change) {
+    /** Changes what the application wants, and acts on it without waiting for the nodes. Returns whether it joins by that. */
+    synchronized boolean change(BiConsumer<Presence, Tick> change) {
         Tick now = environment.now();
         ShardMoves started = moves;
         if (started != null && presence.hasResigned() && !started.holdsAny()) {
@@ -112,6 +112,7 @@ final class ShardKeeper {
         if (wasPresent != isPresent(now) || took != presence.takes() || presence.isStopped()) {
             onHoldings();
         }
+        return !wasPresent && isPresent(now);
     }
 
     /** This pod has acquired a shard, or holds one no more. */

@@ -118,9 +118,10 @@ public final class Shards implements AutoCloseable {
      * is longer.
      *
      * @param more false if it keeps its shards and wants no more, until it asks again
+     * @return whether this question begins its {@link #participation}
      */
-    public void asked(boolean more) {
-        keeper.change((presence, now) -> presence.asked(now, more));
+    public boolean asked(boolean more) {
+        return keeper.change((presence, now) -> presence.asked(now, more));
     }
 
     /** The application follows its shards. This process takes part until the result is run, which counts as a question. */

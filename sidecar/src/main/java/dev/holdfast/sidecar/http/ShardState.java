@@ -1,7 +1,5 @@
 package dev.holdfast.sidecar.http;
 
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.CompletableFuture;
 import dev.holdfast.redlock.NodeStatus;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Leadership;
@@ -12,6 +10,8 @@ import io.vertx.core.json.JsonObject;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 
 /** The state of a lock of mode Shards as JSON, computed at the time of the call. Use it on the event loop only. */
 final class ShardState {
@@ -50,7 +50,8 @@ final class ShardState {
      * answer, and a rollout then stops an old pod, whose shards must come here.
      */
     CompletableFuture<Boolean> whenJoined() {
-        joined = new CompletableFuture<Boolean>().completeOnTimeout(false, LONGEST_JOIN.toMillis(), TimeUnit.MILLISECONDS);
+        joined = new CompletableFuture<Boolean>()
+                .completeOnTimeout(false, LONGEST_JOIN.toMillis(), TimeUnit.MILLISECONDS);
         checkJoined();
         return joined;
     }
