@@ -18,6 +18,9 @@ import org.junit.jupiter.params.provider.MethodSource;
 /** Standings and preferences are one order of the waiters, in which the standing counts first. */
 class WaiterOrderTest {
 
+    private static final List<Standing> BEST_FIRST =
+            List.of(Standing.WORKS, Standing.STARTING, Standing.FAILING, Standing.LEAVING);
+
     private static final Duration LEASE = Duration.ofSeconds(10);
     private static final Duration MOMENT = Duration.ofMillis(50);
     private static final Lock LOCK = Lock.named("payments", LEASE);
@@ -44,7 +47,7 @@ class WaiterOrderTest {
         }
 
         void stand(Standing standing, int preference) {
-            rank = standing.ordinal() * (LAST_PREFERENCE + 1) + preference;
+            rank = BEST_FIRST.indexOf(standing) * (LAST_PREFERENCE + 1) + preference;
             contender.stand(standing, preference);
         }
 
@@ -74,7 +77,7 @@ class WaiterOrderTest {
     void noPreferenceCrossesTheFrontOfAStandingHoweverLongTheWaiterHasWaited() {
         Random random = new Random(37);
         for (int i = 0; i < 2000; i++) {
-            Standing standing = Standing.values()[random.nextInt(4)];
+            Standing standing = BEST_FIRST.get(random.nextInt(BEST_FIRST.size()));
             long place = standing.place(NOW - random.nextLong(-YEAR, YEAR), random.nextInt(-1, LAST_PREFERENCE + 3));
 
             for (Standing other : Standing.values()) {
