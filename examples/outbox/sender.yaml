@@ -32,11 +32,12 @@ spec:
             - secretRef:
                 name: outbox-database
           # Ready after the first question. So the other pods know a new one before a rollout stops an old one.
-          readinessProbe:
+          startupProbe:
             exec:
               command: [test, -e, /tmp/asked]
             periodSeconds: 1
             timeoutSeconds: 5
+            failureThreshold: 120
           resources:
             requests:
               cpu: 20m

@@ -210,6 +210,33 @@ class OutboxE2eTest {
         assertThat(reasons()).doesNotContain("ShardCountChanging");
     }
 
+    /** Each pod ends before its replacement starts, so its shards stay with the others for a while. */
+    @Test
+    @Order(10)
+    @Tag("nightly")
+    void rolloutOfAStatefulSetMovesEachShardTwiceAtMost() {
+        int shards = outbox.status().path("shards").asInt();
+        String statefulSet = Images.into(Project.read(Project.ROOT.resolve("examples/outbox/sender.yaml")))
+                .replace("kind: Deployment", "kind: StatefulSet");
+        outbox.scale(0);
+        kube.apply(statefulSet);
+        outbox.awaitEven(3, shards);
+        outbox.awaitSent();
+        long turns = outbox.turns();
+
+        kube.apply(statefulSet.replace("      annotations:\n", "      annotations:\n        revision: '2'\n"));
+        soon("three new pods")
+                .untilAsserted(() -> assertThat(outbox.senders())
+                        .hasSize(3)
+                        .allMatch(pod -> pod.getMetadata().getAnnotations().containsKey("revision")));
+        outbox.awaitEven(3, shards);
+        outbox.awaitSent();
+
+        long moves = outbox.turns() - turns;
+        System.out.printf("moves of %d shards in a rollout of a StatefulSet: %d%n", shards, moves);
+        assertThat(moves).isBetween((long) shards, 2L * shards);
+    }
+
     private List<String> reasons() {
         return outbox.status().path("conditions").findValuesAsText("reason");
     }

@@ -36,6 +36,7 @@ final class Claim {
     private long keptMillis;
 
     private long keptUntil;
+    private volatile long leastReserveMillis;
 
     /** The last acknowledgement of each node. Any thread may read the array, so it is replaced and never changed. */
     private volatile @Nullable Acknowledgement[] acknowledged;
@@ -209,6 +210,11 @@ final class Claim {
         new RepeatedRelease(concerned, departure, successor, decided).start();
     }
 
+    /** See {@link Lease#reserveAtLeast}. Any thread may call it. */
+    void reserveAtLeast(long millis) {
+        leastReserveMillis = millis;
+    }
+
     /** Runs a task when a release needs no more requests. That is at once if a quorum has confirmed it. */
     void afterRelease(boolean isConfirmed, Runnable task) {
         if (isConfirmed) {
@@ -246,7 +252,9 @@ final class Claim {
         }
 
         private void ask(int node) {
-            long reserve = successor.isEmpty() ? 0 : Math.min(claims.reserveMillis, timing.leaseMillis());
+            long reserve = successor.isEmpty()
+                    ? 0
+                    : Math.min(Math.max(claims.reserveMillis, leastReserveMillis), timing.leaseMillis());
             Request release = keptMillis > 0
                     ? new Request.Keep(name, id, keptUntil, keptMillis)
                     : new Request.Release(

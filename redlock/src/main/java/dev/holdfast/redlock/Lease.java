@@ -334,6 +334,11 @@ public final class Lease implements AutoCloseable {
         return release(successor, departure, 0);
     }
 
+    /** Gives the successor of a later {@link #release(String, Departure)} at least this time, but never more than a lease. */
+    public void reserveAtLeast(Duration time) {
+        claim.reserveAtLeast(time.toMillis());
+    }
+
     private CompletableFuture<Boolean> release(String successor, Departure departure, long keptMillis) {
         CompletableFuture<Boolean> decided = new CompletableFuture<>();
         release(successor, departure, keptMillis, done -> engine.callBack(() -> decided.complete(done)));

@@ -417,9 +417,12 @@ public final class Election implements AutoCloseable {
     void giveUp(Reason reason, String successor) {
         tasks.add(() -> {
             isWanted = false;
-            handOver(term, reason, successor, Duration.ZERO);
-            if (term == null) {
+            Term led = term;
+            if (led == null) {
                 campaign();
+            } else {
+                led.lease.reserveAtLeast(ShardLock.RESERVATION);
+                handOver(led, reason, successor, Duration.ZERO);
             }
         });
     }

@@ -9,6 +9,12 @@ interface ShardLock {
     /** How long it does not contend after {@link ShardKeeper#mayBegin} has refused a lease. */
     Duration AFTER_REFUSAL = Duration.ofMillis(250);
 
+    /**
+     * How long a named successor has to take the shard. In a rollout it has just started, beside other pods that start. A
+     * shard that an old pod takes instead must move again.
+     */
+    Duration RESERVATION = Duration.ofMillis(800);
+
     enum Tenure {
         NONE,
         HELD,

@@ -22,7 +22,7 @@ class RosterEntryTest {
                 random.nextLong(Long.MAX_VALUE),
                 random.nextLong(Long.MAX_VALUE),
                 random.nextInt(2, Shards.MOST + 1),
-                Stance.values()[random.nextInt(Stance.values().length)],
+                List.of(Stance.values()).get(random.nextInt(Stance.values().length)),
                 random.nextLong(),
                 random.nextLong(),
                 random.nextInt(1_200_000));

@@ -104,6 +104,24 @@ class ShardScenesTest {
         assertAtMost(1.2, NO_GAP);
     }
 
+    /** The next pod starts on its machine at that moment, and takes the CPU. */
+    @Test
+    void newPodThatStallsForHalfASecondStillGetsTheShardsOfTheOldOne() {
+        play("rollout with a stall", SEEDS, 3, 16, Habit.FOLLOWS, run -> {
+            for (VirtualPod old : shuffled(run)) {
+                VirtualPod next = run.start("new-" + old.self.pod(), 16, Habit.FOLLOWS);
+                run.nodes.pass(run.millis(500, 1000));
+                next.process.freeze(true);
+                old.stop();
+                run.nodes.pass(ofMillis(600));
+                next.process.freeze(false);
+                run.nodes.pass(ofSeconds(2));
+            }
+            awaitEven(run, LEVELLING);
+        });
+        assertAtMost(1.2, ofMillis(700));
+    }
+
     @ParameterizedTest
     @EnumSource(Habit.class)
     void rolloutOfAStatefulSetMovesEachShardTwiceAtMost(Habit habit) {

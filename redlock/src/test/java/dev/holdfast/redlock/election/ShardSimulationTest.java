@@ -1,5 +1,6 @@
 package dev.holdfast.redlock.election;
 
+import static java.time.Duration.ofMinutes;
 import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -60,7 +61,7 @@ class ShardSimulationTest {
 
         IntStream.range(0, 3).forEach(node -> run.nodes.full(node, true));
         VirtualPod late = run.start("late", 16, Habit.FOLLOWS);
-        run.nodes.pass(ofSeconds(120));
+        run.nodes.pass(ofMinutes(2));
         assertThat(run.running()).map(VirtualPod::held).containsExactlyInAnyOrder(6, 5, 5, 0);
         assertThat(late.keeper.participation()).isEqualTo(new Participation.Joining());
 

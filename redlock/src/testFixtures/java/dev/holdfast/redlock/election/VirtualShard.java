@@ -64,7 +64,10 @@ final class VirtualShard implements ShardLock {
             Term led = term;
             if (led == null) {
                 campaign(Duration.ZERO);
-            } else if (led.leave(reason, successor, Duration.ZERO)) {
+                return;
+            }
+            led.lease.reserveAtLeast(RESERVATION);
+            if (led.leave(reason, successor, Duration.ZERO)) {
                 led.lease.stopPromising().thenRun(() -> later(() -> release(led)));
                 pod.keeper.onHoldings();
                 pod.onLeaving(() -> resign(led));
