@@ -12,7 +12,6 @@ import io.fabric8.kubernetes.client.dsl.base.PatchContext;
 import io.fabric8.kubernetes.client.dsl.base.PatchType;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.Comparator;
 import java.util.List;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
@@ -81,6 +80,54 @@ class PreferredHolderE2eTest {
 
     @Test
     @Order(1)
+    void bestLivingPodTakesOverWithoutTheOperator() {
+        Leader before = workers.holder();
+        Pod frozen = workers.pod(before);
+        soon("the condition Preferred")
+                .untilAsserted(() -> assertThat(reasons()).contains("NoPodHasLabel"));
+        Pod youngest = replaceAFollowerOf(before);
+        label(frozen, "large");
+        label(youngest, "medium");
+        try (Kube system = installation.operator()) {
+            new Operator(system).scale(0);
+            Instant began = Instant.now();
+
+            signal("STOP", frozen);
+            Leader next = workers.holder();
+            signal("CONT", frozen);
+            new Operator(system).scale(2);
+
+            assertThat(next.pod()).isEqualTo(youngest.getMetadata().getName());
+            measured.add(
+                    "the holder freezes, nobody works for",
+                    workers.awaitWork(LOCK).since(began).longestGap());
+        }
+    }
+
+    @Test
+    @Order(2)
+    void lockMovesBackOnceAfterFiveMinutes() {
+        Leader worse = workers.holder();
+        Instant began = Instant.now();
+        Instant since = Instant.parse(lock().at("/status/holder/since").asText());
+        soon("the condition Preferred")
+                .untilAsserted(() -> assertThat(reasons()).contains("BetterPodSettling"));
+
+        await("the best pod holds")
+                .atMost(SETTLING.plusMinutes(1))
+                .pollInterval(Duration.ofSeconds(2))
+                .until(() -> reasons().contains("BestPodHolds"));
+
+        Leader best = workers.holder();
+        assertThat(Instant.parse(lock().at("/status/holder/since").asText())).isAfterOrEqualTo(since.plus(SETTLING));
+        assertThat(workers.pod(best).getMetadata().getLabels()).containsEntry("size", "large");
+        WorkLog log = workers.awaitWork(LOCK).since(began);
+        measured.add("the lock moves back, nobody works for", log.longestGap());
+        assertThat(log.leaders().inOrder()).containsExactly(worse, best);
+    }
+
+    @Test
+    @Order(3)
     void drainOfTheHoldersMachineEndsWithoutHelp() {
         Leader before = workers.holder();
         Instant began = Instant.now();
@@ -104,59 +151,21 @@ class PreferredHolderE2eTest {
         measured.add("... nobody works for", log.longestGap());
         assertThat(log.leaders().inOrder()).hasSize(2).startsWith(before);
         assertThat(log.longestGap()).isLessThan(Workers.LEASE.dividedBy(2));
+    }
+
+    /** Returns the new pod. It has waited for the shortest time, so it would come last without a label. */
+    private Pod replaceAFollowerOf(Leader holder) {
+        List<String> old =
+                workers.pods().stream().map(pod -> pod.getMetadata().getName()).toList();
+        kube.deleteWithGrace(old.stream()
+                .filter(pod -> !pod.equals(holder.pod()))
+                .findFirst()
+                .orElseThrow());
         workers.awaitCandidates(3);
-        soon("the condition Preferred")
-                .untilAsserted(() -> assertThat(reasons()).contains("NoPodHasLabel"));
-    }
-
-    @Test
-    @Order(2)
-    void bestLivingPodTakesOverWithoutTheOperator() {
-        Leader before = workers.holder();
-        Pod frozen = workers.pod(before);
-        // The younger one has waited for a shorter time, so it would come last without its label.
-        List<Pod> others = workers.pods().stream()
-                .filter(pod -> !pod.getMetadata().getName().equals(before.pod()))
-                .sorted(Comparator.comparing(pod -> pod.getMetadata().getCreationTimestamp()))
-                .toList();
-        label(frozen, "large");
-        label(others.getLast(), "medium");
-        try (Kube system = installation.operator()) {
-            new Operator(system).scale(0);
-            Instant began = Instant.now();
-
-            signal("STOP", frozen);
-            Leader next = workers.holder();
-            signal("CONT", frozen);
-            new Operator(system).scale(2);
-
-            assertThat(next.pod()).isEqualTo(others.getLast().getMetadata().getName());
-            measured.add(
-                    "the holder freezes, nobody works for",
-                    workers.awaitWork(LOCK).since(began).longestGap());
-        }
-    }
-
-    @Test
-    @Order(3)
-    void lockMovesBackOnceAfterFiveMinutes() {
-        Leader worse = workers.holder();
-        Instant began = Instant.now();
-        Instant since = Instant.parse(lock().at("/status/holder/since").asText());
-        soon("the condition Preferred")
-                .untilAsserted(() -> assertThat(reasons()).contains("BetterPodSettling"));
-
-        await("the best pod holds")
-                .atMost(SETTLING.plusMinutes(1))
-                .pollInterval(Duration.ofSeconds(2))
-                .until(() -> reasons().contains("BestPodHolds"));
-
-        Leader best = workers.holder();
-        assertThat(Instant.parse(lock().at("/status/holder/since").asText())).isAfterOrEqualTo(since.plus(SETTLING));
-        assertThat(workers.pod(best).getMetadata().getLabels()).containsEntry("size", "large");
-        WorkLog log = workers.awaitWork(LOCK).since(began);
-        measured.add("the lock moves back, nobody works for", log.longestGap());
-        assertThat(log.leaders().inOrder()).containsExactly(worse, best);
+        return workers.pods().stream()
+                .filter(pod -> !old.contains(pod.getMetadata().getName()))
+                .findFirst()
+                .orElseThrow();
     }
 
     private void label(Pod pod, String size) {
