@@ -111,6 +111,18 @@ class LockFileTest {
                 .isFalse();
     }
 
+    /** They refuse an unknown mode. They would ignore a mere field, and lead. */
+    @Test
+    void sidecarsThatDoNotKnowShardsFindAnUnknownMode() {
+        Map<String, Object> json = with("mode", "Shards");
+        json.put("shards", 16);
+
+        assertThat(LockFile.ofJson(json).toJson())
+                .containsEntry("mode", "Shards")
+                .containsEntry("shards", 16);
+        assertThatThrownBy(() -> LockFile.ofJson(with("mode", "Shards"))).hasMessage("shards is 0; set 2 to 64");
+    }
+
     @Test
     void errorNamesTheField() {
         Map<String, Object> health = Map.of("path", "healthz", "port", 80, "period", "5s", "failureThreshold", 3);

@@ -114,6 +114,41 @@ class ShardsTest {
     }
 
     @Test
+    void podThatEndsSoonKeepsItsShardsAndInheritsNone() {
+        Shards a = pod("a", 4);
+        Shards ending = pod("ending", 4);
+        a.follow();
+        ending.follow();
+        awaitHeld(2, 2);
+
+        ending.takeNoMore();
+        a.close();
+        Shards next = pod("next", 4);
+        next.follow();
+
+        await().atMost(PATIENCE).until(() -> held(next) + held(ending) == 4);
+        assertThat(held(ending)).isEqualTo(2);
+    }
+
+    @Test
+    void changedLeaseAppliesToEachShard() {
+        Shards a = pod("a", 2);
+        Duration shorter = LEASE.dividedBy(2);
+
+        a.change(Lock.named("orders", shorter));
+        a.follow();
+
+        await().atMost(PATIENCE)
+                .untilAsserted(() -> assertThat(a.elections())
+                        .map(Election::leadership)
+                        .allMatch(Leadership.Leading.class::isInstance));
+        assertThat(a.elections())
+                .map(Election::leadership)
+                .noneMatch(now -> now instanceof Leadership.Leading leading
+                        && leading.validFor().compareTo(shorter) > 0);
+    }
+
+    @Test
     void podThatHasResignedForLongStillStops() throws Exception {
         Shards a = pod("a", 2);
         a.asked(true);
