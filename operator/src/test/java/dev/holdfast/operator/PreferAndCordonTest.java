@@ -5,8 +5,11 @@ import static dev.holdfast.operator.TestNamespace.SOON;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.fabric8.kubernetes.client.dsl.base.PatchContext;
+import io.fabric8.kubernetes.client.dsl.base.PatchType;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -19,6 +22,7 @@ class PreferAndCordonTest {
 
     private static final String NAMED = "named.holdfast.dev/payments";
     private static final Duration LONG = Duration.ofHours(1);
+    private static final PatchContext MERGE = PatchContext.of(PatchType.JSON_MERGE);
 
     private final TestNamespace namespace;
     private final PlacedPods pods;
@@ -68,6 +72,25 @@ class PreferAndCordonTest {
 
         await().atMost(SOON).until(() -> namespace.pods().annotation("a", NAMED).isEmpty());
         assertThat(pods.events("BetterPodDidNotAcquire")).isEmpty();
+    }
+
+    @Test
+    void theLockStaysWhileAllMachinesAreCordonedOneAfterAnother(ApiServer server) throws Exception {
+        new TestMachines(namespace).add("c", "d");
+        holdInZoneC("{}");
+        pods.create("d", "d", Duration.ZERO);
+        await().atMost(SOON).until(() -> namespace.status(LOCK).orElseThrow().candidates() == 2);
+
+        for (String machine : List.of("c", "d")) {
+            server.client().nodes().withName(machine).patch(MERGE, "{\"spec\": {\"unschedulable\": true}}");
+            Thread.sleep(500);
+        }
+
+        await().during(Duration.ofSeconds(4))
+                .atMost(SOON)
+                .until(() -> pods.request("c").isEmpty());
+        server.kubectl("uncordon", "d");
+        await().atMost(SOON).until(() -> pods.request("c").equals("100 d"));
     }
 
     @Test

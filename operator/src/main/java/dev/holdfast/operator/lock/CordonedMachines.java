@@ -10,8 +10,12 @@ import io.fabric8.kubernetes.client.informers.SharedIndexInformer;
 import io.javaoperatorsdk.operator.processing.event.ResourceID;
 import io.javaoperatorsdk.operator.processing.event.source.inbound.SimpleInboundEventSource;
 import java.net.HttpURLConnection;
+import java.time.Clock;
 import java.time.Duration;
+import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
@@ -35,8 +39,12 @@ final class CordonedMachines extends SimpleInboundEventSource<DistributedLock> {
     private static final long PAGE_SIZE = 50;
 
     private final KubernetesClient client;
+    private final Clock wallClock;
     private final LongSupplier nanoClock;
     private final Function<String, Stream<ResourceID>> locksOnMachine;
+
+    /** By machine. One that was uncordoned stays only until that has settled. */
+    private final Map<String, Cordon> cordons = new ConcurrentHashMap<>();
 
     /** Null while it does not watch. A mere list would soon be outdated. */
     private volatile @Nullable SharedIndexInformer<Node> watching;
@@ -47,9 +55,13 @@ final class CordonedMachines extends SimpleInboundEventSource<DistributedLock> {
     private long asked;
 
     CordonedMachines(
-            KubernetesClient client, LongSupplier nanoClock, Function<String, Stream<ResourceID>> locksOnMachine) {
+            KubernetesClient client,
+            Clock wallClock,
+            LongSupplier nanoClock,
+            Function<String, Stream<ResourceID>> locksOnMachine) {
         super("cordoned-machines");
         this.client = client;
+        this.wallClock = wallClock;
         this.nanoClock = nanoClock;
         this.locksOnMachine = locksOnMachine;
     }
@@ -62,14 +74,22 @@ final class CordonedMachines extends SimpleInboundEventSource<DistributedLock> {
     }
 
     /** Does not block. */
-    boolean has(Pod pod) {
-        SharedIndexInformer<Node> informer = watching;
-        if (informer == null) {
+    Cordon of(Pod pod) {
+        if (watching == null) {
             askAgain();
-            return false;
         }
         String machine = pod.getSpec().getNodeName();
-        return machine != null && informer.getStore().getByKey(machine) != null;
+        return machine == null ? Cordon.NONE : observe(machine);
+    }
+
+    /** The informer calls its handlers only after it has changed its store, so whoever looks first notes the time. */
+    private Cordon observe(String machine) {
+        Cordon cordon = cordons.compute(machine, (_, last) -> {
+            SharedIndexInformer<Node> informer = watching;
+            boolean isSet = informer != null && informer.getStore().getByKey(machine) != null;
+            return isSet == (last != null && last.isSet()) ? last : new Cordon(isSet, wallClock.instant());
+        });
+        return Objects.requireNonNullElse(cordon, Cordon.NONE);
     }
 
     private synchronized void askAgain() {
@@ -121,6 +141,8 @@ final class CordonedMachines extends SimpleInboundEventSource<DistributedLock> {
     }
 
     private void wake(String machine) {
+        cordons.values().removeIf(cordon -> !cordon.isSet() && cordon.settled().isBefore(wallClock.instant()));
+        observe(machine);
         if (isRunning()) {
             locksOnMachine.apply(machine).distinct().forEach(this::propagateEvent);
         }

@@ -15,7 +15,7 @@ import java.time.Instant;
 import java.util.Comparator;
 import java.util.Map;
 import java.util.Optional;
-import java.util.function.Predicate;
+import java.util.function.Function;
 import java.util.stream.Stream;
 
 /**
@@ -27,19 +27,19 @@ final class Handover {
     private final KubernetesClient client;
     private final PodPatches patches;
     private final EventRecorder events;
-    private final Predicate<Pod> isCordoned;
+    private final Function<Pod, Cordon> cordons;
     private final Clock wallClock;
 
     Handover(
             KubernetesClient client,
             PodPatches patches,
             EventRecorder events,
-            Predicate<Pod> isCordoned,
+            Function<Pod, Cordon> cordons,
             Clock wallClock) {
         this.client = client;
         this.patches = patches;
         this.events = events;
-        this.isCordoned = isCordoned;
+        this.cordons = cordons;
         this.wallClock = wallClock;
     }
 
@@ -49,7 +49,7 @@ final class Handover {
      * @param errors gets a refusal to show the pods' owners, so that the lock still gets its status
      */
     Succession plan(DistributedLock lock, LockHolders pods, ApplyErrors errors) {
-        return Succession.of(lock.getSpec(), pods, isCordoned, () -> revisions(pods, errors), wallClock.instant());
+        return Succession.of(lock.getSpec(), pods, cordons, () -> revisions(pods, errors), wallClock.instant());
     }
 
     private Revisions revisions(LockHolders pods, ApplyErrors errors) {

@@ -135,8 +135,8 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
         this.shardMigration = new ShardMigration(nanoClock);
         this.patches = new PodPatches(client, wallClock);
         this.choice = new NodeSetChoice(client, nodeSets, clusterNodes, sharedSets, nanoClock);
-        this.cordoned = new CordonedMachines(client, nanoClock, this::locksOnMachine);
-        this.handover = new Handover(client, patches, events, cordoned::has, wallClock);
+        this.cordoned = new CordonedMachines(client, wallClock, nanoClock, this::locksOnMachine);
+        this.handover = new Handover(client, patches, events, cordoned::of, wallClock);
         this.suspension = new Suspension(bars, patches, nanoClock);
         this.nudges = new PodNudges(patches, wallClock);
         this.waiting = new WaitingPods(

@@ -19,7 +19,7 @@ import java.util.stream.Stream;
  * @param workload see {@link Revisions#workload}
  * @param rank by the lock's {@code prefer}; 0 is the best
  */
-record RankedPod(Pod pod, boolean isCordoned, boolean isOutdated, String workload, int rank) {
+record RankedPod(Pod pod, Cordon cordon, boolean isOutdated, String workload, int rank) {
 
     /** The one order of pods that can work, the best first. Each hand-over goes up in it, so no lock goes in a circle. */
     static final Comparator<RankedPod> ORDER = Comparator.comparing(RankedPod::isCordoned)
@@ -29,6 +29,10 @@ record RankedPod(Pod pod, boolean isCordoned, boolean isOutdated, String workloa
 
     String name() {
         return pod.getMetadata().getName();
+    }
+
+    boolean isCordoned() {
+        return cordon.isSet();
     }
 
     /** Why it cannot take the lock and work now, as the end of a sentence. Empty if it can. */

@@ -20,12 +20,12 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
-import java.util.function.Predicate;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /**
- * Decides which holders of a lock hand over, and to whom. It has no memory and calls no server; all times are in the pods.
+ * Decides which holders of a lock hand over, and to whom. It has no memory and calls no server.
  *
  * @param ranked the living pods, in {@link RankedPod#ORDER}
  */
@@ -41,24 +41,24 @@ record Succession(DistributedLockSpec spec, LockHolders pods, List<RankedPod> ra
     static Succession of(
             DistributedLockSpec spec,
             LockHolders pods,
-            Predicate<Pod> isCordoned,
+            Function<Pod, Cordon> cordons,
             Supplier<Revisions> revisions,
             Instant now) {
-        Succession plain = new Succession(spec, pods, rank(spec, pods, isCordoned, Revisions.NONE), now);
+        Succession plain = new Succession(spec, pods, rank(spec, pods, cordons, Revisions.NONE), now);
         boolean mayMove = plain.movable().stream()
                 .map(plain::holder)
                 .anyMatch(holder -> plain.isExposed()
                         || holder.isCordoned()
                         || plain.ranked.stream().anyMatch(pod -> pod.rank() < holder.rank()));
-        return mayMove ? new Succession(spec, pods, rank(spec, pods, isCordoned, revisions.get()), now) : plain;
+        return mayMove ? new Succession(spec, pods, rank(spec, pods, cordons, revisions.get()), now) : plain;
     }
 
     private static List<RankedPod> rank(
-            DistributedLockSpec spec, LockHolders pods, Predicate<Pod> isCordoned, Revisions revisions) {
+            DistributedLockSpec spec, LockHolders pods, Function<Pod, Cordon> cordons, Revisions revisions) {
         return pods.living().stream()
                 .map(pod -> new RankedPod(
                         pod,
-                        isCordoned.test(pod),
+                        cordons.apply(pod),
                         revisions.isOutdated(pod.getMetadata().getName()),
                         revisions.workload(pod.getMetadata().getName()),
                         Preference.rank(spec.preferred(), pod.getMetadata().getLabels())))
@@ -154,7 +154,11 @@ record Succession(DistributedLockSpec spec, LockHolders pods, List<RankedPod> ra
 
     /** From when on the pod may be named. Not for rollouts. */
     Instant due(Hold hold, RankedPod pod, HandoverCause cause) {
-        Instant again = failure(hold, pod).map(Nomination::again).orElse(Instant.EPOCH);
+        Instant again = Stream.concat(
+                        failure(hold, pod).map(Nomination::again).stream(),
+                        ranked.stream().map(other -> other.cordon().settled()))
+                .max(Comparator.naturalOrder())
+                .orElseThrow();
         return cause == CORDON
                 ? again
                 : Collections.max(List.of(

@@ -41,7 +41,7 @@ class HandoverCallsTest {
         try (KubernetesClient client = recording(given)) {
             Clock clock = Clock.systemUTC();
             Handover handover = new Handover(
-                    client, new PodPatches(client, clock), new EventRecorder(client, clock), _ -> false, clock);
+                    client, new PodPatches(client, clock), new EventRecorder(client, clock), _ -> Cordon.NONE, clock);
             handover.request(lock, handover.plan(lock, LockHolders.of("payments", pods), new ApplyErrors()));
         }
 

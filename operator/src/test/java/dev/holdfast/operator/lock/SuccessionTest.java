@@ -3,6 +3,7 @@ package dev.holdfast.operator.lock;
 import static dev.holdfast.operator.lock.ContestedLock.ZONES;
 import static java.time.Duration.ofDays;
 import static java.time.Duration.ofHours;
+import static java.time.Duration.ofMillis;
 import static java.time.Duration.ofMinutes;
 import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -11,6 +12,7 @@ import dev.holdfast.contract.PodContract;
 import dev.holdfast.operator.lock.Succession.Transfer;
 import io.fabric8.kubernetes.api.model.OwnerReferenceBuilder;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
@@ -96,14 +98,53 @@ class SuccessionTest {
     }
 
     @Test
-    void aCordonMovesTheLockAtOnceAndItReturnsOnlyAfterTheCordon() {
+    void aCordonMovesTheLockAfterThreeSecondsAndItReturnsOnlyAfterTheCordon() {
         ContestedLock lock = heldInZoneC(ZONES).add("b", "b").add("a", "a").acquire("a");
-        lock.cordoned.add("a");
 
-        assertThat(lock.due()).containsExactly("a>b CORDON");
+        assertThat(lock.cordon("a", true).run(ofSeconds(2)).moves()).isEmpty();
+        assertThat(lock.run(ofSeconds(1)).moves()).containsExactly("a>b CORDON");
         assertThat(lock.run(ofDays(1)).moves()).hasSize(1);
-        lock.cordoned.clear();
-        assertThat(lock.due()).containsExactly("b>a PREFERENCE");
+        assertThat(lock.cordon("a", false).run(ofSeconds(3)).moves()).containsExactly("a>b CORDON", "b>a PREFERENCE");
+    }
+
+    @Test
+    void theLockLeavesAPoolOfMachinesInOneMove() {
+        List<String> pool = List.of("c", "d", "e", "f");
+        ContestedLock lock = heldInZoneC("holders: 1")
+                .add("d", "d")
+                .add("e", "e")
+                .add("f", "f")
+                .add("new", "g");
+
+        pool.forEach(machine -> lock.cordon(machine, true).run(ofSeconds(2)));
+
+        assertThat(lock.run(ofHours(1)).moves()).containsExactly("c>new CORDON");
+    }
+
+    @Test
+    void theLockStaysWhileAllMachinesAreCordonedAndUncordonedInAnyOrder() {
+        for (int seed = 0; seed < 100; seed++) {
+            Random random = new Random(seed);
+            List<String> machines = new ArrayList<>(List.of("c", "d", "e", "f"));
+            ContestedLock lock =
+                    heldInZoneC("holders: 1").add("d", "d").add("e", "e").add("f", "f");
+            for (boolean isSet : List.of(true, false)) {
+                Collections.shuffle(machines, random);
+                machines.forEach(machine -> lock.cordon(machine, isSet).run(ofMillis(random.nextInt(3000))));
+                lock.run(ofHours(1));
+            }
+            assertThat(lock.moves()).as("seed %d", seed).isEmpty();
+        }
+    }
+
+    @Test
+    void afterAnUncordonOfManyMachinesTheLockGoesToTheBestPodAlone() {
+        ContestedLock lock = heldInZoneC(ZONES).add("a", "a").add("b", "b");
+        lock.cordon("a", true).cordon("b", true).run(ofHours(1));
+
+        lock.cordon("b", false).run(ofSeconds(1)).cordon("a", false);
+
+        assertThat(lock.run(ofHours(1)).moves()).containsExactly("c>a PREFERENCE");
     }
 
     @Test
@@ -124,8 +165,7 @@ class SuccessionTest {
     void machinesCanBeDrainedInQuickTurns() {
         ContestedLock lock = heldInZoneC("holders: 1").add("d", "d");
         for (String machine : List.of("c", "d", "c")) {
-            lock.cordoned.add(machine);
-            lock.run(ofSeconds(10)).cordoned.clear();
+            lock.cordon(machine, true).run(ofSeconds(10)).cordon(machine, false);
         }
         assertThat(lock.moves()).containsExactly("c>d CORDON", "d>c CORDON", "c>d CORDON");
     }

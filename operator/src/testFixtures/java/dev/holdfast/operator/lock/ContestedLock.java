@@ -27,6 +27,7 @@ final class ContestedLock {
     static final String NAME = "payments";
     static final String ZONES = "prefer: [{zone: a}, {zone: b}]";
 
+    /** Machines that were cordoned long ago; see {@link #cordon} for a fresh change. */
     final Set<String> cordoned = new HashSet<>();
 
     /** Pods that never acquire the lock. If one is named, the holder acquires it again. */
@@ -38,6 +39,7 @@ final class ContestedLock {
     private final DistributedLockSpec spec;
     private final Map<String, Pod> pods = new TreeMap<>();
     private final Map<String, PodRevision> revisions = new HashMap<>();
+    private final Map<String, Instant> cordonChanges = new HashMap<>();
     private Instant now = Instant.parse("2026-01-01T00:00:00Z");
     private long token = 100;
 
@@ -118,6 +120,13 @@ final class ContestedLock {
         return this;
     }
 
+    ContestedLock cordon(String machine, boolean isSet) {
+        if (isSet ? cordoned.add(machine) : cordoned.remove(machine)) {
+            cordonChanges.put(machine, now);
+        }
+        return this;
+    }
+
     /** The operator does nothing meanwhile. */
     ContestedLock skip(Duration time) {
         now = now.plus(time);
@@ -128,9 +137,13 @@ final class ContestedLock {
         return Succession.of(
                 spec,
                 LockHolders.of(NAME, pods.values()),
-                pod -> cordoned.contains(pod.getSpec().getNodeName()),
+                pod -> cordonOf(pod.getSpec().getNodeName()),
                 () -> new Revisions(revisions, true),
                 now);
+    }
+
+    private Cordon cordonOf(String machine) {
+        return new Cordon(cordoned.contains(machine), cordonChanges.getOrDefault(machine, Instant.EPOCH));
     }
 
     /** Such as {@code c>a PREFERENCE}. */
