@@ -78,15 +78,24 @@ class OutboxE2eTest {
         List<String> old = outbox.names();
         long turns = outbox.turns();
 
-        Duration wait = longestWait("rollout of three pods", 3, () -> {
-            outbox.patch("{\"spec\":{\"template\":{\"metadata\":{\"annotations\":{\"revision\":\"2\"}}}}}");
-            soon("only new pods").untilAsserted(() -> assertThat(outbox.names()).doesNotContainAnyElementsOf(old));
-        });
+        try (ShardGaps followed = new ShardGaps(kube, old)) {
+            Duration wait = longestWait("rollout of three pods", 3, () -> {
+                outbox.patch("{\"spec\":{\"template\":{\"metadata\":{\"annotations\":{\"revision\":\"2\"}}}}}");
+                soon("only new pods")
+                        .untilAsserted(() -> assertThat(outbox.names()).doesNotContainAnyElementsOf(old));
+            });
 
-        long moves = outbox.turns() - turns;
-        System.out.printf("moves of %d shards in a rollout: %d%n", SHARDS, moves);
-        assertThat(moves).isBetween((long) SHARDS, (long) (1.2 * SHARDS));
-        assertThat(wait).as("a lease that was not released would last longer").isLessThan(LEASE.dividedBy(2));
+            long moves = outbox.turns() - turns;
+            List<Long> gaps = followed.until(outbox.names()).stream()
+                    .map(Duration::toMillis)
+                    .toList();
+            System.out.printf("moves of %d shards in a rollout: %d; ms without an owner: %s%n", SHARDS, moves, gaps);
+            assertThat(moves).isBetween((long) SHARDS, (long) (1.2 * SHARDS));
+            assertThat(gaps).isNotEmpty();
+            assertThat(wait)
+                    .as("a lease that was not released would last longer")
+                    .isLessThan(LEASE.dividedBy(2));
+        }
     }
 
     @Test

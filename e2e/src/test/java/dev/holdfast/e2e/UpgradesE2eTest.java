@@ -3,10 +3,12 @@ package dev.holdfast.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeFalse;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.holdfast.e2e.Leaders.Leader;
 import io.fabric8.kubernetes.api.model.ContainerStatus;
 import io.fabric8.kubernetes.api.model.Pod;
+import io.fabric8.kubernetes.client.dsl.PodResource;
 import io.fabric8.kubernetes.client.dsl.base.PatchContext;
 import io.fabric8.kubernetes.client.dsl.base.PatchType;
 import java.io.IOException;
@@ -179,8 +181,46 @@ class UpgradesE2eTest {
         workers.awaitShown(workers.holder());
     }
 
+    /** One that took the lock for a Leader lock would lead beside the owners of the shards. */
     @Test
     @Order(3)
+    @Tag("nightly") // LockFileTest shows in each build that the file names the mode.
+    void releasedSidecarRefusesShards() {
+        assumeTrue(commit.equals("6b8e1d52"), "later sidecars know shards, and earlier ones cannot run in this pod");
+        kube.apply("""
+                apiVersion: holdfast.dev/v1alpha1
+                kind: DistributedLock
+                metadata: {name: parts}
+                spec: {mode: Shards, shards: 4}
+                ---
+                apiVersion: v1
+                kind: Pod
+                metadata:
+                  name: parts
+                  labels: {holdfast.dev/inject: "true"}
+                  annotations: {holdfast.dev/locks: parts}
+                spec:
+                  containers: [{name: app, image: %s, imagePullPolicy: IfNotPresent, command: [sleep, infinity]}]
+                """.formatted(Images.app()));
+        PodResource pod = kube.client().pods().inNamespace(kube.namespace()).withName("parts");
+
+        pod.patch(PatchContext.of(PatchType.STRATEGIC_MERGE), """
+                {"spec": {"initContainers": [{"name": "holdfast", "image": "%s"}]}}""".formatted(
+                        older.sidecar().name()));
+
+        await("the sidecar ends, and says why")
+                .atMost(PATIENCE)
+                .pollInterval(Duration.ofSeconds(1))
+                .untilAsserted(() -> assertThat(kube.resource("v1", "Pod", "parts")
+                                .at("/status/initContainerStatuses/0/lastState/terminated/message")
+                                .asText())
+                        .contains("Shards", "use Leader or Mutex"));
+        kube.deleteAtOnce("parts");
+        kube.delete("DistributedLock", "parts");
+    }
+
+    @Test
+    @Order(4)
     void newPodsGetTheNewerSidecarAndTakeTheLocksOver() {
         assertWorkGoesOn("new pods, and a hand-over to them", () -> {
             workloads.forEach(workers -> workers.apply(3));
@@ -193,7 +233,7 @@ class UpgradesE2eTest {
     }
 
     @Test
-    @Order(4)
+    @Order(5)
     @Tag("nightly") // LeaderElectionE2eTest restarts a node in each build.
     void redisNodesRestartOneByOne() {
         assertHoldersStay("each Redis node restarts, and an external one is replaced", () -> {
@@ -210,7 +250,7 @@ class UpgradesE2eTest {
     }
 
     @Test
-    @Order(5)
+    @Order(6)
     void rollbackKeepsTheHolders() {
         assertHoldersStay("helm rollback", () -> {
             helm("rollback", "holdfast", "--wait");
@@ -222,7 +262,7 @@ class UpgradesE2eTest {
     }
 
     @Test
-    @Order(6)
+    @Order(7)
     @Tag("nightly") // After the rollback, it shows holders with the newer sidecar in each build.
     void olderOperatorShowsTheHoldersOfBothVersions() {
         assertWorkGoesOn("hand-overs in both directions", () -> {
@@ -232,7 +272,7 @@ class UpgradesE2eTest {
     }
 
     @Test
-    @Order(7)
+    @Order(8)
     @Tag("nightly") // The first upgrade runs in each build.
     void secondUpgradeKeepsTheHolders() {
         assertHoldersStay("helm upgrade again", this::upgrade);
@@ -240,7 +280,7 @@ class UpgradesE2eTest {
 
     /** If the operator took the empty nodes for new ones, they would vote while their old leases are still valid. */
     @Test
-    @Order(8)
+    @Order(9)
     @Tag("nightly") // It needs the second upgrade. LeaderElectionE2eTest loses a majority in each build.
     void nodesThatAllLoseTheirMemoryWaitForTheOldLeases() {
         Instant began = Instant.now();
@@ -254,7 +294,7 @@ class UpgradesE2eTest {
     }
 
     @Test
-    @Order(9)
+    @Order(10)
     @Tag("nightly")
     @EnabledIf(value = "dev.holdfast.e2e.Plugin#canBeBuilt", disabledReason = "needs Go 1.22 or later on the PATH")
     void pluginUpgradesTheReleasedSidecarsAndRollsAllBack(@TempDir Path scratch) {
