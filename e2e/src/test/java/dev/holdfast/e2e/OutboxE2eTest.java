@@ -86,9 +86,7 @@ class OutboxE2eTest {
             });
 
             long moves = outbox.turns() - turns;
-            List<Long> gaps = followed.until(outbox.names()).stream()
-                    .map(Duration::toMillis)
-                    .toList();
+            List<Long> gaps = followed.millis(outbox.names());
             System.out.printf("moves of %d shards in a rollout: %d; ms without an owner: %s%n", SHARDS, moves, gaps);
             assertThat(moves).isBetween((long) SHARDS, (long) (1.2 * SHARDS));
             assertThat(gaps).isNotEmpty();
@@ -98,8 +96,24 @@ class OutboxE2eTest {
         }
     }
 
+    /** Unlike in a rollout, no pod starts meanwhile and takes the cores. */
     @Test
     @Order(3)
+    @Tag("nightly")
+    void onlyTheShardsOfAPodThatEndsMove() {
+        try (ShardGaps followed = new ShardGaps(kube, outbox.names())) {
+            longestWait("scaling from 3 to 2 pods", 2, () -> outbox.scale(2));
+
+            List<Long> gaps = followed.millis(outbox.names());
+            System.out.printf("from 3 pods to 2, ms without an owner: %s%n", gaps);
+            assertThat(gaps).hasSizeBetween(SHARDS / 3, SHARDS / 3 + 1);
+        }
+        outbox.scale(3);
+        outbox.awaitEven(3, SHARDS);
+    }
+
+    @Test
+    @Order(4)
     void shardsOfAKilledPodHaveNewOwnersWithinTheLease() {
         Pod killed = outbox.senders().getFirst();
 
@@ -112,7 +126,7 @@ class OutboxE2eTest {
     }
 
     @Test
-    @Order(4)
+    @Order(5)
     @Tag("nightly")
     void frozenPodLosesItsShardsWithoutOperatorAndApiServer() throws InterruptedException {
         Pod frozen = outbox.senders().getFirst();
@@ -134,7 +148,7 @@ class OutboxE2eTest {
     }
 
     @Test
-    @Order(5)
+    @Order(6)
     @Tag("nightly")
     void podThatIsCutOffLosesItsShardsWithinTheLease() {
         Pod cut = outbox.senders().getFirst();
@@ -149,7 +163,7 @@ class OutboxE2eTest {
 
     /** Its sidecar runs, and could renew the leases for ever. */
     @Test
-    @Order(6)
+    @Order(7)
     @Tag("nightly")
     void applicationThatHangsLosesItsShardsAfterTenSeconds() {
         Pod hanging = outbox.senders().getFirst();
@@ -163,7 +177,7 @@ class OutboxE2eTest {
     }
 
     @Test
-    @Order(7)
+    @Order(8)
     @Tag("nightly")
     void eightPodsGetTwoShardsEach() {
         longestWait("scaling from 3 to 8 pods", 8, () -> outbox.scale(8));
@@ -175,7 +189,7 @@ class OutboxE2eTest {
     }
 
     @Test
-    @Order(8)
+    @Order(9)
     @Tag("nightly")
     void podGetsNoShardWhileItsContainerStarts() {
         longestWait("scaling from 8 to 2 pods", 2, () -> outbox.scale(2));
@@ -197,7 +211,7 @@ class OutboxE2eTest {
     }
 
     @Test
-    @Order(9)
+    @Order(10)
     @Tag("nightly")
     void anotherNumberOfShardsWaitsUntilNoPodIsLeft() {
         outbox.scale(1);
@@ -221,7 +235,7 @@ class OutboxE2eTest {
 
     /** Each pod ends before its replacement starts, so its shards stay with the others for a while. */
     @Test
-    @Order(10)
+    @Order(11)
     @Tag("nightly")
     void rolloutOfAStatefulSetMovesEachShardTwiceAtMost() {
         int shards = outbox.status().path("shards").asInt();

@@ -20,9 +20,10 @@ final class ShardGaps implements AutoCloseable {
 
     private final List<ByteArrayOutputStream> logs = new ArrayList<>();
     private final List<LogWatch> watches = new ArrayList<>();
+    private final Instant began = Instant.now();
     private final Kube kube;
 
-    /** Follows these pods, because their logs vanish with them. */
+    /** Follows these pods, because their logs vanish with them. A pod may also remain. */
     ShardGaps(Kube kube, List<String> leaving) {
         this.kube = kube;
         for (String pod : leaving) {
@@ -32,13 +33,14 @@ final class ShardGaps implements AutoCloseable {
         }
     }
 
-    /** Returns one gap for each move between the followed pods and these, the shortest first. */
-    List<Duration> until(List<String> arrived) {
+    /** Returns the gap of each move since then, in milliseconds, the shortest first. */
+    List<Long> millis(List<String> remaining) {
         List<JsonNode> lines = Stream.concat(
                         logs.stream().map(log -> log.toString(UTF_8)),
-                        arrived.stream().map(pod -> sidecar(pod).getLog()))
+                        remaining.stream().map(pod -> sidecar(pod).getLog()))
                 .flatMap(String::lines)
                 .filter(line -> line.contains("\"shard\":") && line.endsWith("}"))
+                .distinct()
                 .map(Kube::json)
                 .sorted(Comparator.comparingLong(
                         line -> line.path("fencingToken").asLong()))
@@ -49,13 +51,13 @@ final class ShardGaps implements AutoCloseable {
             int shard = line.path("shard").asInt();
             Instant time = Instant.parse(line.path("time").asText());
             String message = line.path("message").asText();
-            if (message.equals("shard given up")) {
+            if (message.equals("shard given up") && time.isAfter(began)) {
                 givenUp.put(shard, time);
             } else if (message.equals("shard acquired") && givenUp.containsKey(shard)) {
                 gaps.add(Duration.between(givenUp.remove(shard), time));
             }
         }
-        return gaps.stream().sorted().toList();
+        return gaps.stream().map(Duration::toMillis).sorted().toList();
     }
 
     private ContainerResource sidecar(String pod) {

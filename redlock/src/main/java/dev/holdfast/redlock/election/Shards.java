@@ -24,7 +24,7 @@ import java.util.stream.IntStream;
  *   <li>Each process writes into a roster on the nodes what it owns, and computes the same plan from it.
  *   <li>Owners keep their shards, and a shard without one goes to the process with the fewest.
  *   <li>When the same processes have been there for five seconds, the fullest ones hand some over.
- *   <li>Each shard has an heir that waits for it, so a crash costs one lease at most, and a stop no time.
+ *   <li>Each shard has an heir that waits for it, so a crash costs one lease at most, and a stop a few round trips.
  * </ol>
  */
 public final class Shards implements AutoCloseable {
