@@ -23,17 +23,17 @@ final class ShardGaps implements AutoCloseable {
     private final Instant began = Instant.now();
     private final Kube kube;
 
-    /** Follows these pods, because their logs vanish with them. A pod may also remain. */
-    ShardGaps(Kube kube, List<String> leaving) {
+    /** Streams the logs of these pods, because Kubernetes deletes a log with its pod. */
+    ShardGaps(Kube kube, List<String> pods) {
         this.kube = kube;
-        for (String pod : leaving) {
+        for (String pod : pods) {
             ByteArrayOutputStream log = new ByteArrayOutputStream();
             logs.add(log);
             watches.add(sidecar(pod).watchLog(log));
         }
     }
 
-    /** Returns the gap of each move since then, in milliseconds, the shortest first. */
+    /** Returns the gap of each move since this object was created, in milliseconds, the shortest first. */
     List<Long> millis(List<String> remaining) {
         List<JsonNode> lines = Stream.concat(
                         logs.stream().map(log -> log.toString(UTF_8)),

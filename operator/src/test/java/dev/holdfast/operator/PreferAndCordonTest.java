@@ -81,6 +81,7 @@ class PreferAndCordonTest {
         pods.create("d", "d", Duration.ZERO);
         await().atMost(SOON).until(() -> namespace.status(LOCK).orElseThrow().candidates() == 2);
 
+        // The pause gives a hasty operator time to act. On busy cores, kubectl may start too slowly for this test.
         for (String machine : List.of("c", "d")) {
             server.client().nodes().withName(machine).patch(MERGE, "{\"spec\": {\"unschedulable\": true}}");
             Thread.sleep(500);

@@ -6,7 +6,7 @@ import java.time.Instant;
 /**
  * Whether a machine is cordoned.
  *
- * @param changed when the operator saw this begin; any time before {@link #SETTLING} means long ago
+ * @param changed when the operator observed the last cordon or uncordon; the epoch if it remembers none
  */
 record Cordon(boolean isSet, Instant changed) {
 

@@ -82,7 +82,7 @@ final class CordonedMachines extends SimpleInboundEventSource<DistributedLock> {
         return machine == null ? Cordon.NONE : observe(machine);
     }
 
-    /** The informer calls its handlers only after it has changed its store, so whoever looks first notes the time. */
+    /** Records the time of a change. A reconciliation calls it too, because the informer updates its store before it calls handlers. */
     private Cordon observe(String machine) {
         Cordon cordon = cordons.compute(machine, (_, last) -> {
             SharedIndexInformer<Node> informer = watching;

@@ -154,15 +154,17 @@ record Succession(DistributedLockSpec spec, LockHolders pods, List<RankedPod> ra
 
     /** From when on the pod may be named. Not for rollouts. */
     Instant due(Hold hold, RankedPod pod, HandoverCause cause) {
-        Instant again = Stream.concat(
+        Instant earliest = Stream.concat(
                         failure(hold, pod).map(Nomination::again).stream(),
                         ranked.stream().map(other -> other.cordon().settled()))
                 .max(Comparator.naturalOrder())
                 .orElseThrow();
         return cause == CORDON
-                ? again
+                ? earliest
                 : Collections.max(List.of(
-                        again, pod.readySince().plus(SETTLING), heldSince(hold).plus(SETTLING)));
+                        earliest,
+                        pod.readySince().plus(SETTLING),
+                        heldSince(hold).plus(SETTLING)));
     }
 
     /** The last time that the pod was named, if that did not give it the lock for long. */
