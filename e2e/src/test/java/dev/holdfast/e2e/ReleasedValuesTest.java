@@ -21,6 +21,13 @@ class ReleasedValuesTest {
         return Project.files(Project.COMPATIBILITY, "values.*\\.yaml");
     }
 
+    /** Format 0 needs {@code --reset-then-reuse-values}, and its file does not have its defaults. */
+    static List<Path> defaults() {
+        return Project.files(Project.COMPATIBILITY, "values\\.yaml").stream()
+                .filter(file -> !file.endsWith("8c2a253/values.yaml"))
+                .toList();
+    }
+
     @ParameterizedTest
     @MethodSource("files")
     void chartAcceptsTheFile(Path values) {
@@ -28,14 +35,12 @@ class ReleasedValuesTest {
     }
 
     /** With {@code helm upgrade --reuse-values}, the defaults of the release replace those of this chart. */
-    @Test
-    void chartNeedsNoValueThatTheLastReleaseLacks(@TempDir Path folder) throws IOException {
+    @ParameterizedTest
+    @MethodSource("defaults")
+    void chartNeedsNoValueThatAReleaseLacks(Path defaults, @TempDir Path folder) throws IOException {
         Path chart = folder.resolve("holdfast");
         ProgramRun.of("cp", "-r", Project.CHART.toString(), chart.toString()).orThrow();
-        Files.writeString(
-                chart.resolve("values.yaml"),
-                Project.read(
-                        Project.COMPATIBILITY.resolve(Project.lastRelease()).resolve("values.yaml")));
+        Files.writeString(chart.resolve("values.yaml"), Project.read(defaults));
 
         assertThat(Manifests.read(Rendered.text(new Helm(chart).template())))
                 .hasSameSizeAs(Rendered.chart().manifests());

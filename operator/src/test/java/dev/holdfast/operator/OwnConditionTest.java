@@ -55,7 +55,7 @@ class OwnConditionTest {
               name: own
               labels: {holdfast.dev/inject: "false"}
               annotations:
-                holdfast.dev/locks: payments, reports
+                holdfast.dev/locks: payments, reports, jobs
                 team: shop
             spec:
               serviceAccountName: app
@@ -119,8 +119,11 @@ class OwnConditionTest {
     @MethodSource("dev.holdfast.operator.Released#versions")
     void aSidecarOfAReleasedVersionReportsThatItHolds(Released version) {
         try (PodStatusWriter workload = workload("own")) {
-            assertThat(workload.patch("own", version.text("sidecar-patch.json")).code())
-                    .isEqualTo(200);
+            // The uid in a patch is a precondition, and names the pod that sent it.
+            String patch = version.text("sidecar-patch.json")
+                    .replaceFirst(
+                            "(?<=\"uid\":\")[^\"]+", pod("own").getMetadata().getUid());
+            assertThat(workload.patch("own", patch).code()).isEqualTo(200);
         }
     }
 
@@ -159,7 +162,7 @@ class OwnConditionTest {
                     {"status":{"podIP":"10.0.0.1","podIPs":[{"ip":"10.0.0.1"}]}} | no other field of its pod's status
                     {"status":{"message":"hello"}} | no other field of its pod's status
                     {"metadata":{"labels":{"app":"payments"}}} | may not change its pod's metadata
-                    {"metadata":{"annotations":{"holdfast.dev/locks":"payments, reports, ledger"}}} | may not change its pod's metadata
+                    {"metadata":{"annotations":{"holdfast.dev/locks":"payments, reports, jobs, ledger"}}} | may not change its pod's metadata
                     {"metadata":{"annotations":{"fencing-token.holdfast.dev/ledger":"7"}}} | may not change its pod's metadata
                     {"metadata":{"annotations":{"shards.holdfast.dev/ledger":"2 0:7:1"}}} | may not change its pod's metadata
                     {"metadata":{"annotations":{"team":null}}} | may not change its pod's metadata
@@ -250,11 +253,14 @@ class OwnConditionTest {
     }
 
     private PodStatusWriter workload(String name) {
-        Pod pod = server.client()
+        return new PodStatusWriter(server, namespace.name(), "app", pod(name));
+    }
+
+    private Pod pod(String name) {
+        return server.client()
                 .pods()
                 .inNamespace(namespace.name())
                 .withName(name)
                 .get();
-        return new PodStatusWriter(server, namespace.name(), "app", pod);
     }
 }

@@ -8,6 +8,7 @@ import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLock;
+import dev.holdfast.crds.DistributedLockStatus.Turn;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.operator.api.StatusPatch;
@@ -28,10 +29,10 @@ import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** The first reconciliation of what a released version left on a cluster, with stand-ins for the Redis nodes. */
@@ -78,21 +79,27 @@ class ReleasedObjectsTest {
                 .anyMatch(lock -> lock.getStatus().holder() != null);
     }
 
-    @Test
-    void aSidecarReadsTheLockFilesOfAReleasedVersion(@TempDir Path mounted) throws Exception {
+    @ParameterizedTest
+    @CsvSource({
+        "6b8e1d52, orders reports solo workers",
+        "538a5c76, jobs nightly orders parts payments reports solo workers"
+    })
+    void aSidecarReadsTheLockFilesOfAReleasedVersion(String commit, String names, @TempDir Path mounted)
+            throws Exception {
         Path locks = Files.createDirectory(mounted.resolve("locks"));
-        for (String lock : List.of("orders", "reports", "solo", "workers")) {
-            Secret stored = Released.version("6b8e1d52").object(Secret.class, PodContract.lockObject(lock));
+        List<String> all = List.of(names.split(" ", -1));
+        for (String lock : all) {
+            Secret stored = Released.version(commit).object(Secret.class, PodContract.lockObject(lock));
             Files.writeString(locks.resolve(lock + ".json"), SecretStore.value(stored, lock + ".json"));
         }
 
         assertThat(SidecarConfig.read(Map.of("HOLDFAST_CONFIG", mounted.toString(), "HOLDFAST_POD", "pod"))
                         .locks())
-                .hasSize(4);
+                .hasSameSizeAs(all);
     }
 
     private void awaitReconciled(String set) {
-        // No released version wrote both conditions.
+        await().atMost(SOON).until(() -> namespace.nodeSet(set).getStatus().observedGeneration() > 0);
         await().atMost(SOON)
                 .untilAsserted(
                         () -> assertThat(namespace.nodeSet(set).getStatus().conditions())
@@ -115,8 +122,15 @@ class ReleasedObjectsTest {
                         Stream.ofNullable(stored.getStatus().holders()).flatMap(List::stream))
                 .filter(holder -> namespace.exists(Pod.class, holder.pod()))
                 .map(holder -> holder.pod() + ":" + holder.fencingToken())
+                .distinct() // Since format 2, the first holder is in both fields.
                 .toList();
+        List<Turn> ended =
+                history(stored).stream().filter(turn -> turn.ended() != null).toList();
         await().atMost(SOON).untilAsserted(() -> {
+            assertThat(namespace.lock(name).getStatus().observedGeneration())
+                    .as(name)
+                    .isPositive();
+            assertThat(history(namespace.lock(name))).as(name).containsAll(ended);
             assertThat(namespace.configuration(name)).as(name).contains(nodes);
             assertThat(namespace.lockCondition(name, "Ready").getReason())
                     .as(name)
@@ -127,6 +141,11 @@ class ReleasedObjectsTest {
                     .map(holder -> holder.pod() + ":" + holder.fencingToken())
                     .isEqualTo(holders);
         });
+    }
+
+    private static List<Turn> history(DistributedLock lock) {
+        List<Turn> history = lock.getStatus().history();
+        return history == null ? List.of() : history;
     }
 
     private Map<String, String> passwords() {
@@ -166,8 +185,10 @@ class ReleasedObjectsTest {
         // With the operator's name, so that its next apply removes the fields that it no longer sets.
         HasMetadata created =
                 server.client().resource(object).fieldManager("redisnodeset").serverSideApply();
-        Object status = object.get("status");
+        Map<String, Object> status = object.get("status");
         if (status != null) {
+            // A stored status may equal today's. Then only this field shows that the operator has reconciled it.
+            status.replace("observedGeneration", 0);
             StatusPatch.write(server.client(), created, status);
         }
         return created.getMetadata().getUid();

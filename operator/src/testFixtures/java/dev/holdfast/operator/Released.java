@@ -27,6 +27,11 @@ public record Released(Path folder) {
         return files(ALL).filter(Files::isDirectory).map(Released::new);
     }
 
+    /** The versions since format 1, which keep the files of locks and nodes in Secrets. */
+    public static Stream<Released> sinceFormat1() {
+        return versions().filter(version -> !version.equals(version("8c2a253")));
+    }
+
     /** The version of this commit. */
     public static Released version(String commit) {
         return new Released(ALL.resolve(commit));

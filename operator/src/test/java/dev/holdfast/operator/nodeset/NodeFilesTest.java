@@ -6,33 +6,34 @@ import dev.holdfast.operator.Released;
 import dev.holdfast.redlock.redis.NodeUser;
 import io.fabric8.kubernetes.api.model.Secret;
 import java.util.Optional;
-import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class NodeFilesTest {
 
-    private final Released format1 = Released.version("6b8e1d52");
-
-    @Test
-    void theUsersOfAReleasedVersionStay() {
-        Secret stored = format1.object(Secret.class, "holdfast-kept-nodes");
+    @ParameterizedTest
+    @CsvSource({"6b8e1d52, 391865e3-e1d9-499e-89ce-1129a7b7ab43", "538a5c76, c3cf05a1-6a59-4afb-9adc-5f2dc03e0864"})
+    void theUsersOfAReleasedVersionStay(String commit, String uid) {
+        Secret stored = Released.version(commit).object(Secret.class, "holdfast-kept-nodes");
 
         NodeFiles files = NodeFiles.read(Optional.of(stored));
 
         assertThat(files.password()).isEqualTo("fixture-password-3");
         assertThat(files.users()).singleElement().satisfies(user -> {
             assertThat(user.name()).isEqualTo("holdfast");
-            assertThat(user.uid()).isEqualTo("391865e3-e1d9-499e-89ce-1129a7b7ab43");
+            assertThat(user.uid()).isEqualTo(uid);
             assertThat(user.passwordHashes()).containsExactly(NodeUser.hash("fixture-password-2"));
         });
     }
 
-    @Test
-    void theNamespacesAndFunctionsOfAReleasedVersionStay() {
-        Secret stored = format1.object(Secret.class, "holdfast-cluster-nodes");
+    @ParameterizedTest
+    @CsvSource({"6b8e1d52, fixture-password-4", "538a5c76, fixture-password-6"})
+    void theNamespacesAndFunctionsOfAReleasedVersionStay(String commit, String password) {
+        Secret stored = Released.version(commit).object(Secret.class, "holdfast-cluster-nodes");
 
         NodeFiles files = NodeFiles.read(Optional.of(stored));
 
-        assertThat(files.password()).isEqualTo("fixture-password-4");
+        assertThat(files.password()).isEqualTo(password);
         assertThat(files.users()).singleElement().satisfies(user -> {
             assertThat(user.name()).isEqualTo("ns:fresh");
             assertThat(user.passwordHashes()).containsExactly(NodeUser.hash("fixture-password-1"));

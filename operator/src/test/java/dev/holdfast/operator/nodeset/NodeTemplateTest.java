@@ -23,6 +23,7 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.MethodSource;
 
 /** When the template of a node changes. Each change costs a restart, and a wrong one keeps the node away for good. */
 class NodeTemplateTest {
@@ -105,9 +106,9 @@ class NodeTemplateTest {
     }
 
     /** A restart would cost it its leases. */
-    @Test
-    void aReleasedNodeWithoutStorageKeepsItsCommandAndConfiguration() {
-        Released version = Released.version("6b8e1d52");
+    @ParameterizedTest
+    @MethodSource("dev.holdfast.operator.Released#sinceFormat1")
+    void aReleasedNodeWithoutStorageKeepsItsCommandAndConfiguration(Released version) {
         RedisNodeSet set = version.object(RedisNodeSet.class, "mem");
         StatefulSet stored = version.object(StatefulSet.class, "holdfast-mem-0");
         PodSpec before = stored.getSpec().getTemplate().getSpec();
@@ -180,9 +181,10 @@ class NodeTemplateTest {
                 .getFirst();
     }
 
-    @Test
-    void aNodeWithStoragePreparesItsVolume() {
-        RedisNodeSet set = Released.version("6b8e1d52").object(RedisNodeSet.class, "kept");
+    @ParameterizedTest
+    @MethodSource("dev.holdfast.operator.Released#sinceFormat1")
+    void aNodeWithStoragePreparesItsVolume(Released version) {
+        RedisNodeSet set = version.object(RedisNodeSet.class, "kept");
 
         assertThat(build(set, _ -> SpreadRule.SKEW_PREFERRED)
                         .getFirst()

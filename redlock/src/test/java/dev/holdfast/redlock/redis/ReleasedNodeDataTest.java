@@ -26,6 +26,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.EnabledIf;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedClass;
+import org.junit.jupiter.params.provider.MethodSource;
 
 /**
  * A Redis node starts with the data that a released version has stored, and votes on. The data contains wall times at
@@ -34,22 +36,87 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Timeout(60)
 @EnabledIf(value = "canReadTheData", disabledReason = "needs Redis 7 as redis-server on the PATH")
+@ParameterizedClass
+@MethodSource("versions")
 class ReleasedNodeDataTest {
 
-    private static final Path STORED = Path.of("..", "compatibility", "6b8e1d52", "redis-node");
-    private static final String UID = "391865e3-e1d9-499e-89ce-1129a7b7ab43";
     private static final Duration LONGEST_LEASE = Duration.ofMinutes(10);
-
-    /** The wall time in milliseconds at which {@code order-7} had 11970190 ms left, as {@code keys.txt} says. */
-    private static final long TAKEN_AT = 1_798_026_800_753L - 11_970_190;
 
     private static final Pattern DELETED_AT =
             Pattern.compile("((?:PXAT|PEXPIREAT\r\n\\$\\d+\r\n[^\r]+)\r\n\\$13\r\n)(\\d{13})");
 
     private final SkippingClock clock = new SkippingClock();
+    private final NodeData data;
     private RedisProcess server;
     private Redlock redlock;
     private long largestToken;
+
+    /**
+     * What a version has stored.
+     *
+     * @param uid of the node set
+     * @param takenAt the wall time in milliseconds at which {@code order-7} had as much time left as {@code keys.txt} says
+     * @param keeper the pod that holds {@code order-7}
+     * @param entries those of all locks, keys and shards
+     */
+    record NodeData(String version, String uid, long takenAt, String keeper, List<Reply.Observed> entries) {
+
+        Path file(String name) {
+            return Path.of("..", "compatibility", version, "redis-node", name);
+        }
+
+        @Override
+        public String toString() {
+            return version;
+        }
+    }
+
+    ReleasedNodeDataTest(NodeData data) {
+        this.data = data;
+    }
+
+    static List<NodeData> versions() {
+        return List.of(format1(), format2());
+    }
+
+    private static NodeData format1() {
+        String keeper = "Uosah79-VEd0Ep5q4Q32hw.";
+        return new NodeData(
+                "6b8e1d52",
+                "391865e3-e1d9-499e-89ce-1129a7b7ab43",
+                1_798_026_800_753L - 11_970_190,
+                "keeper-6dd7dbbc8d-ts47w",
+                List.of(
+                        entry(1798014802227046L, "!", 1798101203054L, 86_400_000),
+                        entry(1798014800752225L, keeper + "9@keeper-6dd7dbbc8d-ts47w", 1, 600_000),
+                        entry(1798014803816894L, "-", 0, 0),
+                        entry(1798014644275448L, keeper + "8@keeper-6dd7dbbc8d-ts47w", 18, 30_000),
+                        entry(1798014643647213L, keeper + "7@keeper-6dd7dbbc8d-ts47w", 18, 30_000),
+                        entry(1798014677145238L, "uFfi849e5_ODLkeYDVy8Ww.6@keeper-6dd7dbbc8d-5vdxf", 1, 30_000)));
+    }
+
+    private static NodeData format2() {
+        String keeper = "RvKr1K2DDwE2TQL0Bpg_Aw.";
+        String other = "zLNFyM2yz7Xb9i4V6tbtwQ.";
+        return new NodeData(
+                "538a5c76",
+                "c3cf05a1-6a59-4afb-9adc-5f2dc03e0864",
+                1_798_433_498_321L - 11_998_307,
+                "keeper-5ffd6f98f9-h6v6q",
+                List.of(
+                        entry(1798421498653697L, "!", 1798507898912L, 86_400_000),
+                        entry(1798421480266224L, "-", 0, 0),
+                        entry(1798421498316065L, keeper + "o@keeper-5ffd6f98f9-h6v6q", 1, 600_000),
+                        entry(1798421475955731L, "!", 1798421539169L, 60_000),
+                        entry(1798421499200069L, "-", 0, 0),
+                        entry(1798421461953794L, other + "b@keeper-5ffd6f98f9-2r887", 4, 30_000),
+                        entry(1798421462000133L, other + "e@keeper-5ffd6f98f9-2r887", 4, 30_000),
+                        entry(1798421475139499L, keeper + "m@keeper-5ffd6f98f9-h6v6q", 3, 30_000),
+                        entry(1798421475149814L, keeper + "n@keeper-5ffd6f98f9-h6v6q", 3, 30_000),
+                        entry(1798421468891587L, keeper + "l@keeper-5ffd6f98f9-h6v6q", 4, 30_000),
+                        entry(1798421465881811L, keeper + "8@keeper-5ffd6f98f9-h6v6q", 4, 30_000),
+                        entry(1798421460878456L, other + "6@keeper-5ffd6f98f9-2r887", 4, 30_000)));
+    }
 
     static boolean canReadTheData() throws IOException, InterruptedException {
         if (RedisProcess.installedExecutable().isEmpty()) {
@@ -63,13 +130,13 @@ class ReleasedNodeDataTest {
 
     @BeforeEach
     void start(@TempDir Path directory) throws Exception {
-        long moved = System.currentTimeMillis() - TAKEN_AT;
+        long moved = System.currentTimeMillis() - data.takenAt();
         Path copy = Files.createDirectory(directory.resolve("appendonlydir"));
-        try (Stream<Path> files = Files.list(STORED.resolve("appendonlydir"))) {
+        try (Stream<Path> files = Files.list(data.file("appendonlydir"))) {
             for (Path file : files.toList()) {
-                String data = Files.readString(file, StandardCharsets.ISO_8859_1);
+                String text = Files.readString(file, StandardCharsets.ISO_8859_1);
                 String now = DELETED_AT
-                        .matcher(data)
+                        .matcher(text)
                         .replaceAll(
                                 time -> time.group(1).replace("$", "\\$") + (Long.parseLong(time.group(2)) + moved));
                 Files.writeString(copy.resolve(file.getFileName().toString()), now, StandardCharsets.ISO_8859_1);
@@ -84,7 +151,8 @@ class ReleasedNodeDataTest {
                 "--appendfsync",
                 "always");
         largestToken = Long.parseLong(stored(":max")[0]);
-        NodeSet set = NodeSet.managed("kept", UID, List.of(server.endpoint()), LONGEST_LEASE, true, Security.none());
+        NodeSet set =
+                NodeSet.managed("kept", data.uid(), List.of(server.endpoint()), LONGEST_LEASE, true, Security.none());
         redlock = set.open("new", clock, RedlockObserver.NONE).start();
         await().until(() -> redlock.nodeStatus().getFirst().state() == NodeStatus.State.VOTING);
     }
@@ -96,8 +164,8 @@ class ReleasedNodeDataTest {
     }
 
     /** The words of a value in {@code keys.txt}. */
-    private static String[] stored(String endOfKey) throws IOException {
-        return Files.readAllLines(STORED.resolve("keys.txt")).stream()
+    private String[] stored(String endOfKey) throws IOException {
+        return Files.readAllLines(data.file("keys.txt")).stream()
                 .map(line -> line.split(" \\| ", -1))
                 .filter(fields -> fields[0].endsWith(endOfKey))
                 .findFirst()
@@ -123,7 +191,7 @@ class ReleasedNodeDataTest {
 
     @Test
     void heldKeyIsRefusedUntilItsLeaseEnds() throws Exception {
-        Holder keeper = new Holder("keeper-6dd7dbbc8d-ts47w", Long.parseLong(stored("order-7")[0]));
+        Holder keeper = new Holder(data.keeper(), Long.parseLong(stored("order-7")[0]));
         for (Duration step : List.of(Duration.ZERO, LONGEST_LEASE.minusSeconds(5))) {
             clock.skip(step);
             assertThat(tryOnce("orders/order-7"))
@@ -140,6 +208,25 @@ class ReleasedNodeDataTest {
                         acquired -> assertThat(acquired.lease().fencingToken()).isGreaterThan(largestToken));
     }
 
+    /** Shards and slots have the entries {@code lock#1}, {@code lock#2} and so on. */
+    @Test
+    void eachHeldLockSlotAndShardIsRefused() throws Exception {
+        List<String[]> held = Files.readAllLines(data.file("keys.txt")).stream()
+                .filter(line -> line.contains(":lock:") && line.contains(" | pttl -1 | "))
+                .map(line -> line.split(":lock:| \\| | ", -1))
+                .toList();
+
+        assertThat(held).isNotEmpty();
+        for (String[] words : held) {
+            Holder holder = new Holder(words[6].substring(words[6].indexOf('@') + 1), Long.parseLong(words[5]));
+            assertThat(redlock.acquire(Lock.named(words[1], Duration.ofSeconds(30)), Duration.ZERO))
+                    .as(words[1])
+                    .isInstanceOfSatisfying(
+                            Acquisition.HeldByAnother.class,
+                            refusal -> assertThat(refusal.holder()).isEqualTo(holder));
+        }
+    }
+
     @Test
     void keyStaysKeptAfterKeepFor() throws Exception {
         assertThat(tryOnce("orders/daily/report")).isInstanceOf(Acquisition.Kept.class);
@@ -150,22 +237,14 @@ class ReleasedNodeDataTest {
     /** Waiters read the entries themselves, as they are published. */
     @Test
     void everyEntryIsParsed() throws Exception {
-        List<Reply.Observed> entries = Files.readAllLines(STORED.resolve("keys.txt")).stream()
+        List<Reply.Observed> entries = Files.readAllLines(data.file("keys.txt")).stream()
                 .filter(line -> line.contains(":lock:"))
                 .map(line -> line.substring(line.lastIndexOf(" | ") + 3).getBytes(StandardCharsets.UTF_8))
                 .map(entry ->
                         Replies.change(List.of(new byte[0], new byte[0], entry)).orElseThrow())
                 .toList();
 
-        String keeper = "Uosah79-VEd0Ep5q4Q32hw.";
-        assertThat(entries)
-                .containsExactly(
-                        entry(1798014802227046L, "!", 1798101203054L, 86_400_000),
-                        entry(1798014800752225L, keeper + "9@keeper-6dd7dbbc8d-ts47w", 1, 600_000),
-                        entry(1798014803816894L, "-", 0, 0),
-                        entry(1798014644275448L, keeper + "8@keeper-6dd7dbbc8d-ts47w", 18, 30_000),
-                        entry(1798014643647213L, keeper + "7@keeper-6dd7dbbc8d-ts47w", 18, 30_000),
-                        entry(1798014677145238L, "uFfi849e5_ODLkeYDVy8Ww.6@keeper-6dd7dbbc8d-5vdxf", 1, 30_000));
+        assertThat(entries).containsExactlyElementsOf(data.entries());
     }
 
     private static Reply.Observed entry(long number, String attempt, long operation, long leaseMillis) {

@@ -26,10 +26,13 @@ import org.junit.jupiter.params.provider.MethodSource;
 @Timeout(120)
 class ReleasedRequestsTest {
 
-    private static final Set<String> EXACT_FIELDS = Set.of("held", "reason", "renewed", "success");
+    private static final Set<String> EXACT_FIELDS =
+            Set.of("held", "reason", "renewed", "success", "here", "mode", "of");
 
     private ApiFixture pods;
+    private ShardedPod sharded;
     private String lease = "";
+    private long tokenOfShard0;
 
     static List<Path> files() throws IOException {
         try (Stream<Path> all = Files.walk(Path.of("../compatibility"))) {
@@ -41,10 +44,12 @@ class ReleasedRequestsTest {
     void start() throws Exception {
         pods = new ApiFixture(10, 10, Duration.ofSeconds(20));
         pods.leadByA();
+        sharded = new ShardedPod(pods, "pod-c", "jobs", 4, Duration.ofSeconds(20));
     }
 
     @AfterEach
     void stop() throws Exception {
+        sharded.close();
         pods.close();
     }
 
@@ -70,11 +75,15 @@ class ReleasedRequestsTest {
 
     private void replay(JsonObject call, JsonObject recorded) throws Exception {
         JsonObject expected = recorded.copy().mergeIn(recorded.getJsonObject("new", new JsonObject()));
-        HttpRequest request = HttpRequest.newBuilder(
-                        ApiFixture.uri(pods.portOfA, call.getString("path").replace("LEASE", lease)))
-                .method(
-                        call.getString("method"),
-                        BodyPublishers.ofString(call.getValue("body", "").toString()))
+        String path = call.getString("path").replace("LEASE", lease);
+        boolean isForShards = path.startsWith(sharded.path);
+        if (isForShards && tokenOfShard0 == 0) {
+            tokenOfShard0 = ShardedPod.each(sharded.awaitAll(), "shards", "fencingToken")
+                    .getFirst();
+        }
+        String body = call.getValue("body", "").toString().replace("\"TOKEN\"", Long.toString(tokenOfShard0));
+        HttpRequest request = HttpRequest.newBuilder(ApiFixture.uri(isForShards ? sharded.port : pods.portOfA, path))
+                .method(call.getString("method"), BodyPublishers.ofString(body))
                 .build();
         HttpResponse<Stream<String>> response = pods.client.send(request, BodyHandlers.ofLines());
         try (Stream<String> lines = response.body()) {
@@ -94,6 +103,9 @@ class ReleasedRequestsTest {
     private static void assertFields(JsonObject answer, JsonObject expected) {
         for (Object field : expected.getJsonArray("fields", new JsonArray())) {
             assertThat(answer.getMap()).containsKey(field.toString());
+        }
+        for (Object field : expected.getJsonArray("shardFields", new JsonArray())) {
+            assertThat(answer.getJsonArray("shards").getJsonObject(0).getMap()).containsKey(field.toString());
         }
         EXACT_FIELDS.stream()
                 .filter(expected::containsKey)

@@ -3,6 +3,7 @@ package dev.holdfast.sidecar.kubernetes;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.contract.ShardReport;
 import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.redlock.redis.CutProxy;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
@@ -29,6 +30,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Pod conditions on a real API server, with the rights of a sidecar, over a connection that can be cut. */
 @NeedsApiServer
@@ -105,12 +108,8 @@ class PodConditionsOnApiServerTest {
     /** After {@code helm rollback}, the policy of the older version is in force again. */
     @Test
     void conditionIsPatchedWhereAnOlderPolicyDeniesTheAnnotation() throws Exception {
-        PodStatus status =
-                new PodStatus(pod.seenFrom("127.0.0.1", line.endpoint().port()), vertx);
         try (ReleasedPolicy _ = ReleasedPolicy.apply("8c2a253", pod)) {
-            await().until(() -> status.patch(new JsonArray(), new JsonObject().put("tried", "" + System.nanoTime()))
-                            .get()
-                    instanceof Answer.Failed);
+            awaitPolicy();
             conditions.start();
             become(holds(7));
             awaitCondition("True/Held/holds payments with fencing token 7");
@@ -126,6 +125,36 @@ class PodConditionsOnApiServerTest {
                             assertThat(pod.resource().get().getMetadata().getAnnotations())
                                     .containsEntry("fencing-token.holdfast.dev/payments", Long.toString(token[0]));
                         });
+    }
+
+    @ParameterizedTest
+    @CsvSource({"6b8e1d52, false", "538a5c76, true"})
+    void releasedPolicyAcceptsTheTokenAndTheShardsThatItKnows(String version, boolean knowsShards) throws Exception {
+        ShardReport shards = new ShardReport(4, List.of(new ShardReport.OwnedShard(1, 9, Instant.EPOCH)));
+        try (ReleasedPolicy _ = ReleasedPolicy.apply(version, pod)) {
+            awaitPolicy();
+            conditions.start();
+            become(holds(7));
+            awaitCondition("True/Held/holds payments with fencing token 7");
+            assertThat(pod.resource().get().getMetadata().getAnnotations())
+                    .containsEntry("fencing-token.holdfast.dev/payments", "7");
+
+            become(PodCondition.held("payments", shards));
+
+            awaitCondition("True/Held/holds 1 of 4 shards of payments");
+            assertThat(pod.resource().get().getMetadata().getAnnotations().get("shards.holdfast.dev/payments"))
+                    .isEqualTo(knowsShards ? shards.annotation() : null);
+            assertThat(conditions.failures()).isZero();
+        }
+    }
+
+    /** The API server learns of a policy some moments after its creation. Each policy denies this annotation. */
+    private void awaitPolicy() {
+        PodStatus status =
+                new PodStatus(pod.seenFrom("127.0.0.1", line.endpoint().port()), vertx);
+        await().until(() -> status.patch(new JsonArray(), new JsonObject().put("tried", "" + System.nanoTime()))
+                        .get()
+                instanceof Answer.Failed);
     }
 
     @Test

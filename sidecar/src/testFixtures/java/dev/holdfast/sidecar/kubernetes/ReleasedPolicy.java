@@ -2,6 +2,7 @@ package dev.holdfast.sidecar.kubernetes;
 
 import io.fabric8.kubernetes.api.model.HasMetadata;
 import io.fabric8.kubernetes.api.model.LabelSelectorBuilder;
+import io.fabric8.kubernetes.api.model.admissionregistration.v1.MatchResourcesBuilder;
 import io.fabric8.kubernetes.api.model.admissionregistration.v1.ValidatingAdmissionPolicyBinding;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import java.io.IOException;
@@ -31,12 +32,25 @@ final class ReleasedPolicy implements AutoCloseable {
                     .filter(object -> object.getMetadata().getName().equals(NAME))
                     .toList();
         }
+        // Since format 1, the policy recognizes a sidecar by this right.
+        admin.rbac()
+                .roles()
+                .inNamespace(pod.namespace())
+                .withName("sidecar")
+                .edit(role -> role.edit()
+                        .addNewRule()
+                        .withApiGroups("holdfast.dev")
+                        .withResources("podconditions")
+                        .withVerbs("report")
+                        .endRule()
+                        .build());
         for (HasMetadata object : objects) {
             if (object instanceof ValidatingAdmissionPolicyBinding binding) {
                 binding.getSpec()
-                        .getMatchResources()
-                        .setNamespaceSelector(new LabelSelectorBuilder()
-                                .withMatchLabels(Map.of("kubernetes.io/metadata.name", pod.namespace()))
+                        .setMatchResources(new MatchResourcesBuilder()
+                                .withNamespaceSelector(new LabelSelectorBuilder()
+                                        .withMatchLabels(Map.of("kubernetes.io/metadata.name", pod.namespace()))
+                                        .build())
                                 .build());
             }
             admin.resource(object).create();

@@ -1,0 +1,30 @@
+package dev.holdfast.sidecar.mutex;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.holdfast.redlock.ReleasedLeases;
+import dev.holdfast.redlock.Tick;
+import dev.holdfast.sidecar.mutex.Mutex.Terms;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+
+/** A key is resumed only if today's sidecar understands the note that a released one has saved with it. */
+class ReleasedKeyNoteTest {
+
+    @Test
+    void noteOfFormat2OpensWhole() throws IOException {
+        assertThat(KeyNote.parse(new ReleasedLeases("538a5c76").note("orders/order-7")))
+                .isEqualTo(new KeyNote(
+                        "IPOc4mDaIOBUUgxThwQzSA",
+                        new Terms(Duration.ofMinutes(10), Duration.ZERO, false),
+                        new Caller(Caller.Kind.REQUEST, "028637aeb9dad9123b311ae4a7b5f39c"),
+                        Instant.ofEpochMilli(1_798_421_498_327L),
+                        Duration.ofMinutes(10),
+                        new Tick(9_481_306_893_213L, 9_481_306_893_593L, 9_481_167_552_096L),
+                        true,
+                        Optional.empty()));
+    }
+}
