@@ -32,8 +32,8 @@ import org.junit.jupiter.api.condition.EnabledIf;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Installs the last release, upgrades it to this build, rolls it back and upgrades it again, while pods work under four
- * locks. HOLDFAST_E2E_RELEASED names another release. The tests run in this order.
+ * Installs the last release, upgrades it to this build, rolls it back and upgrades it again, while pods work under three
+ * Leader locks, on a key and on shards. HOLDFAST_E2E_RELEASED names another release. The tests run in this order.
  */
 @OnCluster
 @EnabledIf(value = "hasHelm", disabledReason = "needs helm on the PATH")
@@ -43,10 +43,17 @@ import org.junit.jupiter.api.io.TempDir;
 class UpgradesE2eTest {
 
     private static final Duration PATIENCE = Duration.ofMinutes(3);
+    private static final int SHARDS = 4;
+
+    /** A lease that has lapsed causes a longer gap. */
+    private static final Duration SHORT_GAP = Workers.LEASE.dividedBy(2);
 
     private final String commit = System.getenv().getOrDefault("HOLDFAST_E2E_RELEASED", Project.lastRelease());
     /** Format 0 has no Redis for the cluster, and other names for two values. */
     private final boolean isFormat0 = commit.equals("8c2a253");
+
+    /** Shards and saved leases came with format 2. */
+    private final boolean isBeforeFormat2 = isFormat0 || commit.equals("6b8e1d52");
 
     private final Measurements gaps = new Measurements();
     private final Version newer = Version.ofThisBuild();
@@ -70,8 +77,11 @@ class UpgradesE2eTest {
                 isFormat0 ? new RedisPods(kube, "default") : new RedisPods(operator, "cluster"),
                 new RedisPods(kube, "vault"));
         external = new ExternalRedis(kube);
+        Workers payments = new Workers(shell, "payments", "orders");
         workloads = List.of(
-                new Workers(shell, "payments", "orders"), new Workers(shell, "ledger"), new Workers(shell, "billing"));
+                isBeforeFormat2 ? payments : payments.withShards("parts", SHARDS),
+                new Workers(shell, "ledger"),
+                new Workers(shell, "billing"));
     }
 
     static boolean hasHelm() {
@@ -90,9 +100,10 @@ class UpgradesE2eTest {
         changeThePassword();
         workloads.forEach(workers -> workers.apply(2));
         workloads.forEach(workers -> workers.awaitCandidates(2));
+        workloads.forEach(Workers::awaitSpread);
     }
 
-    /** Every released version accepts these. */
+    /** Every released version accepts these, except for the shards. */
     private void applyTheLocks() {
         external.apply(4);
         kube.apply(Images.into("""
@@ -125,6 +136,14 @@ class UpgradesE2eTest {
                 metadata: {name: orders}
                 spec: {mode: Mutex}
                 """.formatted(volumes.storageClass())));
+        if (!isBeforeFormat2) {
+            kube.apply("""
+                    apiVersion: holdfast.dev/v1alpha1
+                    kind: DistributedLock
+                    metadata: {name: parts}
+                    spec: {mode: Shards, shards: %d}
+                    """.formatted(SHARDS));
+        }
     }
 
     private void changeThePassword() {
@@ -167,7 +186,7 @@ class UpgradesE2eTest {
         assertHoldersStay("helm upgrade", this::upgrade);
     }
 
-    /** Released sidecars do not know {@code suspend}, so only the nodes keep them from the lock. */
+    /** Sidecars of format 1 do not know {@code suspend}, so only the nodes keep them from the lock. */
     @Test
     @Order(2)
     @EnabledIf(value = "dev.holdfast.e2e.Plugin#canBeBuilt", disabledReason = "needs Go 1.22 or later on the PATH")
@@ -229,6 +248,8 @@ class UpgradesE2eTest {
                 assertThat(workers.pods()).filteredOn(older.runsIn()).hasSize(2);
             }
             handOverTo(newer);
+            // So sidecars of both versions own shards during the rollback.
+            workloads.forEach(Workers::awaitSpread);
         });
     }
 
@@ -291,6 +312,10 @@ class UpgradesE2eTest {
         assertThat(workloads.getFirst().awaitWork("orders").since(began).longestGap())
                 .as(Leaders.BROKEN)
                 .isGreaterThan(Workers.LEASE);
+        for (WorkLog shard : workloads.getFirst().awaitWorkOnShards()) {
+            assertThat(shard.since(began).longestGap()).as(Leaders.BROKEN).isGreaterThan(Workers.LEASE);
+        }
+        workloads.forEach(Workers::awaitSpread);
     }
 
     @Test
@@ -300,9 +325,51 @@ class UpgradesE2eTest {
     void pluginUpgradesTheReleasedSidecarsAndRollsAllBack(@TempDir Path scratch) {
         assumeFalse(isFormat0, "its pods cannot run a later sidecar");
         Plugin plugin = Plugin.build(scratch, installation, kube);
-        Workers withKeys = workloads.getFirst();
         handOverTo(older);
 
+        if (isBeforeFormat2) {
+            replaceSidecarsThatCannotResume(plugin);
+        } else {
+            replaceSidecarsThatResume(plugin);
+        }
+
+        assertThat(workloads)
+                .flatMap(Workers::pods)
+                .allMatch(older.runsIn())
+                .flatMap(pod -> pod.getStatus().getContainerStatuses())
+                .map(ContainerStatus::getRestartCount)
+                .containsOnly(0);
+    }
+
+    /** The holders run in pods of the release, which resume from their volume with both images. */
+    private void replaceSidecarsThatResume(Plugin plugin) {
+        List<Leader> holders = workloads.stream().map(Workers::holder).toList();
+        // A worker cannot release its key while its sidecar is away. The next sidecar keeps it until its lease ends.
+        Duration gapOfKeys = Workers.LEASE.plus(SHORT_GAP);
+
+        assertWorkGoesOn(
+                "kubectl holdfast upgrade",
+                gapOfKeys,
+                () -> assertThat(plugin.run("upgrade", "--keep-holders").orThrow())
+                        .contains("6 pods upgraded"));
+        assertThat(workloads).flatMap(Workers::pods).allMatch(newer.runsIn());
+        assertThat(workloads).map(Workers::holder).isEqualTo(holders);
+
+        // A pod of this build may lose its key, because the released image resumes only from a volume.
+        assertWorkGoesOn(
+                "kubectl holdfast upgrade to the release",
+                gapOfKeys,
+                () -> plugin.run(
+                                "upgrade",
+                                "--keep-holders",
+                                "--accept=keys",
+                                "--image=" + older.sidecar().name())
+                        .orThrow());
+        assertThat(workloads).map(Workers::holder).isEqualTo(holders);
+    }
+
+    private void replaceSidecarsThatCannotResume(Plugin plugin) {
+        Workers withKeys = workloads.getFirst();
         assertWorkGoesOn("kubectl holdfast upgrade", () -> {
             ProgramRun run = plugin.run("upgrade");
             assertThat(run.code()).isEqualTo(3);
@@ -319,38 +386,47 @@ class UpgradesE2eTest {
                                 "--accept=keys",
                                 "--image=" + older.sidecar().name())
                         .orThrow());
-        assertThat(workloads)
-                .flatMap(Workers::pods)
-                .allMatch(older.runsIn())
-                .flatMap(pod -> pod.getStatus().getContainerStatuses())
-                .map(ContainerStatus::getRestartCount)
-                .containsOnly(0);
     }
 
     private void assertHoldersStay(String description, Runnable action) {
         List<Leader> holders = workloads.stream().map(Workers::holder).toList();
+        List<List<Leader>> owners = workloads.stream().map(Workers::owners).toList();
         List<String> containers = containers();
         String password = password();
 
         assertWorkGoesOn(description, action);
 
         assertThat(workloads).map(Workers::holder).isEqualTo(holders);
+        assertThat(workloads).map(Workers::owners).isEqualTo(owners);
         assertThat(containers()).isEqualTo(containers);
         assertThat(password()).isEqualTo(password);
     }
 
     /** No lease may lapse, two pods may never work at once, and Kubernetes must show the holders afterwards. */
     private void assertWorkGoesOn(String description, Runnable action) {
+        assertWorkGoesOn(description, SHORT_GAP, action);
+    }
+
+    private void assertWorkGoesOn(String description, Duration gapOfKeys, Runnable action) {
         Instant began = Instant.now();
         action.run();
         for (Workers workers : workloads) {
             workers.awaitShown(workers.holder());
             for (String lock : workers.locks()) {
-                Duration gap = workers.awaitWork(lock).since(began).longestGap();
-                gaps.add(description + ", " + lock, gap);
-                assertThat(gap).as("time without work under " + lock).isLessThan(Workers.LEASE.dividedBy(2));
+                Duration limit = lock.equals(workers.name()) ? SHORT_GAP : gapOfKeys;
+                assertGap(description + ", " + lock, workers.awaitWork(lock).since(began), limit);
+            }
+            workers.awaitOwnersShown();
+            List<WorkLog> shards = workers.awaitWorkOnShards();
+            for (int shard = 0; shard < shards.size(); shard++) {
+                assertGap(description + ", shard " + shard, shards.get(shard).since(began), SHORT_GAP);
             }
         }
+    }
+
+    private void assertGap(String description, WorkLog work, Duration limit) {
+        gaps.add(description, work.longestGap());
+        assertThat(work.longestGap()).as("time without work: " + description).isLessThan(limit);
     }
 
     private void handOverTo(Version version) {

@@ -8,13 +8,18 @@ import dev.holdfast.e2e.Leaders.Leader;
 import io.fabric8.kubernetes.api.model.Pod;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Collections;
 import java.util.HashSet;
+import java.util.IntSummaryStatistics;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.UUID;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
@@ -35,19 +40,33 @@ final class Workers {
     private final Kube kube;
     private final String name;
     private final List<String> mutexes;
+    private final Optional<ShardedLock> sharded;
+
+    private record ShardedLock(String name, int count) {}
 
     /** @param mutexes locks of mode Mutex; the pods take turns on one key of each */
     Workers(NodeShell shell, String name, String... mutexes) {
+        this(shell, name, List.of(mutexes), Optional.empty());
+    }
+
+    private Workers(NodeShell shell, String name, List<String> mutexes, Optional<ShardedLock> sharded) {
         this.shell = shell;
         this.kube = shell.kube();
         this.name = name;
-        this.mutexes = List.of(mutexes);
+        this.mutexes = mutexes;
+        this.sharded = sharded;
+    }
+
+    /** Returns workers whose pods also work on the shards of this lock, in a second container. */
+    Workers withShards(String lock, int count) {
+        return new Workers(shell, name, mutexes, Optional.of(new ShardedLock(lock, count)));
     }
 
     String name() {
         return name;
     }
 
+    /** Returns the Leader lock and the Mutex locks. */
     List<String> locks() {
         return Stream.concat(Stream.of(name), mutexes.stream()).toList();
     }
@@ -56,6 +75,15 @@ final class Workers {
     void apply(int replicas) {
         kube.putFile("worker", Project.RESOURCES.resolve("worker.sh"));
         String keys = mutexes.stream().map(lock -> ", " + lock + "/key").collect(Collectors.joining());
+        String named = Stream.concat(locks().stream(), sharded.map(ShardedLock::name).stream())
+                .collect(Collectors.joining(","));
+        sharded.ifPresent(_ -> kube.putFile("shard-worker", Project.RESOURCES.resolve("shard-worker.sh")));
+        String shardWorker =
+                sharded.map(lock -> """
+                - {name: shards, image: "%s", imagePullPolicy: IfNotPresent, command: [bash, /app/shard-worker.sh, %s], \
+                volumeMounts: [{name: shards, mountPath: /app}, {name: steps, mountPath: /steps}]}\
+                """.formatted(Images.app(), lock.name())).orElse("");
+        String itsScript = sharded.isPresent() ? "- {name: shards, configMap: {name: shard-worker}}" : "";
         kube.apply("""
                 apiVersion: apps/v1
                 kind: Deployment
@@ -80,10 +108,12 @@ final class Workers {
                           imagePullPolicy: IfNotPresent
                           command: [bash, /app/worker.sh, %1$s%5$s]
                           volumeMounts: [{name: app, mountPath: /app}, {name: steps, mountPath: /steps}]
+                        %7$s
                       volumes:
+                        %8$s
                         - {name: app, configMap: {name: worker}}
                         - {name: steps, hostPath: {path: %6$s, type: DirectoryOrCreate}}
-                """.formatted(name, replicas, String.join(",", locks()), Images.app(), keys, folder));
+                """.formatted(name, replicas, named, Images.app(), keys, folder, shardWorker, itsScript));
     }
 
     /** Returns the pods that are not being deleted. */
@@ -128,16 +158,35 @@ final class Workers {
 
     /** Waits for the next step under a lock, and returns all steps so far. Fails if two pods have ever worked at once. */
     WorkLog awaitWork(String lock) {
+        return awaitWork(List.of(lock)).getFirst();
+    }
+
+    /** The same for each shard, in the order of their numbers. Without shards, the list is empty. */
+    List<WorkLog> awaitWorkOnShards() {
+        return sharded.map(lock -> awaitWork(IntStream.range(0, lock.count())
+                        .mapToObj(shard -> lock.name() + "#" + shard)
+                        .toList()))
+                .orElse(List.of());
+    }
+
+    private List<WorkLog> awaitWork(List<String> locks) {
         Instant now = Instant.now();
-        WorkLog log = await("work under " + lock)
+        List<WorkLog> logs = await("work under " + locks)
                 .atMost(PATIENCE)
                 .pollInterval(POLL)
                 .ignoreExceptionsInstanceOf(IllegalStateException.class) // A shell restarts after its machine.
-                .until(() -> WorkLog.parse(lines(), lock), found -> found.goesOnAfter(now));
-        assertThat(log.leaders().violations())
-                .as("%s of %s", Leaders.BROKEN, lock)
-                .isEmpty();
-        return log;
+                .until(() -> read(locks), found -> found.stream().allMatch(log -> log.goesOnAfter(now)));
+        for (int i = 0; i < locks.size(); i++) {
+            assertThat(logs.get(i).leaders().violations())
+                    .as("%s of %s", Leaders.BROKEN, locks.get(i))
+                    .isEmpty();
+        }
+        return logs;
+    }
+
+    private List<WorkLog> read(List<String> locks) {
+        List<String> lines = lines().toList();
+        return locks.stream().map(lock -> WorkLog.parse(lines.stream(), lock)).toList();
     }
 
     private Stream<String> lines() {
@@ -151,6 +200,50 @@ final class Workers {
     /** Returns the pod that does the next step. */
     Leader holder() {
         return awaitWork(name).steps().getLast().by();
+    }
+
+    /** Returns the pods that do the next steps on the shards, in the order of the shards. */
+    List<Leader> owners() {
+        return awaitWorkOnShards().stream()
+                .map(log -> log.steps().getLast().by())
+                .toList();
+    }
+
+    /** Waits until the shards are spread evenly over all pods. After that, none has a reason to move. */
+    void awaitSpread() {
+        sharded.ifPresent(lock -> await("an even spread of " + lock.name())
+                .atMost(PATIENCE)
+                .pollInterval(POLL)
+                .untilAsserted(() -> {
+                    List<String> owners = owners().stream().map(Leader::pod).toList();
+                    IntSummaryStatistics shares = pods().stream()
+                            .mapToInt(pod -> Collections.frequency(
+                                    owners, pod.getMetadata().getName()))
+                            .summaryStatistics();
+                    assertThat(shares.getSum()).as("%s", owners).isEqualTo(lock.count());
+                    assertThat(shares.getMax() - shares.getMin())
+                            .as("%s", owners)
+                            .isLessThanOrEqualTo(1);
+                }));
+    }
+
+    /** Waits until the lock's status names the pod and the token under which each shard is worked on. */
+    void awaitOwnersShown() {
+        sharded.ifPresent(lock -> await("Kubernetes shows the owners of " + lock.name())
+                .atMost(PATIENCE)
+                .pollInterval(POLL)
+                .untilAsserted(() -> {
+                    Map<Integer, Leader> shown = new TreeMap<>();
+                    for (JsonNode owner :
+                            new Workload(kube, lock.name(), Map.of()).lock().at("/status/holders")) {
+                        shown.put(
+                                owner.path("slot").asInt(),
+                                new Leader(
+                                        owner.path("pod").asText(),
+                                        owner.path("fencingToken").asLong()));
+                    }
+                    assertThat(shown.values()).containsExactlyElementsOf(owners());
+                }));
     }
 
     /** Lets holders resign until a wanted pod holds the lock. */
