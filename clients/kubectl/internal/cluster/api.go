@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 
 	"holdfast.dev/kubectl-holdfast/internal/kubectl"
 )
@@ -71,14 +72,22 @@ func (a API) Kubelets() (map[string]string, error) {
 	return versions, nil
 }
 
-// Reread returns the present state of a pod, or ErrGone.
+// Reread returns the present state of a pod, or ErrGone. It does not use --raw, with which kubectl before 1.34 drops the
+// path of the server's URL, and so misses a cluster behind a proxy such as Rancher or Lens.
 func (a API) Reread(pod Pod) (Pod, error) {
 	var now Pod
-	err := a.Client.Run(nil, &now, "get", "--raw="+path(pod))
-	if err == nil && now.Metadata.UID != pod.Metadata.UID {
+	err := a.Client.Run(nil, &now, "get", "pod", pod.Metadata.Name, "--namespace="+pod.Metadata.Namespace, "--output=json")
+	switch {
+	case isAbsent(err, pod.Metadata.Namespace, pod.Metadata.Name):
+		return Pod{}, ErrGone
+	case err != nil:
+		return Pod{}, err
+	case now.Metadata.Name != pod.Metadata.Name:
+		return Pod{}, fmt.Errorf("the answer of kubectl get is not the pod %v", pod)
+	case now.Metadata.UID != pod.Metadata.UID:
 		return Pod{}, ErrGone
 	}
-	return now, classify(err)
+	return now, nil
 }
 
 // Event is an Event of a pod. If it happens again, its count rises.
@@ -135,8 +144,9 @@ func (a API) patch(pod Pod, kind string, patch any, dryRun bool) error {
 	if err != nil {
 		return err
 	}
-	return classify(a.Client.Run(nil, nil, "patch", "pod", pod.Metadata.Name, "--namespace="+pod.Metadata.Namespace,
-		"--type="+kind, "--patch="+string(text), dryRunOption(dryRun)))
+	err = a.Client.Run(nil, nil, "patch", "pod", pod.Metadata.Name, "--namespace="+pod.Metadata.Namespace,
+		"--type="+kind, "--patch="+string(text), dryRunOption(dryRun))
+	return a.classify(err, pod, "Check that each proxy in front of the API server passes PATCH requests on")
 }
 
 // Create returns the pod as the API server has admitted it.
@@ -147,16 +157,23 @@ func (a API) Create(namespace string, manifest Object, dryRun bool) (Pod, error)
 	return created, err
 }
 
-// Delete deletes a pod, unless it has changed since it was read.
+// Delete deletes a pod, unless it has changed since it was read. Only with --raw does kubectl send preconditions.
 func (a API) Delete(pod Pod) error {
 	unchanged := Object{"uid": pod.Metadata.UID, "resourceVersion": pod.Metadata.ResourceVersion}
 	options := Object{"apiVersion": "v1", "kind": "DeleteOptions", "preconditions": unchanged}
-	return classify(a.Client.Run(options, nil, "delete", "--raw="+path(pod), "--filename=-"))
+	err := a.Client.Run(options, nil, "delete", "--raw="+path(pod), "--filename=-")
+	return a.classify(err, pod, fmt.Sprintf("If the server's URL has a path, as with Rancher or Lens, use kubectl 1.34 or later. "+
+		"Or, if the pod still waits for its lock, run kubectl -n %s delete pod %s", pod.Metadata.Namespace, pod.Metadata.Name))
 }
 
 // DeleteByName deletes a pod if it exists, and does not wait for its end.
 func (a API) DeleteByName(namespace, name string) error {
-	return a.Client.Run(nil, nil, "delete", "pod", name, "--namespace="+namespace, "--ignore-not-found", "--wait=false")
+	// The option --ignore-not-found would also hide the 404 of a proxy.
+	err := a.Client.Run(nil, nil, "delete", "pod", name, "--namespace="+namespace, "--wait=false")
+	if isAbsent(err, namespace, name) {
+		return nil
+	}
+	return err
 }
 
 func path(pod Pod) string {
@@ -170,12 +187,29 @@ func dryRunOption(dryRun bool) string {
 	return "--dry-run=none"
 }
 
-func classify(err error) error {
+// isAbsent reports whether the API server has said that this pod or its namespace does not exist. The reason NotFound
+// alone proves nothing, because kubectl gives it to every 404, also to that of a proxy or of a failed discovery.
+func isAbsent(err error, namespace, name string) bool {
+	says := func(resource, name string) bool {
+		return strings.Contains(err.Error(), fmt.Sprintf("(NotFound): %s %q not found", resource, name))
+	}
+	return err != nil && (says("pods", name) || says("namespaces", namespace))
+}
+
+// classify interprets the error of a call that changes a pod. A read must confirm each NotFound, because the call may
+// have reached a proxy or another cluster. The advice is for a pod that turns out to exist.
+func (a API) classify(err error, pod Pod, advice string) error {
 	switch {
-	case kubectl.HasReason(err, "NotFound"):
-		return ErrGone
 	case kubectl.HasReason(err, "Conflict"):
 		return ErrChanged
+	case !kubectl.HasReason(err, "NotFound"):
+		return err
 	}
-	return err
+	switch _, unknown := a.Reread(pod); {
+	case errors.Is(unknown, ErrGone):
+		return ErrGone
+	case unknown != nil:
+		return fmt.Errorf("%w, and whether the pod exists is unknown: %w", err, unknown)
+	}
+	return fmt.Errorf("%w, but the pod exists\n%s", err, advice)
 }

@@ -305,7 +305,7 @@ func tokens(pods []cluster.Pod, lock string) []string {
 	return all
 }
 
-// replace returns when a new pod of the workload runs its sidecar.
+// replace returns when the pod ends, and a new pod of the workload runs its sidecar.
 func (u *upgrade) replace(ctx context.Context, s step, before []cluster.Pod) error {
 	if err := u.api.Delete(s.pod); err != nil {
 		return fmt.Errorf("%v cannot be deleted: %w", s.pod, err)
@@ -315,12 +315,18 @@ func (u *upgrade) replace(ctx context.Context, s step, before []cluster.Pod) err
 		return pod.Workload() == s.pod.Workload() && pod.SidecarRuns() &&
 			!slices.ContainsFunc(before, func(old cluster.Pod) bool { return old.Metadata.UID == pod.Metadata.UID })
 	}
+	// A proxy may answer a deletion that it has not passed on, and a workload also gets new pods when it scales up.
+	stays := func(pod cluster.Pod) bool { return pod.Metadata.UID == s.pod.Metadata.UID && !pod.IsOver() }
 	err := u.until(ctx, func() error {
-		pods, err := u.api.Pods(cluster.Scope{Namespace: s.pod.Metadata.Namespace}, "")
-		if err == nil && !slices.ContainsFunc(pods, isReplacement) {
+		switch pods, err := u.api.Pods(cluster.Scope{Namespace: s.pod.Metadata.Namespace}, ""); {
+		case err != nil:
+			return err
+		case slices.ContainsFunc(pods, stays):
+			return errors.New("the pod is not ending")
+		case !slices.ContainsFunc(pods, isReplacement):
 			return errors.New("no new pod runs its sidecar")
 		}
-		return err
+		return nil
 	})
 	if err != nil {
 		return fmt.Errorf("%v was deleted, but %w\nSee kubectl -n %s events", s.pod, err, s.pod.Metadata.Namespace)
