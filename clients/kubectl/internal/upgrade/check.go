@@ -17,12 +17,19 @@ const checksAtOnce = 10
 type check struct {
 	beside cluster.Pod
 	image  string
+	// immediately sets HOLDFAST_START=Immediately, which only the images accept that resume from shared memory.
+	immediately bool
 }
 
 // checksFor returns a check of the new image for each machine and each way to pull it there, because the kubelet ends
 // the old sidecar before it looks for the new image. It adds one check for each old image that may have to save leases.
+// Pods that use shared memory get checks of their own, because an image may resume in one kind of pod only.
 func checksFor(pods []cluster.Pod, image string) []check {
-	type way struct{ image, machine, pullPolicy, secrets string }
+	type way struct {
+		usage
+		machine, pullPolicy, secrets string
+		startsImmediately            bool
+	}
 	var checks []check
 	seen := map[way]bool{}
 	add := func(w way, c check) {
@@ -36,18 +43,28 @@ func checksFor(pods []cluster.Pod, image string) []check {
 		if secrets != "" {
 			secrets += pod.Metadata.Namespace
 		}
-		add(way{image, pod.Spec.NodeName, sidecar.ImagePullPolicy, secrets}, check{pod, image})
+		shared, immediately := usesSharedMemory(pod), startsImmediately(pod)
+		add(way{usage{image, shared}, pod.Spec.NodeName, sidecar.ImagePullPolicy, secrets, immediately}, check{pod, image, shared || immediately})
 		if savesState(pod) && pod.SidecarStatus().Started {
-			add(way{image: sidecar.Image}, check{pod, sidecar.Image})
+			add(way{usage: usage{sidecar.Image, shared}}, check{pod, sidecar.Image, shared})
 		}
 	}
 	return checks
+}
+
+// startsImmediately reports whether the pod gives its sidecar a value with which older images exit.
+func startsImmediately(pod cluster.Pod) bool {
+	return pod.SidecarVariable("HOLDFAST_START") == "Immediately"
 }
 
 // manifest returns a pod that every rule admits which has admitted the pod beside it. Its sidecar takes no lock, as in
 // a copy by kubectl debug.
 func (c check) manifest(name string, seconds int) cluster.Object {
 	pod, sidecar := c.beside, c.beside.Sidecar()
+	env := []cluster.Object{{"name": "HOLDFAST_POD", "value": name}, {"name": "HOLDFAST_INJECT_LABEL", "value": "false"}}
+	if c.immediately {
+		env = append(env, cluster.Object{"name": "HOLDFAST_START", "value": "Immediately"})
+	}
 	return cluster.Object{
 		"apiVersion": "v1",
 		"kind":       "Pod",
@@ -76,10 +93,7 @@ func (c check) manifest(name string, seconds int) cluster.Object {
 				"imagePullPolicy": sidecar.ImagePullPolicy,
 				"resources":       sidecar.Resources,
 				"securityContext": sidecar.SecurityContext,
-				"env": []cluster.Object{
-					{"name": "HOLDFAST_POD", "value": name},
-					{"name": "HOLDFAST_INJECT_LABEL", "value": "false"},
-				},
+				"env":             env,
 				"startupProbe": cluster.Object{
 					"httpGet":          cluster.Object{"path": "/startupz", "port": cluster.HealthPort},
 					"periodSeconds":    1,
@@ -91,9 +105,10 @@ func (c check) manifest(name string, seconds int) cluster.Object {
 	}
 }
 
-// verdict reads the pod of a check. Every release that runs without locks also resumes leases. Earlier ones exit with
-// code 2 and ask for HOLDFAST_LOCKS, which proves as well that they start.
-func verdict(pod cluster.Pod) (resumes bool, err error) {
+// verdict reads the pod of a check. Every release that runs without locks also resumes leases from a volume, and
+// every release that accepts HOLDFAST_START=Immediately also resumes them from shared memory. Earlier ones exit with
+// code 2 and name HOLDFAST_LOCKS or HOLDFAST_START, which proves as well that they start.
+func (c check) verdict(pod cluster.Pod) (resumes bool, err error) {
 	var status cluster.ContainerStatus
 	for _, each := range pod.Status.ContainerStatuses {
 		if each.Name == "check" {
@@ -101,10 +116,17 @@ func verdict(pod cluster.Pod) (resumes bool, err error) {
 		}
 	}
 	ended := status.State.Terminated
+	refuses := func(variable string) bool {
+		return ended != nil && ended.ExitCode == 2 && strings.Contains(ended.Message, variable)
+	}
+	isOlder := refuses("HOLDFAST_LOCKS") || c.immediately && refuses("HOLDFAST_START")
 	switch {
 	case status.Started:
 		return true, nil
-	case ended != nil && ended.ExitCode == 2 && strings.Contains(ended.Message, "HOLDFAST_LOCKS"):
+	case isOlder && startsImmediately(c.beside):
+		// The image would exit in the same way in the pod itself.
+		return false, final{fmt.Errorf("it does not accept HOLDFAST_START=Immediately, which %v has", c.beside)}
+	case isOlder:
 		return false, nil
 	case pod.Status.Phase == "Failed" && pod.Status.Message != "":
 		return false, final{errors.New(pod.Status.Message)}
@@ -116,7 +138,7 @@ func verdict(pod cluster.Pod) (resumes bool, err error) {
 	return false, fmt.Errorf("its container is %v", status.State)
 }
 
-// checkImages fails unless all checks pass. It records which images cannot resume.
+// checkImages fails unless all checks pass. It records which images cannot resume in which kind of pod.
 func (u *upgrade) checkImages(ctx context.Context, pods []cluster.Pod) error {
 	checks := checksFor(pods, u.rules.image)
 	u.say("", "starting %s to try the image", count(len(checks), "pod"))
@@ -129,7 +151,8 @@ func (u *upgrade) checkImages(ctx context.Context, pods []cluster.Pod) error {
 		}
 		u.mutex.Lock()
 		defer u.mutex.Unlock()
-		u.rules.cannotResume[c.image] = u.rules.cannotResume[c.image] || !resumes
+		tried := usage{c.image, usesSharedMemory(c.beside)}
+		u.rules.cannotResume[tried] = u.rules.cannotResume[tried] || !resumes
 		return nil
 	}))
 }
@@ -163,7 +186,7 @@ func (u *upgrade) runCheck(ctx context.Context, c check) (resumes bool, err erro
 		if errors.Is(err, cluster.ErrGone) {
 			return final{errors.New("something has deleted the pod that tried it")}
 		} else if err == nil {
-			resumes, err = verdict(now)
+			resumes, err = c.verdict(now)
 		}
 		return err
 	})
@@ -180,7 +203,7 @@ func (u *upgrade) injectedImage(groups [][]cluster.Pod) (string, error) {
 	var err error
 	for _, group := range groups[:min(len(groups), 5)] {
 		like := group[0]
-		manifest := check{like, like.Sidecar().Image}.manifest(checkName(), 1)
+		manifest := check{beside: like, image: like.Sidecar().Image}.manifest(checkName(), 1)
 		metadata := manifest["metadata"].(cluster.Object)
 		metadata["labels"].(cluster.Object)[cluster.InjectLabel] = "true"
 		metadata["annotations"].(cluster.Object)[cluster.LocksAnnotation] = like.Metadata.Annotations[cluster.LocksAnnotation]

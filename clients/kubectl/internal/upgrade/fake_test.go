@@ -14,6 +14,7 @@ import (
 
 // fake is a cluster with faults that a real one does not have on demand. Its kubelet takes one step whenever the
 // upgrade sleeps. The name of an image says how it behaves: missing, unpullable, deaf, crashing, or forgetful of its leases.
+// The image volume-only is like that of 538a5c76, which resumes from a volume but ignores shared memory.
 type fake struct {
 	mutex sync.Mutex
 	now   time.Time
@@ -166,7 +167,7 @@ func (f *fake) restart(before cluster.Pod, name string) {
 		for _, lock := range p.Locks() {
 			if token := before.Token(lock); token == "" {
 				reports(lock, "Campaigning", "")(p)
-			} else if name == "forgetful" || !savesState(*p) {
+			} else if !keepsLeases(before.Sidecar().Image, *p) || !keepsLeases(name, *p) {
 				reports(lock, "Held", token+"1")(p)
 			} else {
 				reports(lock, "Held", token)(p)
@@ -196,6 +197,11 @@ func (f *fake) restart(before cluster.Pod, name string) {
 	f.kubelet[before.Metadata.Name] = steps
 }
 
+func keepsLeases(image string, p cluster.Pod) bool {
+	return image != "forgetful" &&
+		(p.SidecarVariable("HOLDFAST_STATE") != "" || image != "volume-only" && p.SidecarVariable("HOLDFAST_SHARED_MEMORY") != "")
+}
+
 func (f *fake) RequestHandOver(holder cluster.Pod, lock, successor string) error {
 	defer f.locked()()
 	f.kubelet[holder.Metadata.Name] = []change{
@@ -221,7 +227,15 @@ func (f *fake) Create(_ string, manifest cluster.Object, dryRun bool) (cluster.P
 	var check cluster.Pod
 	check.Metadata.Name = manifest["metadata"].(cluster.Object)["name"].(string)
 	status := cluster.ContainerStatus{Name: "check"}
-	switch manifest["spec"].(cluster.Object)["containers"].([]cluster.Object)[0]["image"] {
+	container := manifest["spec"].(cluster.Object)["containers"].([]cluster.Object)[0]
+	switch container["image"] {
+	case "volume-only":
+		status.Started = !slices.ContainsFunc(container["env"].([]cluster.Object), func(v cluster.Object) bool {
+			return v["name"] == "HOLDFAST_START" && v["value"] == "Immediately"
+		})
+		if !status.Started {
+			status.State.Terminated = &cluster.Terminated{ExitCode: 2, Message: `HOLDFAST_START is "Immediately"; set Always or WhenHeld`}
+		}
 	case "missing":
 		status.State.Waiting = &cluster.Waiting{Reason: "ErrImagePull", Message: "not found"}
 	case "deaf":

@@ -97,6 +97,18 @@ func sidecarWaits(reason string) change {
 // released leaves out the variable HOLDFAST_STATE.
 func released(p *cluster.Pod) { p.Spec.InitContainers[0].Env = p.Sidecar().Env[:1] }
 
+func variable(name, value string) change {
+	return func(p *cluster.Pod) {
+		p.Spec.InitContainers[0].Env = append(p.Sidecar().Env, cluster.Variable{Name: name, Value: value})
+	}
+}
+
+// sharedMemory makes a pod that saves its state without a volume.
+func sharedMemory(p *cluster.Pod) {
+	released(p)
+	variable("HOLDFAST_SHARED_MEMORY", "/dev/shm")(p)
+}
+
 func whenHeld(p *cluster.Pod) {
 	p.Spec.InitContainers[0].Env = append(p.Sidecar().Env, cluster.Variable{Name: "HOLDFAST_START", Value: "WhenHeld"})
 }

@@ -55,11 +55,17 @@ type rules struct {
 	image string
 	// injected is the image that new pods get, or "" if that is unknown.
 	injected string
-	// cannotResume has the images that are known to ignore a saved state.
-	cannotResume map[string]bool
+	// cannotResume has the images that are known to ignore a saved state, for each kind of pod.
+	cannotResume map[usage]bool
 	kubelets     map[string]string
 	keepHolders  bool
 	accepted     []harm
+}
+
+// A usage is an image in a kind of pod. Some images resume from a volume, but not from shared memory.
+type usage struct {
+	image        string
+	sharedMemory bool
 }
 
 // A member is a pod, as it will be after the steps that are planned so far.
@@ -227,12 +233,19 @@ func (r rules) decideForRunning(m *member, members []*member, locks []cluster.Lo
 
 // obstacleToResuming says why the pod's next sidecar cannot go on with a lease. It is empty if it can.
 func (r rules) obstacleToResuming(pod cluster.Pod, lock cluster.Lock) string {
+	shared := usesSharedMemory(pod)
+	cannotSave, cannotResume := r.cannotResume[usage{pod.Sidecar().Image, shared}], r.cannotResume[usage{r.image, shared}]
 	switch {
 	case !savesState(pod):
-		return "the pod has no volume holdfast-state"
-	case r.cannotResume[pod.Sidecar().Image]:
+		// The pod is older than the volume, or was created with the chart's sidecar.resume: false.
+		return "the pod has nowhere to save leases"
+	case cannotSave && shared:
+		return "its sidecar saves no leases in shared memory"
+	case cannotSave:
 		return "its sidecar saves no leases"
-	case r.cannotResume[r.image]:
+	case cannotResume && shared:
+		return "the new image resumes no leases from shared memory"
+	case cannotResume:
 		return "the new image resumes no leases"
 	case lock.Lease() < shortestLease:
 		return fmt.Sprintf("a restart may outlast a lease below %v", shortestLease)
@@ -241,7 +254,12 @@ func (r rules) obstacleToResuming(pod cluster.Pod, lock cluster.Lock) string {
 }
 
 func savesState(pod cluster.Pod) bool {
-	return pod.SidecarVariable("HOLDFAST_STATE") != ""
+	return pod.SidecarVariable("HOLDFAST_STATE") != "" || usesSharedMemory(pod)
+}
+
+// usesSharedMemory is false for a pod that also has the volume, because the sidecar prefers the volume.
+func usesSharedMemory(pod cluster.Pod) bool {
+	return pod.SidecarVariable("HOLDFAST_STATE") == "" && pod.SidecarVariable("HOLDFAST_SHARED_MEMORY") != ""
 }
 
 // successorOf returns the pod that can best take a lock over, or nil. With WhenHeld, a holder's application would run on

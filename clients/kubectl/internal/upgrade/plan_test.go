@@ -35,9 +35,9 @@ func TestAPodOfShardsHasRecoveredWhenItTakesPartAgain(t *testing.T) {
 
 func TestPlan(t *testing.T) {
 	const (
-		noVolume = "because the pod has no volume holdfast-state"
-		rollOut  = "run kubectl -n shop rollout restart deployment/a"
-		waits    = "it waits for its lock, and Kubernetes does not restart such a sidecar; "
+		noPlace = "because the pod has nowhere to save leases"
+		rollOut = "run kubectl -n shop rollout restart deployment/a"
+		waits   = "it waits for its lock, and Kubernetes does not restart such a sidecar; "
 	)
 	for name, test := range map[string]struct {
 		rules rules
@@ -82,7 +82,7 @@ func TestPlan(t *testing.T) {
 		"a released holder without a successor is skipped": {
 			rules: rules{accepted: []harm{lostKeys, unguarded}},
 			pods:  pods{pod("a-1", "plain", released, holds("plain"))},
-			want: []string{"SKIP a-1: plain has no holder for some seconds, " + noVolume + " and no pod can take over; " +
+			want: []string{"SKIP a-1: plain has no holder for some seconds, " + noPlace + " and no pod can take over; " +
 				rollOut + ", or use --accept gap"},
 		},
 		"a pod that a slow restart would end is skipped": {
@@ -96,12 +96,12 @@ func TestPlan(t *testing.T) {
 				"because a restart may outlast a lease below 10s and no pod can take over"},
 		},
 		"a rollback to an image that cannot resume hands over": {
-			rules: rules{cannotResume: map[string]bool{"v2": true}},
+			rules: rules{cannotResume: map[usage]bool{{image: "v2"}: true}},
 			pods:  pods{pod("a-1", "plain", holds("plain")), pod("a-2", "plain", image("v2"))},
 			want:  []string{"a-1: hand plain over to a-2; restart its sidecar"},
 		},
 		"so does the upgrade after it": {
-			rules: rules{cannotResume: map[string]bool{"v1": true}},
+			rules: rules{cannotResume: map[usage]bool{{image: "v1"}: true}},
 			pods:  pods{pod("a-1", "plain", holds("plain")), pod("a-2", "plain", image("v2"))},
 			want:  []string{"a-1: hand plain over to a-2; restart its sidecar"},
 		},
@@ -109,7 +109,7 @@ func TestPlan(t *testing.T) {
 			rules: rules{accepted: []harm{gap, unguarded}},
 			pods:  pods{pod("a-1", "keys", released), pod("a-2", "keys")},
 			want: []string{
-				"SKIP a-1: it loses any keys of keys, " + noVolume + "; " + rollOut + ", or use --accept keys",
+				"SKIP a-1: it loses any keys of keys, " + noPlace + "; " + rollOut + ", or use --accept keys",
 				"a-2: restart its sidecar",
 			},
 		},
@@ -120,7 +120,7 @@ func TestPlan(t *testing.T) {
 		"a released one is skipped": {
 			rules: rules{accepted: []harm{gap, lostKeys}},
 			pods:  pods{pod("a-1", "plain", released, whenHeld, ofJob, holds("plain")), pod("b-1", "plain", image("v2"))},
-			want:  []string{"SKIP a-1: its application runs on without plain, " + noVolume + "; let its Job end, or use --accept unguarded"},
+			want:  []string{"SKIP a-1: its application runs on without plain, " + noPlace + "; let its Job end, or use --accept unguarded"},
 		},
 		"one that has lost its lock is skipped": {
 			pods: pods{pod("a-1", "plain", whenHeld)},

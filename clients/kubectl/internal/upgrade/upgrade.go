@@ -45,7 +45,7 @@ type upgrade struct {
 }
 
 func newUpgrade(o options, api api, clock clock, out io.Writer) *upgrade {
-	r := rules{image: o.image, cannotResume: map[string]bool{}, keepHolders: o.keepHolders, accepted: o.accepted}
+	r := rules{image: o.image, cannotResume: map[usage]bool{}, keepHolders: o.keepHolders, accepted: o.accepted}
 	return &upgrade{options: o, api: api, clock: clock, rules: r, out: out}
 }
 
