@@ -17,8 +17,6 @@ const checksAtOnce = 10
 type check struct {
 	beside cluster.Pod
 	image  string
-	// immediately sets HOLDFAST_START=Immediately, which only the images accept that resume from shared memory.
-	immediately bool
 }
 
 // checksFor returns a check of the new image for each machine and each way to pull it there, because the kubelet ends
@@ -28,7 +26,6 @@ func checksFor(pods []cluster.Pod, image string) []check {
 	type way struct {
 		usage
 		machine, pullPolicy, secrets string
-		startsImmediately            bool
 	}
 	var checks []check
 	seen := map[way]bool{}
@@ -43,18 +40,13 @@ func checksFor(pods []cluster.Pod, image string) []check {
 		if secrets != "" {
 			secrets += pod.Metadata.Namespace
 		}
-		shared, immediately := usesSharedMemory(pod), startsImmediately(pod)
-		add(way{usage{image, shared}, pod.Spec.NodeName, sidecar.ImagePullPolicy, secrets, immediately}, check{pod, image, shared || immediately})
+		shared := usesSharedMemory(pod)
+		add(way{usage{image, shared}, pod.Spec.NodeName, sidecar.ImagePullPolicy, secrets}, check{pod, image})
 		if savesState(pod) && pod.SidecarStatus().Started {
-			add(way{usage: usage{sidecar.Image, shared}}, check{pod, sidecar.Image, shared})
+			add(way{usage: usage{sidecar.Image, shared}}, check{pod, sidecar.Image})
 		}
 	}
 	return checks
-}
-
-// startsImmediately reports whether the pod gives its sidecar a value with which older images exit.
-func startsImmediately(pod cluster.Pod) bool {
-	return pod.SidecarVariable("HOLDFAST_START") == "Immediately"
 }
 
 // manifest returns a pod that every rule admits which has admitted the pod beside it. Its sidecar takes no lock, as in
@@ -62,7 +54,7 @@ func startsImmediately(pod cluster.Pod) bool {
 func (c check) manifest(name string, seconds int) cluster.Object {
 	pod, sidecar := c.beside, c.beside.Sidecar()
 	env := []cluster.Object{{"name": "HOLDFAST_POD", "value": name}, {"name": "HOLDFAST_INJECT_LABEL", "value": "false"}}
-	if c.immediately {
+	if usesSharedMemory(pod) { // Only an image that resumes from there accepts this value.
 		env = append(env, cluster.Object{"name": "HOLDFAST_START", "value": "Immediately"})
 	}
 	return cluster.Object{
@@ -108,7 +100,7 @@ func (c check) manifest(name string, seconds int) cluster.Object {
 // verdict reads the pod of a check. Every release that runs without locks also resumes leases from a volume, and
 // every release that accepts HOLDFAST_START=Immediately also resumes them from shared memory. Earlier ones exit with
 // code 2 and name HOLDFAST_LOCKS or HOLDFAST_START, which proves as well that they start.
-func (c check) verdict(pod cluster.Pod) (resumes bool, err error) {
+func verdict(pod cluster.Pod) (resumes bool, err error) {
 	var status cluster.ContainerStatus
 	for _, each := range pod.Status.ContainerStatuses {
 		if each.Name == "check" {
@@ -119,14 +111,10 @@ func (c check) verdict(pod cluster.Pod) (resumes bool, err error) {
 	refuses := func(variable string) bool {
 		return ended != nil && ended.ExitCode == 2 && strings.Contains(ended.Message, variable)
 	}
-	isOlder := refuses("HOLDFAST_LOCKS") || c.immediately && refuses("HOLDFAST_START")
 	switch {
 	case status.Started:
 		return true, nil
-	case isOlder && startsImmediately(c.beside):
-		// The image would exit in the same way in the pod itself.
-		return false, final{fmt.Errorf("it does not accept HOLDFAST_START=Immediately, which %v has", c.beside)}
-	case isOlder:
+	case refuses("HOLDFAST_LOCKS") || refuses("HOLDFAST_START"):
 		return false, nil
 	case pod.Status.Phase == "Failed" && pod.Status.Message != "":
 		return false, final{errors.New(pod.Status.Message)}
@@ -186,7 +174,7 @@ func (u *upgrade) runCheck(ctx context.Context, c check) (resumes bool, err erro
 		if errors.Is(err, cluster.ErrGone) {
 			return final{errors.New("something has deleted the pod that tried it")}
 		} else if err == nil {
-			resumes, err = c.verdict(now)
+			resumes, err = verdict(now)
 		}
 		return err
 	})
@@ -203,7 +191,7 @@ func (u *upgrade) injectedImage(groups [][]cluster.Pod) (string, error) {
 	var err error
 	for _, group := range groups[:min(len(groups), 5)] {
 		like := group[0]
-		manifest := check{beside: like, image: like.Sidecar().Image}.manifest(checkName(), 1)
+		manifest := check{like, like.Sidecar().Image}.manifest(checkName(), 1)
 		metadata := manifest["metadata"].(cluster.Object)
 		metadata["labels"].(cluster.Object)[cluster.InjectLabel] = "true"
 		metadata["annotations"].(cluster.Object)[cluster.LocksAnnotation] = like.Metadata.Annotations[cluster.LocksAnnotation]

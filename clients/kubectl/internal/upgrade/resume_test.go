@@ -66,16 +66,3 @@ func TestOneRunTellsBothKindsOfPodOnAMachineApart(t *testing.T) {
 		}
 	}
 }
-
-func TestImageThatRefusesAPodsOwnStartChangesNoPod(t *testing.T) {
-	immediately := variable("HOLDFAST_START", "Immediately")
-	for _, kind := range []change{sharedMemory, released} {
-		f := newFake(pod("a-1", "plain", kind), pod("b-1", "other", kind, immediately))
-
-		_, err := f.upgrade(background, options{image: "volume-only"})
-
-		assertError(t, err, "it does not accept HOLDFAST_START=Immediately, which shop/b-1 has", "No pod was changed")
-		f.mustUpgrade(t, options{})
-		assertLines(t, f.calls, "patch a-1 v2", "patch b-1 v2")
-	}
-}
