@@ -21,8 +21,12 @@ type check struct {
 
 // checksFor returns a check of the new image for each machine and each way to pull it there, because the kubelet ends
 // the old sidecar before it looks for the new image. It adds one check for each old image that may have to save leases.
+// Pods that use shared memory get checks of their own, because an image may resume in one kind of pod only.
 func checksFor(pods []cluster.Pod, image string) []check {
-	type way struct{ image, machine, pullPolicy, secrets string }
+	type way struct {
+		usage
+		machine, pullPolicy, secrets string
+	}
 	var checks []check
 	seen := map[way]bool{}
 	add := func(w way, c check) {
@@ -36,9 +40,10 @@ func checksFor(pods []cluster.Pod, image string) []check {
 		if secrets != "" {
 			secrets += pod.Metadata.Namespace
 		}
-		add(way{image, pod.Spec.NodeName, sidecar.ImagePullPolicy, secrets}, check{pod, image})
+		shared := usesSharedMemory(pod)
+		add(way{usage{image, shared}, pod.Spec.NodeName, sidecar.ImagePullPolicy, secrets}, check{pod, image})
 		if savesState(pod) && pod.SidecarStatus().Started {
-			add(way{image: sidecar.Image}, check{pod, sidecar.Image})
+			add(way{usage: usage{sidecar.Image, shared}}, check{pod, sidecar.Image})
 		}
 	}
 	return checks
@@ -48,6 +53,10 @@ func checksFor(pods []cluster.Pod, image string) []check {
 // a copy by kubectl debug.
 func (c check) manifest(name string, seconds int) cluster.Object {
 	pod, sidecar := c.beside, c.beside.Sidecar()
+	env := []cluster.Object{{"name": "HOLDFAST_POD", "value": name}, {"name": "HOLDFAST_INJECT_LABEL", "value": "false"}}
+	if usesSharedMemory(pod) { // Only an image that resumes from there accepts this value.
+		env = append(env, cluster.Object{"name": "HOLDFAST_START", "value": "Immediately"})
+	}
 	return cluster.Object{
 		"apiVersion": "v1",
 		"kind":       "Pod",
@@ -76,10 +85,7 @@ func (c check) manifest(name string, seconds int) cluster.Object {
 				"imagePullPolicy": sidecar.ImagePullPolicy,
 				"resources":       sidecar.Resources,
 				"securityContext": sidecar.SecurityContext,
-				"env": []cluster.Object{
-					{"name": "HOLDFAST_POD", "value": name},
-					{"name": "HOLDFAST_INJECT_LABEL", "value": "false"},
-				},
+				"env":             env,
 				"startupProbe": cluster.Object{
 					"httpGet":          cluster.Object{"path": "/startupz", "port": cluster.HealthPort},
 					"periodSeconds":    1,
@@ -91,8 +97,9 @@ func (c check) manifest(name string, seconds int) cluster.Object {
 	}
 }
 
-// verdict reads the pod of a check. Every release that runs without locks also resumes leases. Earlier ones exit with
-// code 2 and ask for HOLDFAST_LOCKS, which proves as well that they start.
+// verdict reads the pod of a check. Every release that runs without locks also resumes leases from a volume, and
+// every release that accepts HOLDFAST_START=Immediately also resumes them from shared memory. Earlier ones exit with
+// code 2 and name HOLDFAST_LOCKS or HOLDFAST_START, which proves as well that they start.
 func verdict(pod cluster.Pod) (resumes bool, err error) {
 	var status cluster.ContainerStatus
 	for _, each := range pod.Status.ContainerStatuses {
@@ -101,10 +108,13 @@ func verdict(pod cluster.Pod) (resumes bool, err error) {
 		}
 	}
 	ended := status.State.Terminated
+	refuses := func(variable string) bool {
+		return ended != nil && ended.ExitCode == 2 && strings.Contains(ended.Message, variable)
+	}
 	switch {
 	case status.Started:
 		return true, nil
-	case ended != nil && ended.ExitCode == 2 && strings.Contains(ended.Message, "HOLDFAST_LOCKS"):
+	case refuses("HOLDFAST_LOCKS") || refuses("HOLDFAST_START"):
 		return false, nil
 	case pod.Status.Phase == "Failed" && pod.Status.Message != "":
 		return false, final{errors.New(pod.Status.Message)}
@@ -116,7 +126,7 @@ func verdict(pod cluster.Pod) (resumes bool, err error) {
 	return false, fmt.Errorf("its container is %v", status.State)
 }
 
-// checkImages fails unless all checks pass. It records which images cannot resume.
+// checkImages fails unless all checks pass. It records which images cannot resume in which kind of pod.
 func (u *upgrade) checkImages(ctx context.Context, pods []cluster.Pod) error {
 	checks := checksFor(pods, u.rules.image)
 	u.say("", "starting %s to try the image", count(len(checks), "pod"))
@@ -129,7 +139,8 @@ func (u *upgrade) checkImages(ctx context.Context, pods []cluster.Pod) error {
 		}
 		u.mutex.Lock()
 		defer u.mutex.Unlock()
-		u.rules.cannotResume[c.image] = u.rules.cannotResume[c.image] || !resumes
+		tried := usage{c.image, usesSharedMemory(c.beside)}
+		u.rules.cannotResume[tried] = u.rules.cannotResume[tried] || !resumes
 		return nil
 	}))
 }
