@@ -21,9 +21,9 @@ spec:
         {{- include "holdfast.labels" . | nindent 8 }}
         app.kubernetes.io/component: operator
       annotations:
-        {{- /* Otherwise the volume tmp keeps cluster-autoscaler from removing the machine. */}}
-        {{- $evictable := dict "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes" "tmp" }}
-        {{- mergeOverwrite $evictable .Values.operator.podAnnotations | toYaml | nindent 8 }}
+        {{- with .Values.operator.podAnnotations }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
         kubectl.kubernetes.io/default-container: operator
     spec:
       serviceAccountName: holdfast-operator
@@ -138,18 +138,12 @@ spec:
               drop:
                 - ALL
           terminationMessagePolicy: FallbackToLogsOnError
+      {{- with include "holdfast.certificate.secret" . }}
           volumeMounts:
-            - name: tmp
-              mountPath: /tmp
-            {{- if include "holdfast.certificate.secret" . }}
             - name: webhook-certificate
               mountPath: /etc/holdfast/webhook-certificate
               readOnly: true
-            {{- end }}
       volumes:
-        - name: tmp
-          emptyDir: {}
-        {{- with include "holdfast.certificate.secret" . }}
         - name: webhook-certificate
           secret:
             secretName: {{ . | quote }}
@@ -160,4 +154,4 @@ spec:
                 path: tls.crt
               - key: tls.key
                 path: tls.key
-        {{- end }}
+      {{- end }}

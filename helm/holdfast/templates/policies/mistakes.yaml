@@ -73,10 +73,10 @@ spec:
     - expression: variables.mistake != '' || variables.label != 'true' || size(variables.locks) > 0
       messageExpression: >-
         'pods will be refused: ' + variables.subject + ' names no lock; set the annotation holdfast.dev/locks there'
-    - expression: variables.label != 'true' || variables.start in ['Always', 'WhenServing', 'WhenHeld']
+    - expression: variables.label != 'true' || variables.start in ['Always', 'WhenServing', 'Immediately', 'WhenHeld']
       messageExpression: >-
         'pods will be refused: ' + variables.subject + ' has an unknown value in holdfast.dev/start; ' +
-        'write Always, WhenServing or WhenHeld'
+        'write Always, Immediately or WhenHeld'
     - expression: variables.label != 'true' || variables.onLost in ['Continue', 'Stop']
       messageExpression: >-
         'pods will be refused: ' + variables.subject + ' has an unknown value in holdfast.dev/on-lost; write Stop or Continue'

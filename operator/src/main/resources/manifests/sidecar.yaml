@@ -18,7 +18,7 @@ env:
   - {name: HOLDFAST_LOCKS, value: /etc/holdfast-locks}
 ports:
   - {name: holdfast-health, containerPort: 4041, protocol: TCP}
-# The application's containers start when this passes. QuickStart removes it from pods that need not wait.
+# The application's containers start when this passes. A pod with holdfast.dev/start: Immediately does not get it.
 startupProbe:
   httpGet: {path: /startupz, port: 4041}
   periodSeconds: 1

@@ -27,6 +27,9 @@ record PodCost(Contestants all) implements Row {
     private enum Kind {
         WITHOUT("without the label", "labels: {}"),
         WORKLOAD("with the label", LABEL + ", annotations: {holdfast.dev/locks: leader}"),
+        IMMEDIATELY(
+                "with `start: Immediately`",
+                LABEL + ", annotations: {holdfast.dev/locks: leader, holdfast.dev/start: Immediately}"),
         WHEN_HELD(
                 "with `start: WhenHeld`, of a free lock",
                 LABEL + ", annotations: {holdfast.dev/locks: free, holdfast.dev/start: WhenHeld}");

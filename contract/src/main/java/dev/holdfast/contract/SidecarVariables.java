@@ -39,8 +39,11 @@ public final class SidecarVariables {
     /** The directory with a {@link LockFile} for each lock. */
     public static final String LOCKS = "HOLDFAST_LOCKS";
 
-    /** The directory in which leases outlive the sidecar's process. */
+    /** A directory of the sidecar alone, in which leases outlive its process. Only older webhooks set it. */
     public static final String STATE = "HOLDFAST_STATE";
+
+    /** As {@link #STATE}, but a directory that the application uses too. It counts only without that variable. */
+    public static final String SHARED_MEMORY = "HOLDFAST_SHARED_MEMORY";
 
     /** A {@link Start}. */
     public static final String START = "HOLDFAST_START";

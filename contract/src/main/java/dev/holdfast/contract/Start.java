@@ -5,12 +5,17 @@ import java.util.stream.Stream;
 
 /** When the application's containers start, as in the pod's annotation and in the sidecar's environment. */
 public enum Start {
-    /** Whether the pod holds its locks or not. The webhook decides whether they wait for the sidecar's first answer. */
+    /** When the sidecar answers, whether the pod holds its locks or not. This is the default. */
     Always,
-    /** As {@link #Always}, but never before the sidecar answers. Only the annotation has this value. */
+    /** Another name for {@link #Always}. */
     WhenServing,
     /** When the pod holds all its locks. The sidecar's startup probe does not pass before that. */
-    WhenHeld;
+    WhenHeld,
+    /**
+     * When the sidecar's process runs, so a first call may be refused. {@code kubectl holdfast upgrade} relies on it that
+     * a sidecar which accepts this value also knows {@link SidecarVariables#SHARED_MEMORY}.
+     */
+    Immediately;
 
     /** Empty unless the text is exactly the name of a value. */
     public static Optional<Start> parse(String text) {

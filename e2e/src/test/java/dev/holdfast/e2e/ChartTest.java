@@ -101,19 +101,16 @@ class ChartTest {
         assertThat(container.at("/capabilities/drop/0").asText()).isEqualTo("ALL");
     }
 
+    /** {@code kubectl drain} and cluster-autoscaler refuse a machine with a pod that has an emptyDir. */
     @Test
-    void operatorRunsOnLinuxAndKeepsNoMachineFromTheAutoscaler() {
+    void operatorRunsOnLinuxAndBlocksNoDrain() {
         var pod = Rendered.chart("operator.nodeSelector.disk", "ssd")
                 .the("Deployment", "holdfast-operator")
                 .at("/spec/template");
 
         assertThat(pod.at("/spec/nodeSelector"))
                 .isEqualTo(Kube.json("{\"disk\":\"ssd\",\"kubernetes.io/os\":\"linux\"}"));
-        assertThat(pod.at("/spec/volumes"))
-                .filteredOn(volume -> volume.has("emptyDir"))
-                .map(volume -> volume.at("/name"))
-                .containsExactly(
-                        pod.at("/metadata/annotations/cluster-autoscaler.kubernetes.io~1safe-to-evict-local-volumes"));
+        assertThat(pod.findValues("emptyDir")).isEmpty();
     }
 
     @Test

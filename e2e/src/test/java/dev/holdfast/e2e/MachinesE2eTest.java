@@ -159,7 +159,7 @@ class MachinesE2eTest {
         // With --force, it also evicts the single pods of earlier tests.
         Kubectl.find(installation.kubeconfig(), kube.namespace())
                 .orElseThrow()
-                .run("drain", machine, "--ignore-daemonsets", "--delete-emptydir-data", "--force", "--timeout=2m")
+                .run("drain", machine, "--ignore-daemonsets", "--force", "--timeout=2m")
                 .orThrow();
 
         WorkLog log = awaitRecovery("the holder's machine is drained", began);

@@ -138,12 +138,7 @@ class PreferredHolderE2eTest {
 
         Kubectl.find(installation.kubeconfig(), kube.namespace())
                 .orElseThrow()
-                .run(
-                        "drain",
-                        machineOf(workers.pod(before)),
-                        "--pod-selector=app=" + LOCK,
-                        "--delete-emptydir-data",
-                        "--timeout=1m")
+                .run("drain", machineOf(workers.pod(before)), "--pod-selector=app=" + LOCK, "--timeout=1m")
                 .orThrow();
 
         measured.add("kubectl drain of a gated holder's machine", Duration.between(began, Instant.now()));

@@ -135,10 +135,10 @@ record NodeShell(Kube kube, Map<String, String> pods) {
         run(pod, commandToKillSidecarForGood(pod));
     }
 
-    /** Removes the saved leases first. In most images, /var/run is a link to /run, which leads out of the container. */
+    /** Removes the saved leases first. */
     String commandToKillSidecarForGood(Pod pod) {
-        return "for process in " + processes(pod, "holdfast") + "; do root=/proc/$process/root;"
-                + " rm -f $root/run/holdfast/* $root/var/run/holdfast/*; kill -KILL $process; done";
+        return "for process in " + processes(pod, "holdfast") + "; do"
+                + " rm -f /proc/$process/root/dev/shm/.holdfast-*; kill -KILL $process; done";
     }
 
     /** Returns the ids of a container's processes, as the machine sees them. */

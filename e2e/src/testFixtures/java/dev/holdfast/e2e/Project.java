@@ -51,6 +51,13 @@ final class Project {
                 .toList();
     }
 
+    /** Returns the commits of all releases. */
+    static List<String> releases() {
+        return files(COMPATIBILITY, "chart\\.yaml").stream()
+                .map(chart -> COMPATIBILITY.relativize(chart).getName(0).toString())
+                .toList();
+    }
+
     /** Returns the commit of the last release. */
     static String lastRelease() {
         return read(COMPATIBILITY.resolve("latest")).strip();

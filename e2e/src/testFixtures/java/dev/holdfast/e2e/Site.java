@@ -154,7 +154,7 @@ final class Site implements AutoCloseable {
         drained.add(machine);
         hasDrained = true;
         kubectl(kube().namespace())
-                .run("drain", machine, "--ignore-daemonsets", "--delete-emptydir-data", "--force", "--timeout=2m")
+                .run("drain", machine, "--ignore-daemonsets", "--force", "--timeout=2m")
                 .orThrow();
     }
 

@@ -207,7 +207,7 @@ class PodMistakesTest {
         assertThat(warnings(apply("Job", "", LABEL, LOCKS + ", holdfast.dev/start: whenHeld")))
                 .singleElement()
                 .asString()
-                .contains("write Always, WhenServing or WhenHeld");
+                .contains("write Always, Immediately or WhenHeld");
         assertThat(warnings(apply("Job", "", LABEL, LOCKS + ", holdfast.dev/on-lost: Kill")))
                 .singleElement()
                 .asString()

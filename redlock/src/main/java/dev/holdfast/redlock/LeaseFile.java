@@ -67,10 +67,22 @@ final class LeaseFile {
     private volatile boolean closed;
 
     /** The memory of a file. */
-    @FunctionalInterface
     interface Memory {
         /** All of it, after zeros were added up to this size. No later write into the result can fail. */
         ByteBuffer growTo(int size) throws IOException;
+
+        /** In bytes, a multiple of the unit. */
+        default int largest() {
+            return LARGEST;
+        }
+
+        /** Follows each write into the buffer. */
+        default void changed(int at, int length) {}
+
+        /** Writes the file again if another program has changed it. Returns whether it is intact now. */
+        default boolean repair() {
+            return true;
+        }
     }
 
     /**
@@ -89,6 +101,7 @@ final class LeaseFile {
                 .putInt(VERSION_AT, VERSION)
                 .putLong(MARKER_AT, this.marker)
                 .put(CLOCKS_AT, clocks, 0, CLOCKS_BYTES);
+        memory.changed(0, UNIT);
     }
 
     /**
@@ -147,6 +160,11 @@ final class LeaseFile {
         closed = true;
     }
 
+    /** Whether the next process will read all records. */
+    synchronized boolean repair() {
+        return !closed && memory.repair();
+    }
+
     /** The place of a record that is not written yet. */
     Place newPlace() {
         return new Place();
@@ -203,6 +221,7 @@ final class LeaseFile {
                     .put(cell + BYTES_AT, bytes)
                     .putInt(cell + CHECKSUM_AT, sum(checksum, content, cell, bytes.length))
                     .putLong(cell, marker);
+            memory.changed(cell, BYTES_AT + bytes.length);
             VarHandle.storeStoreFence();
             eraseCell();
             size = cellSize;
@@ -223,6 +242,7 @@ final class LeaseFile {
         private void eraseCell() {
             if (at != 0) {
                 content.putLong(at, 0);
+                memory.changed(at, Long.BYTES);
                 giveBack(at, size);
             }
         }
@@ -244,10 +264,10 @@ final class LeaseFile {
             return true;
         }
         try {
-            if (end + bytes > LARGEST) {
+            if (end + bytes > memory.largest()) {
                 throw new IOException("the file has its largest size");
             }
-            content = memory.growTo(Math.clamp(size + Math.min(size, LARGEST_STEP), end + bytes, LARGEST));
+            content = memory.growTo(Math.clamp(size + Math.min(size, LARGEST_STEP), end + bytes, memory.largest()));
             return true;
         } catch (IOException e) {
             if (!wasFull) {

@@ -17,10 +17,10 @@ import java.nio.channels.OverlappingFileLockException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.security.SecureRandom;
+import java.time.Clock;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -32,9 +32,8 @@ import java.util.function.Predicate;
  * The leases that a process saves in a directory, so that the next process on this machine can resume them. See {@link
  * Redlock#keepIn}. Only for Linux, and for engines with a {@link SystemEnvironment}. Thread-safe.
  *
- * <p>The directory should be in memory, because the engine writes to a mapped file in it and must not wait for a disk.
- * No other program may change it. The file needs 4 KiB at first, about 0.5 KiB and the note for each lease, and 6 MiB at
- * most. A lease that finds no room is held as usual, but is not resumed.
+ * <p>The directory should be in memory, because the engine must not wait for a disk. A lease needs about 0.5 KiB and its
+ * note. A lease that finds no room is held as usual, but is not resumed.
  */
 public final class SavedLeases implements AutoCloseable {
 
@@ -79,6 +78,7 @@ public final class SavedLeases implements AutoCloseable {
     /**
      * Locks an existing directory, and reads what the last process saved there. Ignores state that is damaged, has an
      * unknown format, or was measured by other clocks. A process must not open a directory that it has open already.
+     * No other program may change the directory. Its file grows from 4 KiB to 6 MiB at most.
      *
      * @param problems receives sentences for the log: why the result is empty, why saved state is ignored, and later,
      *     once and on any thread, that the directory is full
@@ -90,13 +90,10 @@ public final class SavedLeases implements AutoCloseable {
     }
 
     static Optional<SavedLeases> open(Path directory, Path proc, Consumer<String> problems) {
-        byte[] clocks;
-        try {
-            clocks = clocks(proc);
-        } catch (IOException e) {
-            problems.accept("leases are not saved, because the clocks may not outlive this process: " + e);
-            return Optional.empty();
-        }
+        return clocks(proc, problems).flatMap(clocks -> open(directory, clocks, problems));
+    }
+
+    private static Optional<SavedLeases> open(Path directory, byte[] clocks, Consumer<String> problems) {
         try {
             FileChannel lock = FileChannel.open(directory.resolve("lock"), CREATE, WRITE);
             try {
@@ -114,11 +111,54 @@ public final class SavedLeases implements AutoCloseable {
         }
     }
 
+    /**
+     * As {@link #open(Path, Consumer)}, but with one file in a directory that other programs use too, such as {@code
+     * /dev/shm}. The file takes all its room at once. If another program deletes, truncates or replaces it, this process
+     * goes on, and the next one resumes nothing.
+     *
+     * @param size of the file in bytes, from 8 KiB to 6 MiB
+     * @throws IllegalArgumentException if the size is out of range
+     */
+    public static Optional<SavedLeases> openShared(Path file, int size, Consumer<String> problems) {
+        return openShared(file, size, Path.of("/proc"), problems);
+    }
+
+    static Optional<SavedLeases> openShared(Path file, int size, Path proc, Consumer<String> problems) {
+        if (size < 8 << 10 || size > LeaseFile.LARGEST) {
+            throw new IllegalArgumentException("the size is " + size + " bytes; use 8 KiB to 6 MiB");
+        }
+        return clocks(proc, problems).flatMap(clocks -> {
+            try {
+                List<byte[]> earlier = new ArrayList<>();
+                SharedFile shared = new SharedFile(
+                        file,
+                        size,
+                        Clock.systemUTC(),
+                        old -> earlier.addAll(LeaseFile.read(old, clocks, problems)),
+                        problems);
+                return Optional.of(new SavedLeases(earlier, newFile(shared, clocks, problems), shared));
+            } catch (IOException | OverlappingFileLockException e) {
+                problems.accept("leases are not saved in " + file + ": " + e);
+                return Optional.empty();
+            }
+        });
+    }
+
     /** The clocks begin anew with each boot, and a time namespace shifts them. */
-    private static byte[] clocks(Path proc) throws IOException {
+    private static Optional<byte[]> clocks(Path proc, Consumer<String> problems) {
         Path offsets = proc.resolve("self/timens_offsets");
-        return digest(Files.readString(proc.resolve("sys/kernel/random/boot_id"))
-                + (Files.exists(offsets) ? Files.readString(offsets) : ""));
+        try {
+            return Optional.of(digest(Files.readString(proc.resolve("sys/kernel/random/boot_id"))
+                    + (Files.exists(offsets) ? Files.readString(offsets) : "")));
+        } catch (IOException e) {
+            problems.accept("leases are not saved, because the clocks may not outlive this process: " + e);
+            return Optional.empty();
+        }
+    }
+
+    private static LeaseFile newFile(LeaseFile.Memory memory, byte[] clocks, Consumer<String> problems)
+            throws IOException {
+        return new LeaseFile(memory, clocks, new SecureRandom().nextLong(), problems);
     }
 
     static byte[] digest(String text) {
@@ -135,8 +175,7 @@ public final class SavedLeases implements AutoCloseable {
         Path path = directory.resolve("leases");
         List<byte[]> earlier = read(path, clocks, problems);
         MappedFile next = new MappedFile(directory.resolve("leases.new"));
-        var saved =
-                new SavedLeases(earlier, new LeaseFile(next, clocks, new SecureRandom().nextLong(), problems), lock);
+        var saved = new SavedLeases(earlier, newFile(next, clocks, problems), lock);
         next.moveTo(path);
         return saved;
     }
@@ -163,6 +202,16 @@ public final class SavedLeases implements AutoCloseable {
     }
 
     /**
+     * Writes a {@linkplain #openShared shared file} again if another program has changed it. Call it before a planned
+     * restart. It blocks the engines for some milliseconds at most.
+     *
+     * @return false if the next process would resume nothing, because the file cannot be written or this is closed
+     */
+    public boolean repair() {
+        return file.repair();
+    }
+
+    /**
      * Frees the directory, and deletes nothing. The saved leases now belong to the next process. In this one they are
      * lost, and are neither renewed nor released. To leave them to the next process, call this before {@link
      * Redlock#close}, or close neither.
@@ -184,9 +233,7 @@ public final class SavedLeases implements AutoCloseable {
 
         MappedFile(Path path) throws IOException {
             this.path = path;
-            Files.deleteIfExists(path);
-            // Notes may contain secrets.
-            Files.createFile(path, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
+            SharedFile.createPrivately(path);
         }
 
         /** Opens the file each time, because an interrupt of the calling thread closes a channel. */

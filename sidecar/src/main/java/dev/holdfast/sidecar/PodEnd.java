@@ -2,6 +2,7 @@ package dev.holdfast.sidecar;
 
 import dev.holdfast.redlock.Environment;
 import dev.holdfast.redlock.Tick;
+import dev.holdfast.sidecar.kubernetes.Containers;
 import dev.holdfast.sidecar.kubernetes.OwnPod;
 import dev.holdfast.sidecar.kubernetes.PodView;
 import dev.holdfast.sidecar.kubernetes.PodView.Fate;
@@ -46,6 +47,7 @@ final class PodEnd {
     private Fate fate = new Fate.Stays();
     private @Nullable String image;
     private boolean isReplaced;
+    private boolean hasFinished;
 
     /** The latest call that no answer has judged yet. */
     private @Nullable Tick calledAt;
@@ -93,6 +95,7 @@ final class PodEnd {
 
     private synchronized void onPod(PodView view) {
         fate = view.fate();
+        hasFinished = view.containers() == Containers.FINISHED;
         image = image == null ? view.sidecarImage() : image;
         isReplaced = fate instanceof Fate.Stays && !view.sidecarImage().equals(image);
         if (calledAt != null && fate instanceof Fate.Deleted(var grace, var mayOverrun)) {
@@ -115,6 +118,11 @@ final class PodEnd {
         return fate() instanceof Fate.Stays
                 ? pod.read().thenApply(view -> isReplaced() || (hasAsked && view.fate() instanceof Fate.Stays))
                 : CompletableFuture.completedFuture(false);
+    }
+
+    /** Whether the API server has shown that the pod ends, so that no sidecar follows this one. */
+    synchronized boolean isPodEnding() {
+        return hasFinished || !(fate instanceof Fate.Stays);
     }
 
     private synchronized Fate fate() {

@@ -4,9 +4,11 @@ import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.SavedLeases;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Shards;
+import dev.holdfast.sidecar.config.SidecarConfig;
 import dev.holdfast.sidecar.metrics.SidecarMetrics;
 import dev.holdfast.sidecar.mutex.Mutex;
 import java.nio.file.Path;
+import java.time.Clock;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
@@ -21,19 +23,42 @@ final class SavedState {
 
     private static final Logger log = LoggerFactory.getLogger("state");
 
+    private final Optional<Path> volume;
+    private final Optional<SharedMemory> shared;
     private final Optional<SavedLeases> saved;
     private final List<Redlock> engines = new CopyOnWriteArrayList<>();
 
     /** Without a directory, or if it cannot be used, this logs why and saves nothing. */
-    SavedState(Optional<Path> directory) {
-        if (directory.isEmpty()) {
-            log.info("leases are not saved, because HOLDFAST_STATE is not set");
+    SavedState(SidecarConfig config, Clock wallClock) {
+        this.volume = config.state();
+        // Older images know only the volume, and a rollback in place must find the leases there.
+        this.shared = config.sharedMemory()
+                .filter(_ -> volume.isEmpty())
+                .map(directory -> new SharedMemory(directory, config.podUid()));
+        if (volume.isEmpty() && shared.isEmpty()) {
+            log.info("leases are not saved, because neither HOLDFAST_SHARED_MEMORY nor HOLDFAST_STATE is set");
         }
-        this.saved = directory.flatMap(path -> SavedLeases.open(path, log::warn));
+        shared.ifPresent(memory -> memory.deleteAbandonedFiles(wallClock.instant()));
+        this.saved = volume.flatMap(directory -> SavedLeases.open(directory, log::warn))
+                .or(() -> shared.flatMap(memory ->
+                        SavedLeases.openShared(memory.leases(), SharedMemory.sizeFor(config.locks()), log::warn)));
     }
 
-    boolean isInUse() {
-        return saved.isPresent();
+    /** The file of {@link UnstartedHolder}; empty if leases are not saved. */
+    Optional<Path> unstartedNote() {
+        return volume.map(directory -> directory.resolve("unstarted"))
+                .or(() -> shared.map(SharedMemory::unstartedNote))
+                .filter(_ -> saved.isPresent());
+    }
+
+    /** Returns whether the next process will find the leases. Writes their file again if the application has changed it. */
+    boolean prepareRestart() {
+        return saved.map(SavedLeases::repair).orElse(false);
+    }
+
+    /** Call it if no further sidecar will run in this pod. */
+    void delete() {
+        shared.ifPresent(SharedMemory::deleteOwnFiles);
     }
 
     /** Saves the leases of a node set. Call it before the engine starts. */

@@ -64,12 +64,15 @@ record Shutdown(
         boolean holds =
                 allElections().anyMatch(Shutdown::leads) || !leases.held().isEmpty();
         if (holds
-                && state.isInUse()
                 && conditions.isPresent()
-                && isTrueInTime(end.isOnlySidecarReplaced(hasAskedForRestart), signal)) {
+                && isTrueInTime(end.isOnlySidecarReplaced(hasAskedForRestart), signal)
+                && state.prepareRestart()) {
             leaveToNextProcess();
         } else {
             handOver(signal);
+            if (end.isPodEnding()) {
+                state.delete();
+            }
         }
     }
 

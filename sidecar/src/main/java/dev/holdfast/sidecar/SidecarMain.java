@@ -101,7 +101,7 @@ public final class SidecarMain {
         this.metrics = new SidecarMetrics(
                 config.locks().stream().flatMap(lock -> lock.cluster().stream()).findFirst());
         this.vertx = startVertx(transport);
-        this.state = new SavedState(config.state());
+        this.state = new SavedState(config, Clock.systemUTC());
         this.conditions = conditions(config.cluster());
         this.leases = new Leases(environment, Clock.systemUTC(), metrics::ended);
         for (LockConfig lock : config.locks()) {
@@ -117,9 +117,9 @@ public final class SidecarMain {
         });
         OwnPod pod = conditions.map(OwnPod.class::cast).orElseGet(OwnPod.None::new);
         this.end = new PodEnd(environment, pod, this::onEndKnown);
-        this.unstarted = config.state()
-                .filter(_ -> startsWhenHeld() && state.isInUse() && conditions.isPresent())
-                .map(folder -> new UnstartedHolder(environment, pod, new UnstartedHolder.Elections(elections), folder));
+        this.unstarted = state.unstartedNote()
+                .filter(_ -> startsWhenHeld() && conditions.isPresent())
+                .map(note -> new UnstartedHolder(environment, pod, new UnstartedHolder.Elections(elections), note));
         // With WhenHeld, Kubernetes restarts containers without asking again, so the pod keeps its locks.
         this.onSignOfLife = startsWhenHeld() || elections.isEmpty() ? () -> {} : candidacy(pod)::onSignOfLife;
         this.settings = new LockSettings(elections, mutexes, sharded, nodeSets, config.start(), onSignOfLife);

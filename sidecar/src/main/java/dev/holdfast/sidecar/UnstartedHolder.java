@@ -96,12 +96,12 @@ final class UnstartedHolder {
         }
     }
 
-    /** @param state the folder that outlives this process */
-    UnstartedHolder(Environment environment, OwnPod pod, PodLocks locks, Path state) {
+    /** @param note a file that outlives this process */
+    UnstartedHolder(Environment environment, OwnPod pod, PodLocks locks, Path note) {
         this.environment = environment;
         this.pod = pod;
         this.locks = locks;
-        this.note = state.resolve("unstarted");
+        this.note = note;
         this.startedAt = environment.now();
         this.askedAt = readNote(note);
         this.holdsBackStart = askedAt.isPresent();

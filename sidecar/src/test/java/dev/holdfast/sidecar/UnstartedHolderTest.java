@@ -21,7 +21,7 @@ class UnstartedHolderTest {
         final FakeTime time = new FakeTime();
         final FakePod pod = new FakePod(time);
         final CompletableFuture<Void> handOverBegun = new CompletableFuture<>();
-        final UnstartedHolder holder = new UnstartedHolder(time, pod, this, state);
+        final UnstartedHolder holder = new UnstartedHolder(time, pod, this, state.resolve("unstarted"));
         boolean isBetterWaiting = true;
         boolean isHeld = true;
 

@@ -12,7 +12,7 @@ import java.util.Set;
  * @param resources the sidecar's requests and limits
  * @param namespaces the namespaces whose pods can get a sidecar; empty for all
  * @param hasClusterRedis whether there are nodes for locks that name no node set
- * @param sidecarsResume whether sidecars get the volume from which they resume their leases after a restart
+ * @param sidecarsResume whether sidecars save their leases, to resume them after a restart
  */
 public record InjectionSettings(
         String sidecarImage,

@@ -124,14 +124,9 @@ final class PodInjector {
         // A sidecar that is there keeps its resources, because an autoscaler's webhook may have chosen them.
         if (SidecarContainer.in(pod.getSpec()).isEmpty()) {
             sidecar.setResources(SidecarResources.of(pod, settings.resources(), lookup.limitRanges(namespace)));
-            sidecar = QuickStart.of(sidecar, start, pod.getSpec());
         }
         List<Volume> volumes = new ArrayList<>(SidecarVolumes.of(wanted, credentials, start));
-        Optional<StateVolume> state = StateVolume.of(pod.getSpec(), settings);
-        if (state.isPresent()) {
-            sidecar = state.get().mountIn(sidecar);
-            volumes.add(state.get().volume());
-        }
+        SidecarContainer.in(pod.getSpec()).flatMap(SidecarVolumes::stateOf).ifPresent(volumes::add);
         List<Addition> patch = new ArrayList<>();
         Optional<StopOnLoss> stop = StopOnLoss.of(pod, ports);
         if (stop.isPresent()) {

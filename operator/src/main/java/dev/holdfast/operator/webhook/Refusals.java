@@ -87,7 +87,7 @@ final class Refusals {
                 .orElseThrow(() -> new Refusal(
                         Reason.BAD_START,
                         "the annotation holdfast.dev/start is \"" + asked
-                                + "\"; write Always, WhenServing or WhenHeld, or leave it out"));
+                                + "\"; write Always, Immediately or WhenHeld, or leave it out"));
         if (start == Start.WhenHeld && locks.stream().anyMatch(WantedLock::isMutex)) {
             throw new Refusal(
                     Reason.BAD_START,

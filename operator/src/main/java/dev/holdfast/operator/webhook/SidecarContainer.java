@@ -26,8 +26,8 @@ final class SidecarContainer {
     private SidecarContainer() {}
 
     static Container of(InjectionSettings settings, Start start, PodSpec pod) {
-        // Older images do not know WhenServing, and it concerns only the kubelet.
-        Start told = start == Start.WhenServing ? Start.Always : start;
+        // Older images know only these two values, and the others concern only the kubelet.
+        Start told = start == Start.WhenHeld ? start : Start.Always;
         ContainerBuilder sidecar = new ContainerBuilder(SIDECAR)
                 .withImage(settings.sidecarImage())
                 .withImagePullPolicy(settings.pullPolicy())
@@ -35,6 +35,17 @@ final class SidecarContainer {
                 .addToEnv(new EnvVar(SidecarVariables.START, told.name(), null));
         if (!settings.logLevel().isEmpty()) {
             sidecar.addToEnv(new EnvVar("HOLDFAST_LOG_LEVEL", settings.logLevel(), null));
+        }
+        if (settings.sidecarsResume()) {
+            // Not an emptyDir, because kubectl drain refuses pods that have one.
+            sidecar.addToEnv(new EnvVar(SidecarVariables.SHARED_MEMORY, "/dev/shm", null));
+        }
+        if (start == Start.Immediately) {
+            sidecar.withStartupProbe(null)
+                    // Otherwise the first probe would often fail, with a warning among the pod's Events.
+                    .editLivenessProbe()
+                    .withInitialDelaySeconds(SIDECAR.getLivenessProbe().getPeriodSeconds())
+                    .endLivenessProbe();
         }
         if (start == Start.WhenHeld) {
             sidecar.editStartupProbe()

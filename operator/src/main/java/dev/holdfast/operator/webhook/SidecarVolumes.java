@@ -8,7 +8,9 @@ import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.crds.RedisNodeSetSpec.External;
 import dev.holdfast.crds.RedisNodeSetSpec.Tls;
 import dev.holdfast.operator.webhook.PodInjector.WantedLock;
+import io.fabric8.kubernetes.api.model.Container;
 import io.fabric8.kubernetes.api.model.KeyToPath;
+import io.fabric8.kubernetes.api.model.Quantity;
 import io.fabric8.kubernetes.api.model.Volume;
 import io.fabric8.kubernetes.api.model.VolumeBuilder;
 import io.fabric8.kubernetes.api.model.VolumeProjection;
@@ -54,6 +56,20 @@ final class SidecarVolumes {
         return List.of(
                 volume(PodContract.SIDECAR, sources),
                 volume(LOCKS, locks.stream().map(SidecarVolumes::lockFile).toList()));
+    }
+
+    /** The volume in which a sidecar of an older webhook saves its leases. A copy of its pod still needs it. */
+    static Optional<Volume> stateOf(Container sidecar) {
+        return sidecar.getVolumeMounts().stream()
+                .filter(mount -> "/var/run/holdfast".equals(mount.getMountPath()))
+                .findAny()
+                .map(mount -> new VolumeBuilder()
+                        .withName(mount.getName())
+                        .withNewEmptyDir()
+                        .withMedium("Memory")
+                        .withSizeLimit(new Quantity("16Mi"))
+                        .endEmptyDir()
+                        .build());
     }
 
     private static Volume volume(String name, List<VolumeProjection> sources) {

@@ -71,6 +71,17 @@ class PodInjectorTest {
     }
 
     @Test
+    void aCopiedPodOfFormat2KeepsItsVolumeOrGetsItAgain() {
+        Released version = Released.version("538a5c76");
+        assertThat(decideAboutPodsOf(version)).containsOnly(new Skip(Skip.Reason.ALREADY_INJECTED));
+
+        Pod copy = version.list(Pod.class).getFirst();
+        assertThat(SidecarContainer.in(copy.getSpec()).flatMap(SidecarVolumes::stateOf))
+                .hasValueSatisfying(
+                        volume -> assertThat(copy.getSpec().getVolumes()).contains(volume));
+    }
+
+    @Test
     void theRefusalOfACopiedPodOfFormat0SaysWhatToRemove() {
         assertThat(decideAboutPodsOf(Released.version("8c2a253")))
                 .isNotEmpty()
@@ -144,16 +155,17 @@ class PodInjectorTest {
 
     /** {@code kubectl drain} refuses pods with an emptyDir. */
     @Test
-    void aSidecarThatDoesNotResumeGetsNoEmptyDir() {
+    void aSidecarResumesFromSharedMemoryUnlessThatIsDisabled() {
         InjectionSettings without = new InjectionSettings("sidecar", "Always", "", RESOURCES, Set.of(), true, false);
 
         assertThat(new PodInjector(settings(Set.of()), LOCKS).decide(pod, "shop"))
                 .asString()
-                .contains("holdfast-state", "HOLDFAST_STATE");
+                .contains("name=HOLDFAST_SHARED_MEMORY, value=/dev/shm")
+                .doesNotContain("EmptyDirVolumeSource", "HOLDFAST_STATE");
         assertThat(new PodInjector(without, LOCKS).decide(pod, "shop"))
                 .isInstanceOf(Inject.class)
                 .asString()
-                .doesNotContain("holdfast-state", "HOLDFAST_STATE");
+                .doesNotContain("HOLDFAST_SHARED_MEMORY");
     }
 
     /** The kubelet would refuse to start it as the pod's user, which is root. */

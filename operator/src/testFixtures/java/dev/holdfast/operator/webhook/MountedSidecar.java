@@ -57,8 +57,8 @@ record MountedSidecar(Map<String, String> environment) {
         environment.put("HOLDFAST_CONFIG", folder.toString());
         environment.put("HOLDFAST_LOCKS", folder.toString());
         environment.replace(
-                "HOLDFAST_STATE",
-                Files.createDirectories(folder.resolve("state")).toString());
+                "HOLDFAST_SHARED_MEMORY",
+                Files.createDirectories(folder.resolve("shm")).toString());
         return new MountedSidecar(Map.copyOf(environment));
     }
 

@@ -21,6 +21,7 @@ import java.util.stream.Stream;
  * change.
  *
  * @param pod the name of this pod, which other pods see as the holder
+ * @param podUid distinguishes this pod from another one with the same name. Outside Kubernetes, it is the name
  * @param machine on which this pod runs; empty if unknown
  * @param port of the API, on 127.0.0.1
  * @param forContainers the address at which the containers of a developer's machine reach the API; empty in a pod
@@ -33,10 +34,12 @@ import java.util.stream.Stream;
  * @param directory the directory of the mounted files
  * @param lockFolder the directory with the files of the locks
  * @param cluster the cluster in which this process maintains the pod's conditions
- * @param state the directory in which leases outlive this process; empty if there is none
+ * @param state a directory of this sidecar alone, in which leases outlive this process; empty if there is none
+ * @param sharedMemory such a directory that the application uses too; empty if there is none
  */
 public record SidecarConfig(
         String pod,
+        String podUid,
         String machine,
         int port,
         Optional<InetAddress> forContainers,
@@ -48,7 +51,8 @@ public record SidecarConfig(
         Cluster cluster,
         Path directory,
         Path lockFolder,
-        Optional<Path> state) {
+        Optional<Path> state,
+        Optional<Path> sharedMemory) {
 
     /** Reads the environment and the files that it names. */
     public static SidecarConfig read(Map<String, String> environment) {
@@ -66,6 +70,7 @@ public record SidecarConfig(
         List<LockConfig> locks = isCopy ? List.of() : locks(directory, lockFolder);
         return new SidecarConfig(
                 pod,
+                environment.getOrDefault(SidecarVariables.POD_UID, pod),
                 environment.getOrDefault(SidecarVariables.MACHINE, ""),
                 port,
                 forContainers(environment),
@@ -77,9 +82,14 @@ public record SidecarConfig(
                 isCopy ? new Cluster.None("this pod takes no lock") : cluster(environment, pod, directory),
                 directory,
                 lockFolder,
-                Optional.ofNullable(environment.get(SidecarVariables.STATE))
-                        .filter(path -> !path.isEmpty())
-                        .map(Path::of));
+                path(environment, SidecarVariables.STATE),
+                path(environment, SidecarVariables.SHARED_MEMORY));
+    }
+
+    private static Optional<Path> path(Map<String, String> environment, String name) {
+        return Optional.ofNullable(environment.get(name))
+                .filter(path -> !path.isEmpty())
+                .map(Path::of);
     }
 
     /** The address on which the API listens first. This reads no file, so it is quick. */

@@ -23,7 +23,7 @@ info:
     `validForMs` still holds, so work on until it has passed, and repeat your call. The new process resumes before its first answer:
 
     - Locks, shards and keys keep their `fencingToken`. Keys also keep their `leaseId`, deadline, `requestId` and Dapr's `lockOwner`.
-    - A lease that has expired meanwhile is never resumed. Neither is one of a pod whose sidecar lacks the variable `HOLDFAST_STATE`.
+    - A lease that has expired meanwhile is never resumed. Neither is one that the sidecar could not save, or whose file the application has changed.
     - A key of `hold` ends with its stream. The new process releases it when the last `validForMs` has certainly passed.
     - A key with `autoRenew` that is less than 5 seconds old, and whose `leaseId` you have not used yet, may be unknown to you. Use its
       `leaseId` or repeat its `requestId` within one `leaseDuration` after the restart, or the key is released.

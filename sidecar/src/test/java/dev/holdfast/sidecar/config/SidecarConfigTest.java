@@ -194,8 +194,17 @@ class SidecarConfigTest {
         assertThatThrownBy(() -> SidecarConfig.read(environment)).hasMessageContaining("remove it from the pod");
     }
 
+    /** By that, {@code kubectl holdfast upgrade} tells this image from those that do not resume from shared memory. */
     @Test
-    void applicationStartsAtOnceByDefault() throws Exception {
+    void sidecarWithoutLocksAcceptsTheStartImmediately() {
+        Map<String, String> environment =
+                Map.of("HOLDFAST_POD", "check", "HOLDFAST_INJECT_LABEL", "false", "HOLDFAST_START", "Immediately");
+
+        assertThat(SidecarConfig.read(environment).start()).isEqualTo(Start.Immediately);
+    }
+
+    @Test
+    void applicationWaitsForNoLockByDefault() throws Exception {
         assertThat(read(LOCK).start()).isEqualTo(Start.Always);
         Map<String, String> environment = new HashMap<>(
                 Map.of("HOLDFAST_CONFIG", directory.toString(), "HOLDFAST_POD", "pod-1", "HOLDFAST_START", "WhenHeld"));

@@ -53,7 +53,7 @@ class ReplacedSidecarTest {
         TestApiServer server = TestApiServer.running();
         Map<String, String> environment = new HashMap<>(pod.environment(server.host(), server.port()));
         environment.put("HOLDFAST_POD_UID", recreateWithSidecar(server));
-        environment.put("HOLDFAST_STATE", directory.toString());
+        environment.put("HOLDFAST_SHARED_MEMORY", directory.toString());
         SidecarProcess sidecar = new SidecarProcess(
                 "shop-0", "payments", lease, cluster.set(), cluster.set().nodes(), environment, List.of());
         sidecars.add(sidecar);
@@ -102,13 +102,16 @@ class ReplacedSidecarTest {
         });
     }
 
+    /** The plugin counts on the restart, and cannot know that the application has cleaned its shared memory. */
     @Test
-    void leasesAndConditionOutlastANewImage() throws Exception {
+    void leasesAndConditionOutlastANewImageEvenIfTheirFileWasDeleted() throws Exception {
         SidecarProcess sidecar = start(PATIENCE, state);
         String held = pod.condition("payments");
         long token = sidecar.state().orElseThrow().getLong("fencingToken");
         String key = new JsonObject(sidecar.acquireLater("key", "{}").get().body()).getString("leaseId");
         try (TestPod.History history = pod.history("payments")) {
+            Files.delete(state.resolve(
+                    ".holdfast-" + pod.resource().get().getMetadata().getUid()));
             patchImage();
 
             assertThat(sidecar.terminate()).isZero();
@@ -181,6 +184,9 @@ class ReplacedSidecarTest {
         assertThat(sidecar.terminate()).isZero();
 
         assertThat(sidecar.log()).contains("stopped leading").doesNotContain("only the sidecar is replaced");
+        assertThat(state.toFile().list())
+                .as("the room stays reserved only if another sidecar may follow")
+                .hasSize(why.equals("same image") ? 1 : 0);
         for (int slot = 0; slot < 3; slot++) {
             assertThat(cluster.server(slot).heldBy("shop-0")).isEmpty();
         }

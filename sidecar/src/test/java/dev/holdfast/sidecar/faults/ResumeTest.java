@@ -5,6 +5,7 @@ import static org.awaitility.Awaitility.await;
 
 import com.sun.net.httpserver.HttpServer;
 import dev.holdfast.redlock.Acquisition;
+import dev.holdfast.redlock.FileDamage;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.redis.CutProxy;
@@ -18,6 +19,7 @@ import java.net.InetSocketAddress;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -32,6 +34,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 
 /** A real sidecar is killed, and the next process finds its state. */
 @Tag("thorough")
@@ -85,7 +89,7 @@ class ResumeTest {
 
     private SidecarProcess start(Duration lease, Map<String, String> more) throws IOException {
         Map<String, String> environment =
-                new HashMap<>(Map.of("HOLDFAST_STATE", state.toString(), "HOLDFAST_CONFIG", config.toString()));
+                new HashMap<>(Map.of("HOLDFAST_SHARED_MEMORY", state.toString(), "HOLDFAST_CONFIG", config.toString()));
         environment.putAll(more);
         sidecars.add(new SidecarProcess("pod-a", "payments", lease, cluster.set(), nodes(), environment, List.of()));
         return sidecars.getLast();
@@ -207,7 +211,7 @@ class ResumeTest {
     }
 
     @Test
-    void secondProcessOnTheSameFolderResumesNothingAndSpoilsNothing() throws Exception {
+    void secondProcessOnTheSameFileResumesNothingAndSpoilsNothing() throws Exception {
         SidecarProcess first = start(LEASE, Map.of());
         long token = awaitToken(first);
         String id = answer(201, first.acquireLater("key", "{}")).getString("leaseId");
@@ -255,6 +259,70 @@ class ResumeTest {
             assertThat(leaving.getLong("fencingToken")).isEqualTo(token);
         } finally {
             application.stop(0);
+        }
+    }
+
+    /** Pods of older webhooks have a volume. Older images read only that, so it counts even if both are set. */
+    @Test
+    void podWithAVolumeResumesFromIt(@TempDir Path volume) throws Exception {
+        SidecarProcess sidecar = start(LEASE, Map.of("HOLDFAST_STATE", volume.toString()));
+        long token = awaitToken(sidecar);
+        sidecar.kill();
+
+        sidecar.startAgain();
+
+        assertThat(firstAnswer(sidecar).getLong("fencingToken")).isEqualTo(token);
+        assertThat(volume.resolve("leases")).isNotEmptyFile();
+        assertThat(state).isEmptyDirectory();
+    }
+
+    /** With {@code hostIPC}, pods share the directory. The next pod of a StatefulSet even has the same name. */
+    @Test
+    void podsThatShareTheDirectoryResumeNothingOfEachOtherAndDeleteOnlyAbandonedFiles() throws Exception {
+        SidecarProcess first = start(LEASE, Map.of("HOLDFAST_POD_UID", "first"));
+        awaitToken(first);
+        first.kill();
+
+        SidecarProcess second = start(LEASE, Map.of("HOLDFAST_POD_UID", "second"));
+
+        assertThat(firstAnswer(second).getBoolean("held")).isFalse();
+        for (String pod : List.of("first", "second")) {
+            Files.setLastModifiedTime(state.resolve(".holdfast-" + pod), FileTime.fromMillis(0));
+        }
+        firstAnswer(start(LEASE, Map.of("HOLDFAST_POD_UID", "third")));
+        assertThat(state.toFile().list()).containsExactlyInAnyOrder(".holdfast-second", ".holdfast-third");
+    }
+
+    /** The copy has a key that another pod holds by then. */
+    @ParameterizedTest
+    @EnumSource(
+            value = FileDamage.class,
+            names = {"DELETED", "TRUNCATED", "REPLACED_BY_OLD_COPY"})
+    void sidecarGoesOnAfterTheApplicationChangesItsFileAndARestartCountsAsACrash(FileDamage damage) throws Exception {
+        SidecarProcess sidecar = start(LEASE, Map.of());
+        long token = awaitToken(sidecar);
+        String released = answer(201, sidecar.acquireLater("key", "{}")).getString("leaseId");
+        Path file = state.resolve(".holdfast-pod-a");
+        byte[] copy = Files.readAllBytes(file);
+        assertThat(sidecar.releaseLater(released).get().statusCode()).isEqualTo(204);
+        try (Redlock other = cluster.client("pod-b")) {
+            tokenOf(other.acquire(Lock.key("orders/key", LEASE), PATIENCE));
+
+            damage.inflict(file, copy);
+
+            String later = answer(201, sidecar.acquireLater("later", "{}")).getString("leaseId");
+            assertThat(firstAnswer(sidecar).getLong("fencingToken")).isEqualTo(token);
+            sidecar.kill();
+            sidecar.startAgain();
+
+            assertThat(firstAnswer(sidecar).getBoolean("held")).isFalse();
+            answer(410, sidecar.leaseLater(released));
+            answer(410, sidecar.leaseLater(later));
+            // The promises of the killed process still hold, because its leases stay on the nodes until they expire.
+            assertThat(other.inspect(Lock.named("payments", LEASE), 0).get())
+                    .isInstanceOf(Redlock.Inspection.HeldBy.class);
+            assertThat(other.inspect(Lock.key("orders/later", LEASE), 0).get())
+                    .isInstanceOf(Redlock.Inspection.HeldBy.class);
         }
     }
 

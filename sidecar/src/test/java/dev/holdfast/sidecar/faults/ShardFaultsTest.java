@@ -88,7 +88,7 @@ class ShardFaultsTest {
         Files.writeString(Files.createDirectories(config.resolve("locks")).resolve("jobs.json"), lock.encode());
         Map<String, String> environment = Map.of(
                 "HOLDFAST_CONFIG", config.toString(),
-                "HOLDFAST_STATE",
+                "HOLDFAST_SHARED_MEMORY",
                         Files.createDirectories(config.resolve("state")).toString(),
                 "HOLDFAST_MACHINE", "machine-of-" + pod);
         workers.add(new AskingApplication(

@@ -101,7 +101,7 @@ final class Pod implements AutoCloseable {
                 Map.of(
                         "HOLDFAST_CONFIG",
                         directory.toString(),
-                        "HOLDFAST_STATE",
+                        "HOLDFAST_SHARED_MEMORY",
                         Files.createDirectories(directory.resolve("state")).toString()),
                 List.of());
     }

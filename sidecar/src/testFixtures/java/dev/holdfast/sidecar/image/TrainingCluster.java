@@ -154,7 +154,7 @@ final class TrainingCluster implements AutoCloseable {
                         "KUBERNETES_SERVICE_HOST", "127.0.0.1",
                         "KUBERNETES_SERVICE_PORT",
                                 Integer.toString(apiServer.getAddress().getPort())));
-        builder.environment().put("HOLDFAST_STATE", state.toString());
+        builder.environment().put("HOLDFAST_SHARED_MEMORY", state.toString());
         return builder;
     }
 

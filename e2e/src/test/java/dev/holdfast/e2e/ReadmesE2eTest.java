@@ -1,0 +1,259 @@
+package dev.holdfast.e2e;
+
+import static java.util.Objects.requireNonNull;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.fabric8.kubernetes.api.model.Pod;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.MethodOrderer.OrderAnnotation;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.TestInstance.Lifecycle;
+import org.junit.jupiter.api.TestMethodOrder;
+import org.junit.jupiter.api.condition.EnabledIf;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Runs the commands of today's README, and of each released one, against this build. Only public images are replaced. The
+ * tests run in this order.
+ */
+@OnCluster
+@EnabledIf(value = "dev.holdfast.e2e.UpgradesE2eTest#hasHelm", disabledReason = "needs helm on the PATH")
+@Order(Order.DEFAULT + 4)
+@TestInstance(Lifecycle.PER_CLASS)
+@TestMethodOrder(OrderAnnotation.class)
+class ReadmesE2eTest {
+
+    private static final int PODS = 12;
+    private static final String HOLDS = "this pod holds";
+
+    private final Readme today = Readme.ofToday();
+
+    /** This one applies an example. All later ones show their manifests. */
+    private final Readme format0 = Readme.ofRelease("8c2a253");
+
+    private final Map<Readme, Kube> later = new LinkedHashMap<>();
+    private final Installation installation;
+    private final Path scratch;
+    private String installedBy = "";
+
+    ReadmesE2eTest(Installation installation, @TempDir Path scratch) {
+        this.installation = installation;
+        this.scratch = scratch;
+        Stream<Readme> released = Project.releases().stream()
+                .filter(commit -> !commit.equals(format0.version()))
+                .map(Readme::ofRelease);
+        Stream.concat(Stream.of(today), released)
+                .forEach(readme -> later.put(readme, installation.namespace("readme-" + readme.version())));
+    }
+
+    @BeforeAll
+    void beginWithoutHoldfast() throws IOException {
+        installation.removeEverything();
+        installation.load(Project.imageTar("operator"));
+        installation.load(Project.imageTar("sidecar"));
+        Files.copy(installation.kubeconfig(), scratch.resolve("kubeconfig"));
+        Files.createSymbolicLink(scratch.resolve("helm"), Project.ROOT.resolve("helm"));
+    }
+
+    @AfterAll
+    void cleanUp() {
+        uninstall();
+        later.values().forEach(Kube::end);
+    }
+
+    /** {@code LauncherTest} and {@code TutorialTest} run today's commands of the launcher, and the build is this run. */
+    @Test
+    @Order(1)
+    void commandsThatNeedNoClusterAreThoseOfToday() {
+        Stream<String> others = Stream.concat(Stream.of(format0), later.keySet().stream())
+                .flatMap(readme -> readme.commands().stream())
+                .filter(command -> !command.matches("(helm|kubectl|curl) .*"));
+
+        assertThat(others).isNotEmpty().allMatch(today.text()::contains, "is in " + today);
+    }
+
+    @Test
+    @Order(2)
+    void firstCallOfEveryPodIsAnsweredAndThenOnePodHolds() {
+        int replicas = Math.ceilDiv(PODS, later.size());
+        later.forEach((readme, kube) -> {
+            install(readme);
+            readme.manifests().forEach(kube::apply);
+            kube.apply(deployment(readme, replicas));
+        });
+
+        List<String> firstStatuses = new ArrayList<>();
+        later.forEach((readme, kube) -> firstStatuses.addAll(Site.soon("the first calls of " + readme)
+                .ignoreExceptions()
+                .until(() -> firstStatuses(kube), statuses -> statuses.size() == replicas)));
+        assertThat(firstStatuses).hasSizeGreaterThanOrEqualTo(PODS).isSubsetOf("200", "423");
+        later.keySet().forEach(this::awaitHolder);
+    }
+
+    @Test
+    @Order(3)
+    void podAcquiresAKey() {
+        Kube kube = requireNonNull(later.get(today));
+        assertThat(today.commands("curl")).hasSize(2);
+
+        String output =
+                inPod(kube, pods(kube).getFirst(), today.commands("curl").getLast());
+
+        JsonNode lease = Kube.json(output);
+        assertThat(lease.path("leaseId").asText()).as(output).isNotEmpty();
+        assertThat(lease.path("fencingToken").asLong()).isPositive();
+        assertThat(lease.path("validForMs").asLong()).isPositive();
+    }
+
+    @Test
+    @Order(4)
+    void plainDrainMovesTheLock() {
+        Kube kube = requireNonNull(later.get(today));
+        assumeTrue(kube.client().nodes().list().getItems().size() > 1, "needs several machines");
+        later.values().stream().filter(other -> !other.equals(kube)).forEach(Kube::deleteNamespace);
+        // Pods of earlier tests may still be ending. The dry run covers the machines of the operator and of Redis.
+        Site.soon("no machine is refused")
+                .untilAsserted(() -> assertSucceeds(shell("kubectl drain -l kubernetes.io/os=linux --dry-run=client")));
+        String machine = Site.machineOf(awaitHolder(today));
+
+        try {
+            assertSucceeds(shell("kubectl drain " + machine));
+
+            assertThat(Site.machineOf(awaitHolder(today))).isNotEqualTo(machine);
+        } finally {
+            kube.setSchedulable(true);
+        }
+    }
+
+    /** Its calls of curl are meant for the same example in {@code ./holdfast local}, so the holder's pod runs them. */
+    @Test
+    @Order(5)
+    void exampleOfFormat0ElectsAHolderBehindItsService() throws IOException {
+        later.values()
+                .forEach(kube ->
+                        kube.client().namespaces().withName(kube.namespace()).delete());
+        Kube kube = installation.namespace("readme-" + format0.version());
+        shell("kubectl config set-context --current --namespace " + kube.namespace())
+                .orThrow();
+        Path example = Files.createDirectories(scratch.resolve("examples/leader-election"));
+        for (String file : List.of("deployment.yaml", "lock.yaml")) {
+            String manifest = Readme.fileOfRelease(format0.version(), "examples/leader-election/" + file);
+            Files.writeString(example.resolve(file), Images.into(manifest));
+        }
+        install(format0);
+
+        // A reader repeats a command until the pods have started.
+        assertThat(format0.commands("kubectl"))
+                .zipSatisfy(
+                        List.of("distributedlock.holdfast.dev/payments", " payments-", "\"holder\":", "\"leads\":true"),
+                        (command, expected) -> Site.soon(command)
+                                .untilAsserted(() ->
+                                        assertThat(shell(command).output()).contains(expected)));
+
+        String holder = kube.resource("holdfast.dev/v1alpha1", "DistributedLock", "payments")
+                .at("/status/holder/pod")
+                .asText();
+        assertThat(format0.commands("curl"))
+                .zipSatisfy(
+                        List.of("\"held\":true", HOLDS),
+                        (command, expected) -> assertThat(kube.exec(holder, "app", "sh", "-c", command))
+                                .contains(expected));
+        kube.end();
+    }
+
+    /** Runs the README's command, unless the same one has installed the chart already. */
+    private void install(Readme readme) {
+        String command = String.join(" && ", readme.commands("helm"));
+        assertThat(command).startsWith("helm install ");
+        if (!command.equals(installedBy)) {
+            uninstall();
+            assertSucceeds(shell(command
+                    + Images.redis().map(" --set clusterNodeSet.image="::concat).orElse("")));
+            installedBy = command;
+        }
+    }
+
+    private void uninstall() {
+        assertSucceeds(shell("helm uninstall holdfast --namespace holdfast-system --ignore-not-found"));
+    }
+
+    /** The first act of each pod is the README's first curl. The function only prints the status of the response. */
+    private static String deployment(Readme readme, int replicas) {
+        return """
+                apiVersion: apps/v1
+                kind: Deployment
+                metadata: {name: app}
+                spec:
+                  replicas: %d
+                  selector: {matchLabels: {holdfast.dev/inject: "true"}}
+                %s    spec:
+                      containers:
+                        - name: app
+                          image: %s
+                          imagePullPolicy: IfNotPresent
+                          command:
+                            - sh
+                            - -c
+                            - |
+                              curl() { command curl -o /dev/null -w '%%{http_code}\\n' "$@"; }
+                              %s
+                              trap exit TERM; sleep infinity & wait
+                """.formatted(
+                        replicas,
+                        readme.podTemplate(),
+                        Images.app(),
+                        readme.commands("curl").getFirst());
+    }
+
+    private static List<String> firstStatuses(Kube kube) {
+        return pods(kube).stream()
+                .map(pod ->
+                        kube.client().pods().resource(pod).inContainer("app").getLog())
+                .flatMap(log -> log.lines().limit(1))
+                .toList();
+    }
+
+    /** Waits until the README's first curl says in exactly one pod that it holds. */
+    private Pod awaitHolder(Readme readme) {
+        Kube kube = requireNonNull(later.get(readme));
+        String command = readme.commands("curl").getFirst() + "; true";
+        return Site.soon("a holder for " + readme)
+                .ignoreExceptions()
+                .until(
+                        () -> pods(kube).stream()
+                                .filter(pod -> inPod(kube, pod, command).contains(HOLDS))
+                                .toList(),
+                        holders -> holders.size() == 1)
+                .getFirst();
+    }
+
+    private static List<Pod> pods(Kube kube) {
+        return kube.pods("holdfast.dev/inject", "true");
+    }
+
+    private static String inPod(Kube kube, Pod pod, String command) {
+        return kube.exec(pod.getMetadata().getName(), "app", "sh", "-c", command);
+    }
+
+    private ProgramRun shell(String command) {
+        String prelude = "cd \"$0\"; export KUBECONFIG=$0/kubeconfig PATH=$PATH${KUBE_BIN:+:$KUBE_BIN}; ";
+        return ProgramRun.of("sh", "-c", prelude + command, scratch.toString());
+    }
+
+    private static void assertSucceeds(ProgramRun run) {
+        assertThat(run.code()).as(run.output()).isZero();
+    }
+}

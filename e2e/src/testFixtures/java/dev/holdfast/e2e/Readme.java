@@ -1,0 +1,68 @@
+package dev.holdfast.e2e;
+
+import java.util.List;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+
+/**
+ * The commands and manifests that one version's README shows.
+ *
+ * @param version a commit, or {@code today}
+ */
+record Readme(String version, String text) {
+
+    static Readme ofToday() {
+        return new Readme("today", Project.read(Project.ROOT.resolve("README.md")));
+    }
+
+    static Readme ofRelease(String commit) {
+        return new Readme(commit, fileOfRelease(commit, "README.md"));
+    }
+
+    static String fileOfRelease(String commit, String path) {
+        return ProgramRun.of("git", "-C", Project.ROOT.toString(), "show", commit + ":" + path)
+                .orThrow();
+    }
+
+    /** Returns the commands in their order, without comments. The oldest README indents them, most after a prompt. */
+    List<String> commands() {
+        Stream<String> indented = Pattern.compile("(?m)^ {4}(?:\\$ |(?=\\./|mvn ))(.+)$")
+                .matcher(text)
+                .results()
+                .map(found -> found.group(1));
+        return Stream.concat(blocks("sh").flatMap(String::lines), indented)
+                .map(line -> line.replaceFirst(" +# .*", ""))
+                .toList();
+    }
+
+    List<String> commands(String program) {
+        return commands().stream()
+                .filter(line -> line.startsWith(program + " "))
+                .toList();
+    }
+
+    /** Returns the manifests that are complete. */
+    List<String> manifests() {
+        return blocks("yaml").filter(block -> block.startsWith("apiVersion:")).toList();
+    }
+
+    /** Returns the lines to add to a workload, from {@code template:} on. */
+    String podTemplate() {
+        return blocks("yaml")
+                .filter(block -> block.startsWith("  template:"))
+                .findFirst()
+                .orElseThrow();
+    }
+
+    private Stream<String> blocks(String language) {
+        return Pattern.compile("(?ms)^```" + language + "\n(.*?)^```")
+                .matcher(text)
+                .results()
+                .map(found -> found.group(1));
+    }
+
+    @Override
+    public String toString() {
+        return "the README of " + version;
+    }
+}

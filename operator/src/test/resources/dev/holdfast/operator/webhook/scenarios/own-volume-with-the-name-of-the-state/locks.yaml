@@ -1,8 +1,0 @@
-apiVersion: holdfast.dev/v1alpha1
-kind: DistributedLock
-metadata:
-  name: payments
-spec:
-  mode: Leader
-  leaseDuration: 10s
-  lockDelay: 0s

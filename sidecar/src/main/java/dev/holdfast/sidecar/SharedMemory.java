@@ -1,0 +1,93 @@
+package dev.holdfast.sidecar;
+
+import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
+import static java.nio.file.StandardOpenOption.WRITE;
+
+import dev.holdfast.contract.LockMode;
+import dev.holdfast.sidecar.config.LockConfig;
+import dev.holdfast.sidecar.mutex.Leases;
+import java.io.IOException;
+import java.nio.channels.FileChannel;
+import java.nio.file.DirectoryIteratorException;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+
+/**
+ * The sidecar's files in the pod's {@code /dev/shm}, which outlives a container and needs no volume.
+ *
+ * <p>With {@code hostIPC}, that directory belongs to the machine. Other pods use it too, and it outlives the pod. So the
+ * names contain the pod's uid, and sidecars clean up.
+ */
+record SharedMemory(Path directory, String podUid) {
+
+    /** The dot hides the files from an application's {@code rm /dev/shm/*}. */
+    private static final String PREFIX = ".holdfast-";
+
+    /** In bytes. This fits the longest key of a pod with the longest name, on nine nodes or on three external ones. */
+    private static final int PER_LEASE = 2 << 10;
+
+    /** In bytes. For leases on more external nodes, and for the second copy that a write needs. */
+    private static final int SPARE = 62 << 10;
+
+    private static final int LARGEST = 4 << 20;
+
+    /** A sidecar that has been down for this long has nothing to resume. */
+    private static final Duration ABANDONED_AFTER = Duration.ofHours(1);
+
+    Path leases() {
+        return directory.resolve(PREFIX + podUid);
+    }
+
+    /** See {@link UnstartedHolder}. */
+    Path unstartedNote() {
+        return directory.resolve(PREFIX + podUid + ".unstarted");
+    }
+
+    /** The bytes to reserve for these locks. The space is the application's, so a pod gets no more than it can use. */
+    static int sizeFor(List<LockConfig> locks) {
+        int keys = locks.stream().anyMatch(lock -> lock.mode() == LockMode.Mutex) ? Leases.MOST : 0;
+        int others = locks.stream().mapToInt(lock -> Math.max(lock.shards(), 1)).sum();
+        return Math.min(SPARE + PER_LEASE * (keys + others), LARGEST);
+    }
+
+    /** Call it when the pod ends. */
+    void deleteOwnFiles() {
+        leases().toFile().delete();
+        unstartedNote().toFile().delete();
+    }
+
+    /** Deletes the files of pods whose sidecars were killed before they could do so. */
+    void deleteAbandonedFiles(Instant now) {
+        try (DirectoryStream<Path> files = Files.newDirectoryStream(directory, this::isOfAnotherPod)) {
+            files.forEach(file -> deleteIfAbandoned(file, now));
+        } catch (IOException | DirectoryIteratorException _) {
+            // The attempt to save leases reports an unusable directory.
+        }
+    }
+
+    private boolean isOfAnotherPod(Path file) {
+        return file.getFileName().toString().startsWith(PREFIX)
+                && !file.equals(leases())
+                && !file.equals(unstartedNote())
+                && Files.isRegularFile(file, NOFOLLOW_LINKS);
+    }
+
+    /** A sidecar that runs has locked its file, but writes it only while it holds something. */
+    private static void deleteIfAbandoned(Path file, Instant now) {
+        try {
+            if (Files.getLastModifiedTime(file).toInstant().isBefore(now.minus(ABANDONED_AFTER))) {
+                try (FileChannel channel = FileChannel.open(file, WRITE, NOFOLLOW_LINKS)) {
+                    if (channel.tryLock() != null) {
+                        Files.delete(file);
+                    }
+                }
+            }
+        } catch (IOException _) {
+            // It belongs to another user, or another sidecar has deleted it.
+        }
+    }
+}
