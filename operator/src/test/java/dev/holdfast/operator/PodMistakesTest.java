@@ -325,10 +325,18 @@ class PodMistakesTest {
     }
 
     @ParameterizedTest
-    @MethodSource("dev.holdfast.operator.Released#versions")
-    void aDebugCopyWithAnOlderSidecarIsRefused(Released version) {
-        assertThatThrownBy(() -> debug(version.list(Pod.class).getFirst(), "--profile=general"))
-                .hasMessageContaining("sidecar of an older version");
+    @CsvSource({"8c2a253", "6b8e1d52"})
+    void aDebugCopyWithASidecarThatWouldTakeTheLockIsRefused(String commit) {
+        Pod pod = Released.version(commit).list(Pod.class).getFirst();
+
+        assertThatThrownBy(() -> debug(pod, "--profile=general")).hasMessageContaining("sidecar of an older version");
+    }
+
+    @Test
+    void aDebugCopyWithASidecarOfFormat2IsCreated() throws Exception {
+        Pod pod = Released.version("538a5c76").list(Pod.class).getFirst();
+
+        assertThat(debug(pod, "--profile=general")).contains("so it takes no lock");
     }
 
     @ParameterizedTest

@@ -410,7 +410,6 @@ spec:
         helm.sh/chart: holdfast-VERSION
         app.kubernetes.io/component: operator
       annotations:
-        cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: tmp
         kubectl.kubernetes.io/default-container: operator
     spec:
       serviceAccountName: holdfast-operator
@@ -503,12 +502,6 @@ spec:
               drop:
                 - ALL
           terminationMessagePolicy: FallbackToLogsOnError
-          volumeMounts:
-            - name: tmp
-              mountPath: /tmp
-      volumes:
-        - name: tmp
-          emptyDir: {}
 ---
 # Source: holdfast/templates/webhook/configuration.yaml
 apiVersion: admissionregistration.k8s.io/v1
@@ -1117,10 +1110,10 @@ spec:
     - expression: variables.mistake != '' || variables.label != 'true' || size(variables.locks) > 0
       messageExpression: >-
         'pods will be refused: ' + variables.subject + ' names no lock; set the annotation holdfast.dev/locks there'
-    - expression: variables.label != 'true' || variables.start in ['Always', 'WhenServing', 'WhenHeld']
+    - expression: variables.label != 'true' || variables.start in ['Always', 'WhenServing', 'Immediately', 'WhenHeld']
       messageExpression: >-
         'pods will be refused: ' + variables.subject + ' has an unknown value in holdfast.dev/start; ' +
-        'write Always, WhenServing or WhenHeld'
+        'write Always, Immediately or WhenHeld'
     - expression: variables.label != 'true' || variables.onLost in ['Continue', 'Stop']
       messageExpression: >-
         'pods will be refused: ' + variables.subject + ' has an unknown value in holdfast.dev/on-lost; write Stop or Continue'

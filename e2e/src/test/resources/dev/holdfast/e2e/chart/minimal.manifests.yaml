@@ -367,7 +367,6 @@ spec:
         helm.sh/chart: holdfast-VERSION
         app.kubernetes.io/component: operator
       annotations:
-        cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: tmp
         kubectl.kubernetes.io/default-container: operator
     spec:
       serviceAccountName: holdfast-operator
@@ -463,14 +462,10 @@ spec:
                 - ALL
           terminationMessagePolicy: FallbackToLogsOnError
           volumeMounts:
-            - name: tmp
-              mountPath: /tmp
             - name: webhook-certificate
               mountPath: /etc/holdfast/webhook-certificate
               readOnly: true
       volumes:
-        - name: tmp
-          emptyDir: {}
         - name: webhook-certificate
           secret:
             secretName: "holdfast-webhook"

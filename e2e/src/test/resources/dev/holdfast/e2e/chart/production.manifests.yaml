@@ -3320,7 +3320,6 @@ spec:
         app.kubernetes.io/component: operator
       annotations:
         cluster-autoscaler.kubernetes.io/safe-to-evict: "true"
-        cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: tmp
         kubectl.kubernetes.io/default-container: operator
     spec:
       serviceAccountName: holdfast-operator
@@ -3427,14 +3426,10 @@ spec:
                 - ALL
           terminationMessagePolicy: FallbackToLogsOnError
           volumeMounts:
-            - name: tmp
-              mountPath: /tmp
             - name: webhook-certificate
               mountPath: /etc/holdfast/webhook-certificate
               readOnly: true
       volumes:
-        - name: tmp
-          emptyDir: {}
         - name: webhook-certificate
           secret:
             secretName: "holdfast-webhook-tls"
@@ -4578,10 +4573,10 @@ spec:
     - expression: variables.mistake != '' || variables.label != 'true' || size(variables.locks) > 0
       messageExpression: >-
         'pods will be refused: ' + variables.subject + ' names no lock; set the annotation holdfast.dev/locks there'
-    - expression: variables.label != 'true' || variables.start in ['Always', 'WhenServing', 'WhenHeld']
+    - expression: variables.label != 'true' || variables.start in ['Always', 'WhenServing', 'Immediately', 'WhenHeld']
       messageExpression: >-
         'pods will be refused: ' + variables.subject + ' has an unknown value in holdfast.dev/start; ' +
-        'write Always, WhenServing or WhenHeld'
+        'write Always, Immediately or WhenHeld'
     - expression: variables.label != 'true' || variables.onLost in ['Continue', 'Stop']
       messageExpression: >-
         'pods will be refused: ' + variables.subject + ' has an unknown value in holdfast.dev/on-lost; write Stop or Continue'

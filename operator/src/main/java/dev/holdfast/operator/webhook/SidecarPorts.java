@@ -14,6 +14,7 @@ import java.util.Optional;
 import java.util.function.IntPredicate;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /**
  * Where a pod's sidecar listens.
@@ -145,11 +146,10 @@ record SidecarPorts(int api, int health) {
                 .withContainerPort(health)
                 .endPort()
                 .build();
-        List.of(
-                        sidecar.getStartupProbe().getHttpGet(),
-                        sidecar.getLivenessProbe().getHttpGet(),
-                        sidecar.getLifecycle().getPreStop().getHttpGet())
-                .forEach(request -> request.setPort(new IntOrString(health)));
+        Stream.of(sidecar.getStartupProbe(), sidecar.getLivenessProbe())
+                .filter(Objects::nonNull)
+                .forEach(probe -> probe.getHttpGet().setPort(new IntOrString(health)));
+        sidecar.getLifecycle().getPreStop().getHttpGet().setPort(new IntOrString(health));
         return sidecar;
     }
 }

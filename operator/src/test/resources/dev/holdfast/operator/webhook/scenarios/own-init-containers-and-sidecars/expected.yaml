@@ -47,8 +47,8 @@ spec:
       value: "/etc/holdfast-locks"
     - name: "HOLDFAST_START"
       value: "Always"
-    - name: "HOLDFAST_STATE"
-      value: "/var/run/holdfast"
+    - name: "HOLDFAST_SHARED_MEMORY"
+      value: "/dev/shm"
     image: "ghcr.io/holdfast-dev/sidecar:test"
     imagePullPolicy: "IfNotPresent"
     lifecycle:
@@ -96,8 +96,6 @@ spec:
     - mountPath: "/etc/holdfast-locks"
       name: "holdfast-locks"
       readOnly: true
-    - mountPath: "/var/run/holdfast"
-      name: "holdfast-state"
   - name: "migrate"
     image: "shop/migrate:1"
     env:
@@ -180,7 +178,3 @@ spec:
           - key: "payments.json"
             path: "payments.json"
           name: "holdfast-payments-lock"
-  - emptyDir:
-      medium: "Memory"
-      sizeLimit: "16Mi"
-    name: "holdfast-state"

@@ -68,8 +68,8 @@ spec:
       value: "/etc/holdfast-locks"
     - name: "HOLDFAST_START"
       value: "Always"
-    - name: "HOLDFAST_STATE"
-      value: "/var/run/holdfast"
+    - name: "HOLDFAST_SHARED_MEMORY"
+      value: "/dev/shm"
     image: "ghcr.io/holdfast-dev/sidecar:test"
     imagePullPolicy: "IfNotPresent"
     lifecycle:
@@ -82,7 +82,6 @@ spec:
       httpGet:
         path: "/livez"
         port: 4041
-      initialDelaySeconds: 10
       periodSeconds: 10
       timeoutSeconds: 3
     name: "holdfast"
@@ -103,6 +102,13 @@ spec:
       runAsNonRoot: true
       seccompProfile:
         type: "RuntimeDefault"
+    startupProbe:
+      failureThreshold: 60
+      httpGet:
+        path: "/startupz"
+        port: 4041
+      periodSeconds: 1
+      timeoutSeconds: 1
     terminationMessagePolicy: "FallbackToLogsOnError"
     volumeMounts:
     - mountPath: "/etc/holdfast"
@@ -111,8 +117,6 @@ spec:
     - mountPath: "/etc/holdfast-locks"
       name: "holdfast-locks"
       readOnly: true
-    - mountPath: "/var/run/holdfast"
-      name: "holdfast-state"
   volumes:
   - name: "holdfast"
     projected:
@@ -160,7 +164,3 @@ spec:
           - key: "payments.json"
             path: "payments.json"
           name: "holdfast-payments-lock"
-  - emptyDir:
-      medium: "Memory"
-      sizeLimit: "16Mi"
-    name: "holdfast-state"

@@ -56,8 +56,8 @@ spec:
       value: "/etc/holdfast-locks"
     - name: "HOLDFAST_START"
       value: "Always"
-    - name: "HOLDFAST_STATE"
-      value: "/var/run/holdfast"
+    - name: "HOLDFAST_SHARED_MEMORY"
+      value: "/dev/shm"
     image: "ghcr.io/holdfast-dev/sidecar:test"
     imagePullPolicy: "IfNotPresent"
     lifecycle:
@@ -70,7 +70,6 @@ spec:
       httpGet:
         path: "/livez"
         port: 4041
-      initialDelaySeconds: 10
       periodSeconds: 10
       timeoutSeconds: 3
     name: "holdfast"
@@ -91,6 +90,13 @@ spec:
       runAsNonRoot: true
       seccompProfile:
         type: "RuntimeDefault"
+    startupProbe:
+      failureThreshold: 60
+      httpGet:
+        path: "/startupz"
+        port: 4041
+      periodSeconds: 1
+      timeoutSeconds: 1
     terminationMessagePolicy: "FallbackToLogsOnError"
     volumeMounts:
     - mountPath: "/etc/holdfast"
@@ -99,8 +105,6 @@ spec:
     - mountPath: "/etc/holdfast-locks"
       name: "holdfast-locks"
       readOnly: true
-    - mountPath: "/var/run/holdfast"
-      name: "holdfast-state"
   volumes:
   - name: "holdfast"
     projected:
@@ -159,7 +163,3 @@ spec:
           - key: "reports.json"
             path: "reports.json"
           name: "holdfast-reports-lock"
-  - emptyDir:
-      medium: "Memory"
-      sizeLimit: "16Mi"
-    name: "holdfast-state"

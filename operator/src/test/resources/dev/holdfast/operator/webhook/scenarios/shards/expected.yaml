@@ -54,13 +54,13 @@ spec:
       value: "/etc/holdfast-locks"
     - name: "HOLDFAST_START"
       value: "Always"
+    - name: "HOLDFAST_SHARED_MEMORY"
+      value: "/dev/shm"
     - name: "HOLDFAST_MACHINE"
       valueFrom:
         fieldRef:
           apiVersion: "v1"
           fieldPath: "spec.nodeName"
-    - name: "HOLDFAST_STATE"
-      value: "/var/run/holdfast"
     image: "ghcr.io/holdfast-dev/sidecar:test"
     imagePullPolicy: "IfNotPresent"
     lifecycle:
@@ -73,7 +73,6 @@ spec:
       httpGet:
         path: "/livez"
         port: 4041
-      initialDelaySeconds: 10
       periodSeconds: 10
       timeoutSeconds: 3
     name: "holdfast"
@@ -94,6 +93,13 @@ spec:
       runAsNonRoot: true
       seccompProfile:
         type: "RuntimeDefault"
+    startupProbe:
+      failureThreshold: 60
+      httpGet:
+        path: "/startupz"
+        port: 4041
+      periodSeconds: 1
+      timeoutSeconds: 1
     terminationMessagePolicy: "FallbackToLogsOnError"
     volumeMounts:
     - mountPath: "/etc/holdfast"
@@ -102,8 +108,6 @@ spec:
     - mountPath: "/etc/holdfast-locks"
       name: "holdfast-locks"
       readOnly: true
-    - mountPath: "/var/run/holdfast"
-      name: "holdfast-state"
   volumes:
   - name: "holdfast"
     projected:
@@ -156,7 +160,3 @@ spec:
           - key: "jobs.json"
             path: "jobs.json"
           name: "holdfast-jobs-lock"
-  - emptyDir:
-      medium: "Memory"
-      sizeLimit: "16Mi"
-    name: "holdfast-state"

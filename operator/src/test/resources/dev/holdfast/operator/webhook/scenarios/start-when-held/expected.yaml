@@ -59,8 +59,8 @@ spec:
       value: "/etc/holdfast-locks"
     - name: "HOLDFAST_START"
       value: "WhenHeld"
-    - name: "HOLDFAST_STATE"
-      value: "/var/run/holdfast"
+    - name: "HOLDFAST_SHARED_MEMORY"
+      value: "/dev/shm"
     image: "ghcr.io/holdfast-dev/sidecar:test"
     imagePullPolicy: "IfNotPresent"
     lifecycle:
@@ -108,8 +108,6 @@ spec:
     - mountPath: "/etc/holdfast-locks"
       name: "holdfast-locks"
       readOnly: true
-    - mountPath: "/var/run/holdfast"
-      name: "holdfast-state"
   volumes:
   - name: "holdfast"
     projected:
@@ -163,7 +161,3 @@ spec:
           - key: "nightly.json"
             path: "nightly.json"
           name: "holdfast-nightly-lock"
-  - emptyDir:
-      medium: "Memory"
-      sizeLimit: "16Mi"
-    name: "holdfast-state"

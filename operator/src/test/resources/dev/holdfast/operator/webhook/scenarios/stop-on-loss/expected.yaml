@@ -58,8 +58,8 @@ spec:
       value: "/etc/holdfast-locks"
     - name: "HOLDFAST_START"
       value: "WhenHeld"
-    - name: "HOLDFAST_STATE"
-      value: "/var/run/holdfast"
+    - name: "HOLDFAST_SHARED_MEMORY"
+      value: "/dev/shm"
     - name: "HOLDFAST_STOP_WITHIN"
       value: "15s"
     image: "ghcr.io/holdfast-dev/sidecar:test"
@@ -109,8 +109,6 @@ spec:
     - mountPath: "/etc/holdfast-locks"
       name: "holdfast-locks"
       readOnly: true
-    - mountPath: "/var/run/holdfast"
-      name: "holdfast-state"
   volumes:
   - name: "holdfast"
     projected:
@@ -164,7 +162,3 @@ spec:
           - key: "nightly.json"
             path: "nightly.json"
           name: "holdfast-nightly-lock"
-  - emptyDir:
-      medium: "Memory"
-      sizeLimit: "16Mi"
-    name: "holdfast-state"
