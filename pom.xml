@@ -51,6 +51,7 @@
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.build.outputTimestamp>2026-11-23T00:00:00Z</project.build.outputTimestamp>
     <maven.compiler.release>25</maven.compiler.release>
+    <compiler.analysis>-Xplugin:ErrorProne -XepDisableWarningsInGeneratedCode -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true -Xep:StringSplitter:OFF -Xep:FutureReturnValueIgnored:OFF</compiler.analysis>
     <test.jvm.flags/>
     <!-- The profiles thorough and nightly run these groups too. -->
     <test.excluded>thorough | nightly</test.excluded>
@@ -469,7 +470,7 @@
             <arg>--should-stop=ifError=FLOW</arg>
             <arg>-Xlint:all,-processing,-serial,-classfile,-requires-automatic,-exports,-restricted</arg>
             <arg>-XDaddTypeAnnotationsToSymbol=true</arg>
-            <arg>-Xplugin:ErrorProne -XepDisableWarningsInGeneratedCode -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true -Xep:StringSplitter:OFF -Xep:FutureReturnValueIgnored:OFF</arg>
+            <arg>${compiler.analysis}</arg>
             <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.api=ALL-UNNAMED</arg>
             <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.file=ALL-UNNAMED</arg>
             <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.main=ALL-UNNAMED</arg>
@@ -539,6 +540,15 @@
           </plugin>
         </plugins>
       </build>
+    </profile>
+    <!-- Leaves out the static analysis, which takes most of a build's time and does not matter to users. -->
+    <profile>
+      <id>quick</id>
+      <properties>
+        <compiler.analysis>-proc:none</compiler.analysis>
+        <enforcer.skip>true</enforcer.skip>
+        <spotless.check.skip>true</spotless.check.skip>
+      </properties>
     </profile>
     <!-- Adds the tests that take long. -->
     <profile>
