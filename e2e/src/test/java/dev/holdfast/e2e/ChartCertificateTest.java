@@ -36,7 +36,7 @@ class ChartCertificateTest {
         var pod = Rendered.chart().the("Deployment", "holdfast-operator").at("/spec/template/spec");
 
         assertThat(Rendered.chart().names("Certificate")).isEmpty();
-        assertThat(pod.at("/volumes").findValuesAsText("name")).containsExactly("tmp");
+        assertThat(pod.at("/volumes").findValuesAsText("name")).isEmpty();
         assertThat(pod.at("/containers/0/env").findValuesAsText("name")).doesNotContain("HOLDFAST_WEBHOOK_CERTIFICATE");
     }
 

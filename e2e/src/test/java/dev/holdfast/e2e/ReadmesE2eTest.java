@@ -123,8 +123,12 @@ class ReadmesE2eTest {
     void plainDrainMovesTheLock() {
         Kube kube = requireNonNull(later.get(today));
         assumeTrue(kube.client().nodes().list().getItems().size() > 1, "needs several machines");
-        later.values().stream().filter(other -> !other.equals(kube)).forEach(Kube::deleteNamespace);
-        // Pods of earlier tests may still be ending. The dry run covers the machines of the operator and of Redis.
+        // A plain drain refuses the bare pods and DaemonSets of earlier classes.
+        kube.client().namespaces().list().getItems().stream()
+                .map(namespace -> namespace.getMetadata().getName())
+                .filter(name -> name.startsWith("holdfast-e2e") && !name.equals(kube.namespace()))
+                .forEach(name -> kube.client().namespaces().withName(name).delete());
+        // The dry run covers the machines of the operator and of Redis.
         Site.soon("no machine is refused")
                 .untilAsserted(() -> assertSucceeds(shell("kubectl drain -l kubernetes.io/os=linux --dry-run=client")));
         String machine = Site.machineOf(awaitHolder(today));

@@ -77,6 +77,7 @@ public final class SidecarMain {
     /** Callbacks run on the engine's own threads, because none of them blocks here. */
     private final Environment environment = new EventLoopEnvironment(new SystemEnvironment(Runnable::run));
 
+    private final QuorumWait quorumWait = new QuorumWait(environment);
     private final Map<String, Redlock> nodeSets = new HashMap<>();
     private final List<Election> elections = new ArrayList<>();
     private final List<Mutex> mutexes = new ArrayList<>();
@@ -273,7 +274,8 @@ public final class SidecarMain {
 
     private HealthServer healthServer() {
         if (!startsWhenHeld()) {
-            return new HealthServer(vertx, List.of(), metrics::scrape);
+            return new HealthServer(vertx, List.of(), metrics::scrape)
+                    .failWhile(Optional::empty, () -> quorumWait.whyNotStart(nodeSets.values()));
         }
         return config.isCopy()
                 ? HealthServer.neverStarting(vertx, COPY, metrics::scrape)

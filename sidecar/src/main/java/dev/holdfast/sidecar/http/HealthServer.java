@@ -56,7 +56,7 @@ public final class HealthServer {
         this.awaited = awaited.stream().map(LockEvents::new).toList();
         Connections connections =
                 new Connections(vertx, new Connections.Limits(MOST_CONNECTIONS, MOST_WAITING, MOST_BYTES));
-        // No probe reports unreachable nodes, because they are no reason to restart this process or to stop a rollout.
+        // Unreachable nodes fail no probe for long, because they are no reason for a restart or to stop a rollout.
         this.routes = new Routes(vertx, connections, _ -> Optional.empty())
                 .oneCallEach()
                 .get(ProbePaths.LIVE, call -> answer(call, whyRestart.get()))

@@ -1,0 +1,42 @@
+package dev.holdfast.sidecar;
+
+import dev.holdfast.redlock.Environment;
+import dev.holdfast.redlock.NodeStatus;
+import dev.holdfast.redlock.Redlock;
+import dev.holdfast.redlock.Tick;
+import java.time.Duration;
+import java.util.Collection;
+import java.util.Optional;
+
+/**
+ * Delays the application's start until the sidecar has reached a quorum of each node set. The API listens earlier, and
+ * would answer a first call with status 503. Thread-safe.
+ */
+final class QuorumWait {
+
+    /** An outage of Redis must not stop a rollout. The kubelet restarts a sidecar that has not started after a minute. */
+    private static final Duration TIMEOUT = Duration.ofSeconds(15);
+
+    private final Environment environment;
+    private final Tick began;
+
+    QuorumWait(Environment environment) {
+        this.environment = environment;
+        this.began = environment.now();
+    }
+
+    /** Empty if the application may start. */
+    Optional<String> whyNotStart(Collection<Redlock> nodeSets) {
+        boolean hasTimedOut = environment.now().leastSince(began) >= TIMEOUT.toNanos();
+        return hasTimedOut || nodeSets.stream().allMatch(QuorumWait::hasQuorum)
+                ? Optional.empty()
+                : Optional.of("the sidecar has not reached a quorum of its Redis nodes yet");
+    }
+
+    private static boolean hasQuorum(Redlock nodeSet) {
+        long voting = nodeSet.nodeStatus().stream()
+                .filter(node -> node.state() == NodeStatus.State.VOTING)
+                .count();
+        return voting >= nodeSet.quorum();
+    }
+}

@@ -1,0 +1,33 @@
+package dev.holdfast.sidecar;
+
+import static java.time.Duration.ofSeconds;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import dev.holdfast.redlock.Redlock;
+import dev.holdfast.redlock.redis.RedisCluster;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+class QuorumWaitTest {
+
+    private final FakeTime time = new FakeTime();
+    private final QuorumWait quorumWait = new QuorumWait(time);
+
+    @Test
+    void nodeSetThatIsDownDelaysTheStartOnlyUntilTheTimeout() throws Exception {
+        try (RedisCluster up = new RedisCluster(1, ofSeconds(10));
+                RedisCluster down = new RedisCluster(1, ofSeconds(10))) {
+            down.server(0).kill();
+            Redlock reached = up.client("pod-a");
+            List<Redlock> both = List.of(reached, down.client("pod-a"));
+            await().until(() -> quorumWait.whyNotStart(List.of(reached)).isEmpty());
+
+            time.pass(ofSeconds(14));
+            assertThat(quorumWait.whyNotStart(both)).isPresent();
+
+            time.pass(ofSeconds(2));
+            assertThat(quorumWait.whyNotStart(both)).isEmpty();
+        }
+    }
+}
