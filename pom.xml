@@ -52,7 +52,8 @@
     <project.build.outputTimestamp>2026-11-23T00:00:00Z</project.build.outputTimestamp>
     <maven.compiler.release>25</maven.compiler.release>
     <compiler.analysis>-Xplugin:ErrorProne -XepDisableWarningsInGeneratedCode -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true -Xep:StringSplitter:OFF -Xep:FutureReturnValueIgnored:OFF</compiler.analysis>
-    <test.jvm.flags/>
+    <!-- Most tests end before Java's optimizer would pay off, and it takes the cores from the processes under test. -->
+    <test.jvm.flags>-XX:TieredStopAtLevel=1</test.jvm.flags>
     <!-- The profiles thorough and nightly run these groups too. -->
     <test.excluded>thorough | nightly</test.excluded>
     <!-- The profile nightly runs all schedules, seeds and rows of which other builds run a sample. -->

@@ -12,6 +12,11 @@
   <name>Holdfast: lock library</name>
   <description>Redlock for Java: leases with fencing tokens, and leader election, on independent Redis nodes.</description>
 
+  <properties>
+    <!-- The simulations need Java's optimizer. -->
+    <test.jvm.flags/>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>org.jspecify</groupId>
