@@ -171,6 +171,31 @@
           </systemPropertyVariables>
         </configuration>
       </plugin>
+      <!-- This module is the last of a build. -->
+      <plugin>
+        <groupId>org.codehaus.mojo</groupId>
+        <artifactId>exec-maven-plugin</artifactId>
+        <version>3.6.4</version>
+        <executions>
+          <execution>
+            <id>skipped-tests</id>
+            <goals>
+              <goal>exec</goal>
+            </goals>
+            <phase>verify</phase>
+            <configuration>
+              <skip>${maven.test.skip}</skip>
+              <executable>java</executable>
+              <arguments>
+                <argument>--class-path=${project.build.testOutputDirectory}</argument>
+                <argument>dev.holdfast.e2e.SkippedSummary</argument>
+                <argument>${project.basedir}/..</argument>
+                <argument>${maven.build.timestamp}</argument>
+              </arguments>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
     </plugins>
   </build>
 
