@@ -24,6 +24,21 @@ jobs:
           distribution: temurin
           java-version: 25
       # The cluster needs root.
-      - run: sudo --preserve-env=CI,JAVA_HOME,MAVEN_ARGS env "PATH=$PATH:$CONDA/condabin" .ci/run
+      - run: sudo --preserve-env=CI,HOLDFAST_CI_SLICE,JAVA_HOME,MAVEN_ARGS env "PATH=$PATH:$CONDA/condabin" .ci/run
         env:
+          HOLDFAST_CI_SLICE: all
           MAVEN_ARGS: ${{ github.event_name == 'schedule' && '-Pnightly' || '' }}
+
+  # Without root, the gate starts K3s with Testcontainers. These classes need only one machine.
+  k3s:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+      - uses: actions/setup-java@d1374f8ac74474200d16ef8ecee22c7ae7a51880 # v6.3.0
+        with:
+          distribution: temurin
+          java-version: 25
+      - run: e2e/gate KeyedMutexE2eTest,ReadinessGateE2eTest,SharedMemoryE2eTest
+      - name: Check that no test was skipped, as all are if Testcontainers finds no Docker
+        run: "! grep -rE '^ *<skipped' e2e/target/gate"

@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import org.testcontainers.containers.Container.ExecResult;
 import org.testcontainers.k3s.K3sContainer;
 import org.testcontainers.utility.DockerImageName;
@@ -23,7 +24,8 @@ final class K3sCluster implements Cluster {
     }
 
     static K3sCluster start() {
-        K3sContainer container = new K3sContainer(IMAGE);
+        // Testcontainers waits only a minute by default, which a busy computer may exceed.
+        K3sContainer container = new K3sContainer(IMAGE).withStartupTimeout(Duration.ofMinutes(3));
         container.start();
         try {
             Path kubeconfig = Files.createTempFile("holdfast-e2e", ".kubeconfig");
