@@ -96,6 +96,8 @@ class NodeSpreadTest {
         crowd("{}");
         machines.change("c", "{}");
         reconcile();
+        // The pause also shows for a moment before the operator sees the eviction, and that status does not last.
+        namespace.awaitNodeSet("data", "NodesSpread", "NotScheduled");
         machines.place(SECOND, "a");
         awaitMessage("the operator moves holdfast-data-1 after ");
 
@@ -105,7 +107,7 @@ class NodeSpreadTest {
                 .atMost(SOON)
                 .until(() ->
                         loops.calls().stream().anyMatch(call -> call.resource().equals("nodes")));
-        assertThat(loops.calls()).noneMatch(ApiCall::isWrite);
+        assertThat(loops.calls()).filteredOn(ApiCall::isWrite).isEmpty();
 
         noteMoves(4, Duration.ofMinutes(17));
         await().atMost(SOON).until(() -> machines.isEvicted(SECOND));
