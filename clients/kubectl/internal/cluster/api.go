@@ -106,12 +106,34 @@ func (a API) SidecarWarnings(pod Pod) ([]Event, error) {
 }
 
 // SetSidecarImage changes the image, unless the pod has changed since it was read.
-func (a API) SetSidecarImage(pod Pod, image string, dryRun bool) error {
-	var unchanged []Object
+func (a API) SetSidecarImage(pod Pod, image Image, dryRun bool) error {
+	var patch []Object
 	if !dryRun {
-		unchanged = append(unchanged, Object{"op": "replace", "path": "/metadata/resourceVersion", "value": pod.Metadata.ResourceVersion})
+		patch = append(patch, Object{"op": "replace", "path": "/metadata/resourceVersion", "value": pod.Metadata.ResourceVersion})
+		patch = append(patch, resumePatch(pod, image)...)
 	}
-	return a.patch(pod, "json", append(unchanged, imagePatch(pod, image)), dryRun)
+	return a.patch(pod, "json", append(patch, imagePatch(pod, image.Name)), dryRun)
+}
+
+// An Image is the next image of a pod's sidecar.
+type Image struct {
+	Name string
+	// CannotResume makes the running sidecar hand its leases over. Otherwise they would have no holder until they expire.
+	CannotResume bool
+}
+
+// resumePatch also removes the annotation of an earlier upgrade, because a tag may name another image by now.
+func resumePatch(pod Pod, image Image) []Object {
+	const annotation = "holdfast.dev/cannot-resume"
+	path := "/metadata/annotations/" + strings.ReplaceAll(annotation, "/", "~1")
+	_, isSet := pod.Metadata.Annotations[annotation]
+	switch {
+	case image.CannotResume:
+		return []Object{{"op": "add", "path": path, "value": image.Name}}
+	case isSet:
+		return []Object{{"op": "remove", "path": path}}
+	}
+	return nil
 }
 
 // RestoreSidecarImage sets the image that the pod had when it was read, whatever else has changed since.

@@ -25,6 +25,8 @@ type fake struct {
 	warnings []cluster.Event
 	// calls has what has changed the cluster.
 	calls []string
+	// cannotResume has the pods that were told that their next image resumes nothing.
+	cannotResume []string
 	// before runs before each such call, and can refuse it.
 	before func(call string) error
 	// afterPatch is the answer to a patch that has arrived.
@@ -125,7 +127,7 @@ func (f *fake) SidecarWarnings(cluster.Pod) ([]cluster.Event, error) {
 	return slices.Clone(f.warnings), nil
 }
 
-func (f *fake) SetSidecarImage(p cluster.Pod, name string, dryRun bool) error {
+func (f *fake) SetSidecarImage(p cluster.Pod, next cluster.Image, dryRun bool) error {
 	defer f.locked()()
 	if dryRun {
 		return f.before("try to patch")
@@ -135,10 +137,13 @@ func (f *fake) SetSidecarImage(p cluster.Pod, name string, dryRun bool) error {
 			return errors.New("the test sees that " + other + " has not recovered yet")
 		}
 	}
-	if err := f.call("patch %s %s", p.Metadata.Name, name); err != nil {
+	if err := f.call("patch %s %s", p.Metadata.Name, next.Name); err != nil {
 		return err
 	}
-	f.restart(p, name)
+	if next.CannotResume {
+		f.cannotResume = append(f.cannotResume, p.Metadata.Name)
+	}
+	f.restart(p, next.Name)
 	return f.afterPatch
 }
 

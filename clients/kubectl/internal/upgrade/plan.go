@@ -253,6 +253,10 @@ func (r rules) obstacleToResuming(pod cluster.Pod, lock cluster.Lock) string {
 	return ""
 }
 
+func (r rules) imageFor(pod cluster.Pod) cluster.Image {
+	return cluster.Image{Name: r.image, CannotResume: savesState(pod) && r.cannotResume[usage{r.image, usesSharedMemory(pod)}]}
+}
+
 func savesState(pod cluster.Pod) bool {
 	return pod.SidecarVariable("HOLDFAST_STATE") != "" || usesSharedMemory(pod)
 }

@@ -22,7 +22,7 @@ func (l lostLock) Error() string {
 // pod could stay without a sidecar.
 func (u *upgrade) restart(s step) error {
 	refusal := u.refusalsFromNowOn(s.pod)
-	if err := u.api.SetSidecarImage(s.pod, u.rules.image, false); errors.Is(err, cluster.ErrChanged) || errors.Is(err, cluster.ErrGone) {
+	if err := u.api.SetSidecarImage(s.pod, u.rules.imageFor(s.pod), false); errors.Is(err, cluster.ErrChanged) || errors.Is(err, cluster.ErrGone) {
 		return err
 	} else if err != nil {
 		// The patch may have arrived although its answer has not, as after Ctrl-C.

@@ -66,3 +66,13 @@ func TestOneRunTellsBothKindsOfPodOnAMachineApart(t *testing.T) {
 		}
 	}
 }
+
+func TestSidecarIsToldIfItsNextImageCannotResume(t *testing.T) {
+	for to, want := range map[string][]string{"v2": nil, "volume-only": {"a-2"}, "forgetful": {"a-1", "a-2"}} {
+		f := newFake(pod("a-1", "plain"), pod("a-2", "plain", sharedMemory), pod("a-3", "plain", released))
+
+		f.mustUpgrade(t, options{image: to})
+
+		assertLines(t, f.cannotResume, want...)
+	}
+}

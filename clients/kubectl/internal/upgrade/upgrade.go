@@ -21,7 +21,7 @@ type api interface {
 	Kubelets() (map[string]string, error)
 	Reread(pod cluster.Pod) (cluster.Pod, error)
 	SidecarWarnings(pod cluster.Pod) ([]cluster.Event, error)
-	SetSidecarImage(pod cluster.Pod, image string, dryRun bool) error
+	SetSidecarImage(pod cluster.Pod, image cluster.Image, dryRun bool) error
 	RestoreSidecarImage(pod cluster.Pod) error
 	RequestHandOver(holder cluster.Pod, lock, successor string) error
 	RemoveRequest(pod cluster.Pod, lock string) error
@@ -147,7 +147,7 @@ func (u *upgrade) read() (all [][]cluster.Pod, isSelected func(cluster.Pod) bool
 
 // checkPatch lets the API server judge the patch, before a lock is handed over for nothing.
 func (u *upgrade) checkPatch(_ context.Context, pod cluster.Pod) error {
-	if err := u.api.SetSidecarImage(pod, u.rules.image, true); err != nil && !errors.Is(err, cluster.ErrGone) {
+	if err := u.api.SetSidecarImage(pod, u.rules.imageFor(pod), true); err != nil && !errors.Is(err, cluster.ErrGone) {
 		return fmt.Errorf("%v cannot be patched: %w\nYou need the right to patch pods, and the cluster's policies must allow the image", pod, err)
 	}
 	return nil

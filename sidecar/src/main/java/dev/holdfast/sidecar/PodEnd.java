@@ -97,7 +97,7 @@ final class PodEnd {
         fate = view.fate();
         hasFinished = view.containers() == Containers.FINISHED;
         image = image == null ? view.sidecarImage() : image;
-        isReplaced = fate instanceof Fate.Stays && !view.sidecarImage().equals(image);
+        isReplaced = fate instanceof Fate.Stays && !view.sidecarImage().equals(image) && view.canResume();
         if (calledAt != null && fate instanceof Fate.Deleted(var grace, var mayOverrun)) {
             Duration left = grace.plus(mayOverrun ? PROMISED_AFTER_HOOK : LATE)
                     .minusNanos(environment.now().mostSince(calledAt));
@@ -108,8 +108,8 @@ final class PodEnd {
     }
 
     /**
-     * Whether only this container ends, because the pod names another image for it now. Call it after SIGTERM. A pod
-     * that is not deleted may still end, as that of a finished Job does, so nothing else counts.
+     * Whether only this container ends, because the pod names another image for it now, which can resume. Call it
+     * after SIGTERM. A pod that is not deleted may still end, as that of a finished Job does, so nothing else counts.
      *
      * @param hasAsked whether this process has asked the kubelet for a restart, which counts too
      * @return never completes while the API server does not answer

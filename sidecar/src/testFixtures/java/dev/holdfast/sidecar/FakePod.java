@@ -47,7 +47,7 @@ final class FakePod implements OwnPod {
 
     /** Answers a patch of the conditions. */
     PodView show() {
-        PodView view = new PodView(containers, isCreated, fate, image, sidecarRestarts);
+        PodView view = new PodView(containers, isCreated, fate, image, true, sidecarRestarts);
         observers.forEach(observer -> observer.accept(view));
         return view;
     }

@@ -10,14 +10,18 @@ import java.util.Optional;
  *
  * @param isCreated whether the kubelet has ever created a container of the application
  * @param sidecarImage the image that the pod's spec names for the sidecar; empty if it names none
+ * @param canResume false if the pod says that this image cannot resume saved leases
  * @param sidecarRestarts how often the kubelet has restarted the sidecar
  */
-public record PodView(Containers containers, boolean isCreated, Fate fate, String sidecarImage, int sidecarRestarts) {
+public record PodView(Containers containers, boolean isCreated, Fate fate, String sidecarImage, boolean canResume, int sidecarRestarts) {
 
     /** The view of a pod that does not exist any more. */
-    public static final PodView GONE = new PodView(Containers.WAITING, true, new Fate.Gone(), "", 0);
+    public static final PodView GONE = new PodView(Containers.WAITING, true, new Fate.Gone(), "", true, 0);
 
     private static final String SIDECAR = "holdfast";
+
+    /** The plugin for kubectl sets this annotation to the name of the next image, after it has tried that image. */
+    private static final String CANNOT_RESUME = "holdfast.dev/cannot-resume";
 
     /** A kubelet waits at least this long between SIGTERM and SIGKILL, even if a hook has used up the grace period. */
     private static final long LEAST_SECONDS = 2;
@@ -45,11 +49,13 @@ public record PodView(Containers containers, boolean isCreated, Fate fate, Strin
     /** @param date the answer's {@code Date} header; empty if it has none */
     static PodView of(JsonObject pod, Optional<String> date) {
         List<JsonObject> statuses = JsonFields.list(pod, "status", "containerStatuses");
+        String image = sidecar(JsonFields.list(pod, "spec", "initContainers")).getString("image", "");
         return new PodView(
                 Containers.of(pod, JsonFields.date(date)),
                 statuses.stream().anyMatch(PodView::wasCreated),
                 fate(pod),
-                sidecar(JsonFields.list(pod, "spec", "initContainers")).getString("image", ""),
+                image,
+                !image.equals(JsonFields.at(pod, "metadata", "annotations").getString(CANNOT_RESUME)),
                 sidecar(JsonFields.list(pod, "status", "initContainerStatuses")).getInteger("restartCount", 0));
     }
 

@@ -101,6 +101,15 @@ class PodViewTest {
                 .isEqualTo(new Fate.Gone());
     }
 
+    @ParameterizedTest
+    @CsvSource({"old, false", "new, true"})
+    void onlyTheImageThatTheAnnotationNamesCannotResume(String image, boolean canResume) {
+        PodView view = view("{'metadata':{'annotations':{'holdfast.dev/cannot-resume':'old'}},"
+                + "'spec':{'initContainers':[{'name':'holdfast','image':'" + image + "'}]}}");
+
+        assertThat(view.canResume()).isEqualTo(canResume);
+    }
+
     @Test
     void sidecarIsFoundByItsName() {
         PodView view = view("{'spec':{'initContainers':[{'name':'mesh','image':'m'},{'name':'holdfast','image':'h'}]},"
