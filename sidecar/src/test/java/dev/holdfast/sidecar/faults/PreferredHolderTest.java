@@ -79,6 +79,8 @@ class PreferredHolderTest {
         SidecarProcess withoutLabels = start("pod-b", start);
         SidecarProcess relabelled = start("pod-c", start);
         SidecarProcess preferred = start("pod-d", start);
+        // A pod must watch a silent holder for a whole lease. All begin that together only after the next renewal.
+        await().during(LEASE).atMost(PATIENCE).until(a::holds);
 
         a.kill();
         preferred.await(PATIENCE, state -> state.getBoolean("held"));
