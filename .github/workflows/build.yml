@@ -5,7 +5,7 @@ on:
     branches: [main]
   pull_request:
   schedule:
-    - cron: "17 2 * * *" # with the campaign of the e2e tests
+    - cron: "17 2 * * *" # with the campaigns
   workflow_call: # before a release
 
 permissions:
@@ -14,7 +14,7 @@ permissions:
 jobs:
   build:
     runs-on: ubuntu-24.04
-    timeout-minutes: 180
+    timeout-minutes: 360
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
@@ -23,11 +23,10 @@ jobs:
         with:
           distribution: temurin
           java-version: 25
-      # The cluster needs root.
-      - run: sudo --preserve-env=CI,HOLDFAST_CI_SLICE,JAVA_HOME,MAVEN_ARGS env "PATH=$PATH:$CONDA/condabin" .ci/run
+      # The cluster needs root. A release runs all slices, and any other commit chooses one.
+      - run: sudo --preserve-env=CI,HOLDFAST_CI_SLICE,JAVA_HOME env "PATH=$PATH:$CONDA/condabin" .ci/run
         env:
-          HOLDFAST_CI_SLICE: all
-          MAVEN_ARGS: ${{ github.event_name == 'schedule' && '-Pnightly' || '' }}
+          HOLDFAST_CI_SLICE: ${{ github.event_name == 'schedule' && 'everything' || github.ref_type == 'tag' && 'all' || '' }}
 
   # Without root, the gate starts K3s with Testcontainers. These classes need only one machine.
   k3s:

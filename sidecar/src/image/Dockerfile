@@ -3,7 +3,7 @@
 FROM maven:3.9-eclipse-temurin-25 AS build
 WORKDIR /holdfast
 COPY . .
-RUN mvn -B -q -Pimages,quick -DskipTests -Djib.skip=true -pl sidecar -am package
+RUN mvn -B -q -Pimages -DskipTests -Djib.skip=true -pl sidecar -am package
 
 FROM gcr.io/distroless/base-debian12:nonroot
 LABEL org.opencontainers.image.title="Holdfast: sidecar" org.opencontainers.image.licenses="Apache-2.0"

@@ -92,7 +92,7 @@ class AlertRulesTest {
     /** Removes one part of a rule after another. At least one case must fail each time. */
     @ParameterizedTest
     @MethodSource("alerts")
-    @Tag("nightly") // It tests the cases, and each build runs them.
+    @Tag("slice-4")
     void eachPartOfTheRuleHasAnEffect(Alert alert) throws Exception {
         var lesser = new ArrayList<ObjectNode>();
         lesser.add(with(alert, NEVER));

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
 
 /** Runs the application examples, each in its own namespace, and checks that they do what their READMEs say. */
 @OnCluster
-@Tag("nightly")
+@Tag("slice-4")
 class ApplicationExamplesE2eTest extends EachInItsNamespace {
 
     private static final Duration PATIENCE = Duration.ofMinutes(3);

@@ -4,10 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.fabric8.kubernetes.api.model.Event;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Pods without any annotation for the sidecar work with its usual port, a LimitRange and a proxy. */
 @OnCluster
+@Tag("slice-2")
 class FittedSidecarE2eTest extends EachInItsNamespace {
 
     FittedSidecarE2eTest(Installation installation) {

@@ -22,7 +22,7 @@ import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
 
 /** Measures for how long nobody works after each of the {@link Incidents}. e2e/campaign explains the properties. */
 @OnCluster
-@Tag("nightly")
+@Tag("campaign")
 @EnabledIfEnvironmentVariable(
         named = MachinesE2eTest.COMMAND,
         matches = ".+",

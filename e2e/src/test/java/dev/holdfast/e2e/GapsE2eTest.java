@@ -13,7 +13,7 @@ import org.junit.jupiter.api.TestInstance.Lifecycle;
 /** Three events of the campaign, once each. Busy cores keep these bounds, and a lease that runs out does not. */
 @OnCluster
 @TestInstance(Lifecycle.PER_CLASS)
-@Tag("nightly") // Its bounds need spare CPU time.
+@Tag("slice-4")
 class GapsE2eTest {
 
     private static final double HALF_A_LEASE = Workers.LEASE.toSeconds() / 2.0;

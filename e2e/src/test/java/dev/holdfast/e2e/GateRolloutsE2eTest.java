@@ -27,7 +27,7 @@ import org.junit.jupiter.api.io.TempDir;
  * what Helm and kubectl say.
  */
 @OnCluster
-@Tag("nightly")
+@Tag("slice-2")
 @TestInstance(Lifecycle.PER_CLASS)
 @TestMethodOrder(OrderAnnotation.class)
 class GateRolloutsE2eTest {

@@ -34,6 +34,7 @@ import org.junit.jupiter.api.TestMethodOrder;
 @Order(Order.DEFAULT + 1)
 @TestInstance(Lifecycle.PER_CLASS)
 @TestMethodOrder(OrderAnnotation.class)
+@Tag("slice-5")
 class LeaderElectionE2eTest {
 
     /**
@@ -306,7 +307,6 @@ class LeaderElectionE2eTest {
 
     @Test
     @Order(9)
-    @Tag("nightly")
     void holderKeepsTheLockWhileNodesAreReplaced() {
         payments.awaitAllNodesVoting();
         Observation before = payments.holder();
@@ -350,7 +350,6 @@ class LeaderElectionE2eTest {
 
     @Test
     @Order(10)
-    @Tag("nightly") // SharedOutagesTest has this outage in each build.
     void locksWorkWithoutTheOperator() throws InterruptedException {
         new Operator(operator).scale(0);
         Observation before = payments.holder();

@@ -34,6 +34,7 @@ import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
 @Order(Order.DEFAULT + 2)
 @TestInstance(Lifecycle.PER_CLASS)
 @TestMethodOrder(OrderAnnotation.class)
+@Tag("slice-4")
 class MachinesE2eTest {
 
     /** Names a command with the arguments of e2e/cluster/machine. */
@@ -128,7 +129,6 @@ class MachinesE2eTest {
 
     @Test
     @Order(4)
-    @Tag("nightly") // LeaderElectionE2eTest loses one node in each build.
     void holderWorksOnWhileAnotherMachineIsCutOff() {
         Leader holder = workers.holder();
         String own = machineOf(workers.pod(holder));
@@ -150,7 +150,6 @@ class MachinesE2eTest {
 
     @Test
     @Order(5)
-    @Tag("nightly") // LeaderElectionE2eTest deletes the holder's pod in each build.
     void drainOfTheHoldersMachineHandsTheLockOver() {
         Leader before = holderOnABreakableMachine();
         String machine = machineOf(workers.pod(before));
@@ -174,7 +173,6 @@ class MachinesE2eTest {
     /** The drain has left two nodes on one machine, and the drained one takes pods again since that test ended. */
     @Test
     @Order(6)
-    @Tag("nightly") // NodeSpreadTest runs in each build.
     void redisNodesSpreadAgainAfterTheDrain() {
         Leader holder = workers.holder();
         Instant began = Instant.now();

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.TestMethodOrder;
 
 /** Deletes pods, a volume and other objects of a node set with storage, as if by accident. */
 @OnCluster
-@Tag("nightly")
+@Tag("slice-2")
 @TestInstance(Lifecycle.PER_CLASS)
 @TestMethodOrder(OrderAnnotation.class)
 class NodeSetLossesE2eTest {

@@ -24,6 +24,7 @@ import org.junit.jupiter.api.io.TempDir;
 @EnabledIf(value = "dev.holdfast.e2e.Plugin#canBeBuilt", disabledReason = "needs Go 1.22 or later on the PATH")
 @TestInstance(Lifecycle.PER_CLASS)
 @TestMethodOrder(OrderAnnotation.class)
+@Tag("slice-2")
 class PluginE2eTest {
 
     /** No image can have capitals in its name, so the kubelet gives up without asking a registry. */
@@ -193,7 +194,6 @@ class PluginE2eTest {
 
     @Test
     @Order(5)
-    @Tag("nightly") // UpgradesE2eTest pauses a lock with the plugin in each build.
     void nobodyWorksDuringAPause() {
         long token = workers.holder().token();
 

@@ -24,7 +24,7 @@ import org.junit.jupiter.api.TestMethodOrder;
  * work.
  */
 @OnCluster
-@Tag("nightly")
+@Tag("slice-5")
 @TestInstance(Lifecycle.PER_CLASS)
 @TestMethodOrder(OrderAnnotation.class)
 class RolloutsE2eTest {

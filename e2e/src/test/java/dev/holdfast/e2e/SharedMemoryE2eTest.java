@@ -8,10 +8,12 @@ import io.fabric8.kubernetes.client.dsl.base.PatchType;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Sidecars resume from {@code /dev/shm}, whatever the application does with that directory. Each pod has its own lock. */
 @OnCluster
+@Tag("slice-3")
 class SharedMemoryE2eTest extends EachInItsNamespace {
 
     SharedMemoryE2eTest(Installation installation) {

@@ -24,6 +24,7 @@ import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
         named = StopOnLossE2eTest.MACHINE,
         matches = ".+",
         disabledReason = "needs three machines; run e2e/gate as root")
+@Tag("slice-6")
 class StopOnLossE2eTest extends EachInItsNamespace {
 
     static final String MACHINE = "HOLDFAST_E2E_MACHINE";
@@ -60,7 +61,6 @@ class StopOnLossE2eTest extends EachInItsNamespace {
     }
 
     @Test
-    @Tag("nightly")
     void aJobThatHandsOverEndsBeforeTheNextOneBegins() {
         NodeShell shell = startTwoJobs("stop-hand-over");
         String token = await("the token of the first Job")
@@ -82,7 +82,6 @@ class StopOnLossE2eTest extends EachInItsNamespace {
 
     /** The empty nodes vote only after their quarantine, which takes a minute. */
     @Test
-    @Tag("nightly")
     void aJobEndsWhenAllRedisNodesAreLost() {
         NodeShell shell = startTwoJobs("stop-redis");
 
@@ -99,7 +98,6 @@ class StopOnLossE2eTest extends EachInItsNamespace {
     }
 
     @Test
-    @Tag("nightly")
     void aJobGoesOnWhenItsSidecarRestarts() {
         NodeShell shell = startTwoJobs("stop-restart");
 

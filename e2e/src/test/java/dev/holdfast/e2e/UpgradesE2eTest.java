@@ -218,7 +218,7 @@ class UpgradesE2eTest {
 
     @Test
     @Order(4)
-    @Tag("nightly") // LeaderElectionE2eTest restarts a node in each build.
+    @Tag("slice-1")
     void redisNodesRestartOneByOne() {
         assertHoldersStay("each Redis node restarts, and an external one is replaced", () -> {
             external.lead(0, 3);
@@ -247,7 +247,7 @@ class UpgradesE2eTest {
 
     @Test
     @Order(6)
-    @Tag("nightly") // After the rollback, it shows holders with the newer sidecar in each build.
+    @Tag("slice-1")
     void olderOperatorShowsTheHoldersOfBothVersions() {
         assertWorkGoesOn("hand-overs in both directions", () -> {
             handOverTo(older);
@@ -257,7 +257,7 @@ class UpgradesE2eTest {
 
     @Test
     @Order(7)
-    @Tag("nightly") // The first upgrade runs in each build.
+    @Tag("slice-1")
     void secondUpgradeKeepsTheHolders() {
         assertHoldersStay("helm upgrade again", this::upgrade);
     }
@@ -265,7 +265,7 @@ class UpgradesE2eTest {
     /** If the operator took the empty nodes for new ones, they would vote while their old leases are still valid. */
     @Test
     @Order(8)
-    @Tag("nightly") // It needs the second upgrade. LeaderElectionE2eTest loses a majority in each build.
+    @Tag("slice-1")
     void nodesThatAllLoseTheirMemoryWaitForTheOldLeases() {
         Instant began = Instant.now();
 
@@ -289,7 +289,7 @@ class UpgradesE2eTest {
 
     @Test
     @Order(9)
-    @Tag("nightly")
+    @Tag("slice-1")
     @EnabledIf(value = "dev.holdfast.e2e.Plugin#canBeBuilt", disabledReason = "needs Go 1.22 or later on the PATH")
     void pluginUpgradesTheReleasedSidecarsAndRollsAllBack(@TempDir Path scratch) {
         assumeFalse(isFormat0, "its pods cannot run a later sidecar");

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs while_held.py of examples/celery-beat in two pods. Its command is worse than Celery, because it ignores SIGTERM. */
-@Tag("thorough")
+@Tag("slice-1")
 @Timeout(120)
 class CeleryBeatExampleTest {
     private static final Path FOLDER = Path.of("..", "examples", "celery-beat");

@@ -33,7 +33,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** Runs the programs of examples/from-your-language with a slow resolver and a slow resource. */
-@Tag("thorough")
+@Tag("slice-5")
 @Timeout(120)
 @Execution(ExecutionMode.CONCURRENT)
 class DeadlineExamplesTest {

@@ -42,7 +42,7 @@ class ImagesCommandTest {
                         "packing the image of the sidecar, with its base image",
                         "loading the image of the operator",
                         "loading the image of the sidecar");
-        assertThat(home.resolve("target/images.log")).content().contains("-Pimages,quick,without-tests ");
+        assertThat(home.resolve("target/images.log")).content().contains("-Pimages,without-tests ");
     }
 
     @Test

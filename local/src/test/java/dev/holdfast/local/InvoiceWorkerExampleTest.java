@@ -25,7 +25,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Kills and freezes parts of the example invoice-worker. Each invoice must be paid once, and by the holder. */
-@Tag("thorough")
+@Tag("slice-6")
 @PostgresServer.Required
 @Timeout(180)
 class InvoiceWorkerExampleTest {
@@ -65,7 +65,6 @@ class InvoiceWorkerExampleTest {
     }
 
     @Test
-    @Tag("nightly") // Each build has the stalled worker, and these faults in WorkerExamplesTest.
     void paysEachInvoiceOnceDespiteFaults() throws Exception {
         var producer = example.startProducer();
         for (var pod : example.pods()) {

@@ -26,7 +26,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs clients of other projects against real sidecars, and requests from the manuals of other sidecars. */
-@Tag("thorough")
+@Tag("slice-1")
 @Timeout(120)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class RealClientsTest {

@@ -23,7 +23,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs the programs of examples/from-your-language, in all languages at once, and breaks their sidecars. */
-@Tag("thorough")
+@Tag("slice-1")
 @Timeout(180)
 class WorkerExamplesTest {
     private static final Duration REPLY = Duration.ofSeconds(5);

@@ -8,11 +8,13 @@ import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.RedisNodeSet;
 import io.fabric8.kubernetes.api.model.networking.v1.NetworkPolicy;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Resources that are deleted while they are in use. */
 @ExtendWith(RealApiServer.class)
+@Tag("slice-2")
 class DeletionsTest {
 
     private static List<String> holders(TestNamespace namespace) {

@@ -10,12 +10,14 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** A real API server accepts the examples and all of their fields. */
 @ExtendWith(RealApiServer.class)
+@Tag("thorough")
 class ExamplesTest {
 
     private static final Path EXAMPLES = Path.of("../examples");

@@ -23,7 +23,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A pod without any right can neither end the operator, which has the chart's heap here, nor keep pods out. */
-@Tag("nightly") // It needs both cores, so .ci/run runs it alone.
+@Tag("alone") // It needs both cores, so .ci/run runs it alone.
 @ExtendWith(RealApiServer.class)
 class FloodTest {
 

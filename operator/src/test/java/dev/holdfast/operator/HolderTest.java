@@ -15,12 +15,14 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** The status shows the holder that pods report. The operator corrects outdated pod conditions. */
 @ExtendWith(RealApiServer.class)
+@Tag("thorough")
 class HolderTest {
 
     private TestNamespace namespace;

@@ -10,12 +10,14 @@ import java.time.Duration;
 import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs the command from the chart's notes that checks an installation, with the chart's webhook and policies. */
 @ExtendWith(RealApiServer.class)
+@Tag("thorough")
 class InstallationTest {
 
     private static final Duration SOON = Duration.ofSeconds(30);

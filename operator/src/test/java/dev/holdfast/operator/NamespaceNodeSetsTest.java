@@ -61,7 +61,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Node sets of namespaces on the cluster's Redis, with a real API server and real Redis servers. */
-@Tag("thorough")
+@Tag("slice-2")
 @Timeout(120)
 @ExtendWith(RealApiServer.class)
 class NamespaceNodeSetsTest {

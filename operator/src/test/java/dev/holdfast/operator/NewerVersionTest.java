@@ -18,11 +18,13 @@ import io.fabric8.kubernetes.client.dsl.base.PatchContext;
 import io.fabric8.kubernetes.client.dsl.base.PatchType;
 import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** After a rollback, the operator finds objects and fields that a newer version wrote. */
 @ExtendWith(RealApiServer.class)
+@Tag("thorough")
 class NewerVersionTest {
 
     private static final List<Class<? extends HasMetadata>> KINDS = List.of(

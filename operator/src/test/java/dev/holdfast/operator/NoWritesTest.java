@@ -4,13 +4,11 @@ import static dev.holdfast.operator.TestNamespace.SOON;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import dev.holdfast.redlock.Extent;
 import io.fabric8.kubernetes.api.model.Event;
 import io.fabric8.kubernetes.api.model.SecretBuilder;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -24,12 +22,9 @@ import org.junit.jupiter.params.provider.MethodSource;
  * If nothing changes, the operator sends no write, neither while it runs nor after a restart. The audit log also shows
  * writes that change nothing.
  */
-@Tag("thorough")
+@Tag("slice-1")
 @ExtendWith(RealApiServer.class)
 class NoWritesTest {
-
-    /** Values that the API server writes in another form, and nodes without pods. */
-    private static final Set<String> SAMPLE = Set.of("resources in other forms", "external nodes");
 
     private ApiServer server;
     private TestNamespace namespace;
@@ -79,26 +74,25 @@ class NoWritesTest {
 
     static Stream<Map.Entry<String, String>> specs() {
         return Map.of(
-                        "storage in another form",
-                        "{nodes: 1, storage: {size: 1024Mi, storageClassName: fast}}",
-                        "storage in decimals",
-                        "{nodes: 1, storage: {size: '0.5Gi'}}",
-                        "resources in other forms",
-                        "{nodes: 1, resources: {requests: {cpu: '0.1', memory: 131072Ki, ephemeral-storage: 1000M},"
-                                + " limits: {cpu: 1000m, memory: '268435456'}}}",
-                        "scheduling",
-                        "{nodes: 1, scheduling: {spread: Required, nodeSelector: {disk: ssd}, tolerations: [{operator: Exists},"
-                                + " {key: a, value: b, effect: NoSchedule}, {key: c, operator: Exists, effect: NoExecute,"
-                                + " tolerationSeconds: 60}]}}",
-                        "TLS",
-                        "{nodes: 1, tls: 'On'}",
-                        "external nodes",
-                        "{external: {endpoints: ['redis-0:6379'], credentialsSecret: login, tls: 'On'}}",
-                        "an image of its own and another bound",
-                        "{nodes: 1, image: 'redis:7.2', maxLeaseDuration: 90000ms}")
+                "storage in another form",
+                "{nodes: 1, storage: {size: 1024Mi, storageClassName: fast}}",
+                "storage in decimals",
+                "{nodes: 1, storage: {size: '0.5Gi'}}",
+                "resources in other forms",
+                "{nodes: 1, resources: {requests: {cpu: '0.1', memory: 131072Ki, ephemeral-storage: 1000M},"
+                        + " limits: {cpu: 1000m, memory: '268435456'}}}",
+                "scheduling",
+                "{nodes: 1, scheduling: {spread: Required, nodeSelector: {disk: ssd}, tolerations: [{operator: Exists},"
+                        + " {key: a, value: b, effect: NoSchedule}, {key: c, operator: Exists, effect: NoExecute,"
+                        + " tolerationSeconds: 60}]}}",
+                "TLS",
+                "{nodes: 1, tls: 'On'}",
+                "external nodes",
+                "{external: {endpoints: ['redis-0:6379'], credentialsSecret: login, tls: 'On'}}",
+                "an image of its own and another bound",
+                "{nodes: 1, image: 'redis:7.2', maxLeaseDuration: 90000ms}")
                 .entrySet()
-                .stream()
-                .filter(spec -> Extent.of(SAMPLE.contains(spec.getKey()), true));
+                .stream();
     }
 
     @ParameterizedTest(name = "{0}")

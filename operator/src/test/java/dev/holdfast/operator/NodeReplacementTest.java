@@ -8,11 +8,13 @@ import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.policy.v1.PodDisruptionBudgetBuilder;
 import java.time.Duration;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** A node's pod still answers while it terminates, but its vote does not count. */
 @ExtendWith(RealApiServer.class)
+@Tag("slice-1")
 class NodeReplacementTest {
 
     private static final String FINALIZER = "holdfast.dev/test";

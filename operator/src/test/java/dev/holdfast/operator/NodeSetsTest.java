@@ -16,12 +16,14 @@ import java.util.Map;
 import java.util.Objects;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Nodes start and are admitted once. Then sidecars get their addresses. */
 @ExtendWith(RealApiServer.class)
+@Tag("thorough")
 class NodeSetsTest {
 
     private ApiServer server;

@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** The operator shows nodes that share a machine, and moves them when that is safe and can help. */
-@Tag("thorough")
+@Tag("slice-1")
 @ExtendWith(RealApiServer.class)
 class NodeSpreadTest {
 

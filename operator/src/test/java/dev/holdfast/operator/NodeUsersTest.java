@@ -17,6 +17,7 @@ import java.time.Duration;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -24,6 +25,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 /** The Redis users of a namespace's own node set, on a real API server and a real Redis server. */
 @Timeout(120)
 @ExtendWith(RealApiServer.class)
+@Tag("thorough")
 class NodeUsersTest {
 
     private static final String NODE = "holdfast-default-0";

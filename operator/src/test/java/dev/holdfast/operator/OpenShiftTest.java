@@ -13,11 +13,13 @@ import io.fabric8.kubernetes.api.model.apps.StatefulSet;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import io.fabric8.kubernetes.client.utils.Serialization;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** OpenShift's default constraint and Pod Security {@code restricted} accept Holdfast's own pods. */
 @ExtendWith(RealApiServer.class)
+@Tag("thorough")
 class OpenShiftTest {
 
     private static final String GROUP = "security.openshift.io";

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.crds.DistributedLock;
-import dev.holdfast.redlock.Extent;
 import dev.holdfast.redlock.redis.CutProxy;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
 import io.fabric8.kubernetes.api.model.HasMetadata;
@@ -28,7 +27,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** After an outage of the operator or the API server, the operator handles everything that has changed. */
-@Tag("thorough")
+@Tag("slice-1")
 @ExtendWith(RealApiServer.class)
 class OutagesTest {
 
@@ -39,7 +38,7 @@ class OutagesTest {
             List.of(Secret.class, Service.class, EndpointSlice.class, RoleBinding.class);
 
     static List<String> connections() {
-        return Extent.of(List.of("silent"), List.of("closed", "silent"));
+        return List.of("closed", "silent");
     }
 
     @ParameterizedTest

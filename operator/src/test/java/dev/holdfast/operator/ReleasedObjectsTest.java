@@ -29,6 +29,7 @@ import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -37,6 +38,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 
 /** The first reconciliation of what a released version left on a cluster, with stand-ins for the Redis nodes. */
 @ExtendWith(RealApiServer.class)
+@Tag("thorough")
 class ReleasedObjectsTest {
 
     /** Owners come before their objects, and node sets before the pods that use them. */

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Of two replica processes, both answer and one reconciles. The other one can take over. */
-@Tag("thorough")
+@Tag("slice-5")
 @ExtendWith(RealApiServer.class)
 class ReplicasTest {
 
@@ -140,7 +140,6 @@ class ReplicasTest {
 
     /** Its pod has the same name, but the old lease must not make it the leader. */
     @Test
-    @Tag("nightly") // Each build has the take-over from a killed replica.
     void aRestartedReplicaIsAnotherCandidate() throws Exception {
         String before = identity(server.client());
         two.close();
@@ -157,7 +156,6 @@ class ReplicasTest {
 
     /** Fabric8's elector cannot read such a lease, and ends for good. */
     @Test
-    @Tag("nightly") // Each build has the take-over from a killed replica.
     void theOtherTakesOverAfterADamagedLease() {
         var lease = server.client().leases().inNamespace(Chart.NAMESPACE).withName("holdfast-operator");
         one.kill();

@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.Locale;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestInstance.Lifecycle;
@@ -19,6 +20,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 /** The chart's policy warns about a workload whose rollout cannot complete while only the holder is Ready, or runs two holders' containers. */
 @ExtendWith(RealApiServer.class)
 @TestInstance(Lifecycle.PER_CLASS)
+@Tag("slice-1")
 class RolloutWarningsTest {
 
     private final ApiServer server;

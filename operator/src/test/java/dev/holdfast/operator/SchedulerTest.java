@@ -19,7 +19,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.opentest4j.TestAbortedException;
 
 /** Where the real scheduler puts the pods of Redis nodes. */
-@Tag("thorough")
+@Tag("slice-5")
 @ExtendWith(RealApiServer.class)
 class SchedulerTest {
 

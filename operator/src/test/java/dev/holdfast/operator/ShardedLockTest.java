@@ -14,11 +14,13 @@ import java.util.Map;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** The status shows the shards that pods report, and the pods of a lock never get two ways to divide its work. */
 @ExtendWith(RealApiServer.class)
+@Tag("thorough")
 class ShardedLockTest {
 
     private static final String LOCK = "orders";

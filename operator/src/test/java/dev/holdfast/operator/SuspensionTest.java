@@ -32,7 +32,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
  * Pauses locks on real nodes, with the operator's own rights. The clients of the engine know nothing of {@code suspend},
  * like released sidecars.
  */
-@Tag("thorough")
+@Tag("slice-2")
 @Timeout(120)
 @ExtendWith(RealApiServer.class)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
@@ -155,7 +155,6 @@ class SuspensionTest {
         }
     }
 
-    @Tag("nightly")
     @Test
     void withoutTheOperatorOnlyTheLossOfAMajorityEndsThePauseAndTheNextOperatorRestoresIt() throws Exception {
         team.createReadyLock("mail", SUSPENDED);

@@ -7,9 +7,11 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Many keys and waiters must not overload a node or this process. */
+@Tag("slice-3")
 class ManyKeysTest {
 
     private static final Duration LEASE = Duration.ofSeconds(30);

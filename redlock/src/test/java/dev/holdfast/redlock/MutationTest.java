@@ -10,12 +10,14 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * Tests the simulation itself. It breaks one rule at a time. Some schedule must then violate an invariant that it keeps
  * with all rules. Otherwise the rule is superfluous, or the simulation misses its violation.
  */
+@Tag("thorough")
 class MutationTest {
 
     private static final int MOST_SCHEDULES = Integer.getInteger("mutation.schedules", 300);

@@ -1,6 +1,6 @@
 package dev.holdfast.redlock;
 
-/** How much a test runs of what is random or repeated: a sample in each build, and all of it with {@code -Pnightly}. */
+/** How many schedules or seeds a test runs: a sample in each build, and all of them with {@code -Pnightly}. */
 public final class Extent {
     private Extent() {}
 

@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
-import dev.holdfast.redlock.Extent;
 import dev.holdfast.redlock.redis.RedisCluster;
 import dev.holdfast.sidecar.faults.SidecarProcess;
 import java.net.URI;
@@ -31,7 +30,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** Breaks the sidecar while its application works. The work must end before the next holder starts. */
-@Tag("thorough")
+@Tag("slice-1")
 @Timeout(60)
 class FaultsTest {
 
@@ -71,7 +70,7 @@ class FaultsTest {
 
     /** A frozen sidecar leaves the client with its own clock, and a terminated one tells it. */
     static List<String> signals() {
-        return Extent.of(List.of("STOP", "TERM"), List.of("STOP", "KILL", "TERM"));
+        return List.of("STOP", "KILL", "TERM");
     }
 
     @ParameterizedTest

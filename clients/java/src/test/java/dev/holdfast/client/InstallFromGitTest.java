@@ -17,7 +17,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Runs the README's commands on a clone of this repository. Maven only validates the modules, because every build
  * compiles them anyway, and a test must not change the local repository.
  */
-@Tag("thorough")
+@Tag("slice-6")
 @Timeout(180)
 class InstallFromGitTest {
 

@@ -16,12 +16,14 @@ import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs the programs of the README unchanged, on the oldest Java version that this client supports, with a proxy set. */
 @Timeout(60)
+@Tag("thorough")
 class ReadmeTest {
 
     private static final String PROGRAM = """

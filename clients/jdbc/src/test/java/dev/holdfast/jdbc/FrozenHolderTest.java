@@ -26,7 +26,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.postgresql.ds.PGSimpleDataSource;
 
 /** Freezes a holder in the middle of a transaction, and thaws it when the next holder has done the same work. */
-@Tag("thorough")
+@Tag("slice-6")
 @PostgresServer.Required
 @Timeout(120)
 class FrozenHolderTest {

@@ -19,6 +19,7 @@ import java.sql.Connection;
 import java.sql.SQLException;
 import java.sql.Statement;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -30,6 +31,7 @@ import org.postgresql.xa.PGXADataSource;
 
 /** Tests the fence with Narayana and Agroal, as in Quarkus. They commit the pool's own connection, beneath the fence. */
 @PostgresServer.Required
+@Tag("slice-3")
 class JtaTest extends TwoHolders {
 
     private final TransactionManager jta = com.arjuna.ats.jta.TransactionManager.transactionManager();

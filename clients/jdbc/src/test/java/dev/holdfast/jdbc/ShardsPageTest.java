@@ -16,12 +16,14 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs the five lines of docs/shards.md as they stand, beside real sidecars, through a rollout. */
 @PostgresServer.Required
+@Tag("slice-5")
 class ShardsPageTest {
 
     private static final Duration LEASE = Duration.ofSeconds(10);

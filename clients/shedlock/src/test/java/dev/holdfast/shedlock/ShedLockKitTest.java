@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Runs the tests that ShedLock publishes for its providers. They alternate between two pods. */
-@Tag("thorough")
+@Tag("slice-5")
 class ShedLockKitTest {
 
     private static Pods pods;
@@ -68,7 +68,6 @@ class ShedLockKitTest {
      * provider.
      */
     @Nested
-    @Tag("nightly") // Most of its tests are those of Provider.
     class StorageBased extends AbstractStorageBasedLockProviderIntegrationTest {
 
         @Override

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.tuple;
 
 import dev.holdfast.client.InMemoryLocks;
-import dev.holdfast.redlock.Extent;
 import dev.holdfast.redlock.redis.RedisCluster;
 import dev.holdfast.sidecar.faults.SidecarProcess;
 import java.io.BufferedReader;
@@ -89,14 +88,13 @@ class HoldfastLeaderInitiatorTest {
 
     static Stream<Arguments> faults() {
         return Stream.of(
-                        Arguments.of("sidecar", "KILL"),
-                        Arguments.of("application", "TERM"),
-                        Arguments.of("sidecar", "STOP"),
-                        Arguments.of("sidecar", "TERM"))
-                .limit(Extent.of(2, 4));
+                Arguments.of("sidecar", "KILL"),
+                Arguments.of("application", "TERM"),
+                Arguments.of("sidecar", "STOP"),
+                Arguments.of("sidecar", "TERM"));
     }
 
-    @Tag("thorough")
+    @Tag("slice-1")
     @ParameterizedTest
     @MethodSource("faults")
     void oldLeaderIsRevokedBeforeTheNewOneIsGranted(String victim, String signal) throws Exception {
@@ -118,7 +116,7 @@ class HoldfastLeaderInitiatorTest {
         }
     }
 
-    @Tag("thorough")
+    @Tag("slice-1")
     @Test
     void restartedApplicationStillLeads() throws Exception {
         try (RedisCluster cluster = new RedisCluster(3, LEASE);

@@ -31,11 +31,13 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Replicas share a certificate in a Secret, on a real API server. */
 @ExtendWith(RealApiServer.class)
+@Tag("slice-3")
 class WebhookCertificateTest {
     private static final Instant NOW = Instant.parse("2026-11-23T12:00:00Z");
 

@@ -28,6 +28,7 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.Semaphore;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -36,6 +37,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Who gives way at the webhook. Unless a test is about deadlines, none passes while it runs. */
 @Timeout(60)
 @SuppressWarnings("NullAway.Init") // Each test starts the server with its own limits.
+@Tag("slice-6")
 class WebhookLimitsTest {
     private static final Scenario PLAIN = new Scenario(Scenario.FOLDERS.resolve(Path.of("deployment-pod")));
     private static final Duration NEVER = Duration.ofMinutes(10);

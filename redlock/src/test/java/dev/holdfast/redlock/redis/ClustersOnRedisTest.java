@@ -30,7 +30,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Engines and bars of two clusters on real servers. */
-@Tag("thorough")
+@Tag("slice-2")
 @Timeout(120)
 class ClustersOnRedisTest {
 
@@ -116,7 +116,6 @@ class ClustersOnRedisTest {
         assertThat(lease(right.acquire(LOCK, PATIENCE)).isHeld()).isTrue();
     }
 
-    @Tag("nightly")
     @Test
     void durableWitnessVotesAgainAfterARestartWhileAClusterIsLost() throws Exception {
         try (ClusterServers durable =

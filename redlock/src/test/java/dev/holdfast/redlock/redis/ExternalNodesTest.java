@@ -34,7 +34,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Mistakes with external nodes, on real servers. None gives two holders, and each has a reason that names it. */
-@Tag("thorough")
+@Tag("slice-3")
 @Timeout(120)
 class ExternalNodesTest {
 

@@ -13,12 +13,14 @@ import java.time.Duration;
 import java.util.Collections;
 import java.util.Optional;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** The script for external nodes does what the simulation's model does, with only the rights that the manual lists. */
 @Timeout(60)
+@Tag("thorough")
 class ExternalScriptTest {
 
     static Stream<Path> executables() throws IOException {

@@ -95,7 +95,7 @@ class LockBarTest {
         }
     }
 
-    @Tag("nightly")
+    @Tag("slice-4")
     @Test
     void crashedHolderIsDisplacedWithoutPermissionAlsoOnExternalNodes() throws Exception {
         try (ExternalServers servers = new ExternalServers(3, LEASE);

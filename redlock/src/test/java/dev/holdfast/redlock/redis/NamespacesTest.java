@@ -25,6 +25,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.EnabledIf;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -38,6 +39,7 @@ import redis.clients.jedis.exceptions.JedisDataException;
 @EnabledIf(
         value = "dev.holdfast.redlock.redis.FunctionsLockNodeTest#isInstalled",
         disabledReason = "needs valkey-server, or redis-server 7.0 or later, on the PATH")
+@Tag("slice-5")
 class NamespacesTest {
 
     private static final Duration PATIENCE = Duration.ofSeconds(20);

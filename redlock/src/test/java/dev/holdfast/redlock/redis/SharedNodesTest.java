@@ -24,6 +24,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.EnabledIf;
@@ -35,6 +36,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 @EnabledIf(
         value = "dev.holdfast.redlock.redis.FunctionsLockNodeTest#isInstalled",
         disabledReason = "needs valkey-server, or redis-server 7.0 or later, on the PATH")
+@Tag("slice-5")
 class SharedNodesTest {
 
     private static final Duration PATIENCE = Duration.ofSeconds(20);

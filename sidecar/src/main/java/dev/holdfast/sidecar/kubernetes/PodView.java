@@ -13,7 +13,13 @@ import java.util.Optional;
  * @param canResume false if the pod says that this image cannot resume saved leases
  * @param sidecarRestarts how often the kubelet has restarted the sidecar
  */
-public record PodView(Containers containers, boolean isCreated, Fate fate, String sidecarImage, boolean canResume, int sidecarRestarts) {
+public record PodView(
+        Containers containers,
+        boolean isCreated,
+        Fate fate,
+        String sidecarImage,
+        boolean canResume,
+        int sidecarRestarts) {
 
     /** The view of a pod that does not exist any more. */
     public static final PodView GONE = new PodView(Containers.WAITING, true, new Fate.Gone(), "", true, 0);

@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** All limits of a sidecar at once, within the memory that the image's options allow. Beyond it, the process ends. */
-@Tag("nightly") // HealthServerTest and ConnectionsTest check the limits in each build.
+@Tag("slice-6")
 @Timeout(180)
 class FullLoadTest {
 

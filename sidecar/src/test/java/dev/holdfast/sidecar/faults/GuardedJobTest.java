@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Runs the script of the example guarded-job with a real sidecar. */
-@Tag("thorough")
+@Tag("slice-3")
 @Timeout(120)
 class GuardedJobTest {
 

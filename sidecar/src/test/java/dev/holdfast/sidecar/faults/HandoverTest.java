@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** A pod's annotation requests a hand-over to one of the waiting pods. */
-@Tag("thorough")
+@Tag("slice-4")
 @Timeout(120)
 class HandoverTest {
 

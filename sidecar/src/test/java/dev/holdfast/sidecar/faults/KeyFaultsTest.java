@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Keys of sidecars that are killed, frozen or terminated. */
-@Tag("thorough")
+@Tag("slice-6")
 @Timeout(120)
 class KeyFaultsTest extends TwoSidecars {
 

@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** A real sidecar with real nodes and a real API server, and faults on both sides. */
-@Tag("thorough")
+@Tag("slice-4")
 @NeedsApiServer
 @Timeout(120)
 class PodConditionFaultsTest {

@@ -28,7 +28,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** A real sidecar receives SIGTERM, and a real API server tells it whether only its container ends. */
-@Tag("thorough")
+@Tag("slice-1")
 @NeedsApiServer
 @Timeout(120)
 class ReplacedSidecarTest {
@@ -134,7 +134,6 @@ class ReplacedSidecarTest {
     }
 
     @Test
-    @Tag("nightly")
     void shardsOutlastANewImageAndAreReleasedWhenThePodEnds() throws Exception {
         JsonObject jobs = SidecarProcess.config(
                         "jobs", "Shards", PATIENCE, cluster.set(), cluster.set().nodes())

@@ -27,7 +27,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Real sidecars divide shards. After each test, no two promises for a shard have overlapped, and its tokens have risen. */
-@Tag("thorough")
+@Tag("slice-3")
 @Timeout(180)
 class ShardFaultsTest {
 
@@ -145,7 +145,6 @@ class ShardFaultsTest {
     }
 
     @Test
-    @Tag("nightly")
     void frozenAndCutOffSidecarsLoseTheirShardsAndGetOthersAfterTheirReturn() throws Exception {
         for (Endpoint node : cluster.set().nodes()) {
             proxies.add(new CutProxy(node));
@@ -168,7 +167,6 @@ class ShardFaultsTest {
     }
 
     @Test
-    @Tag("nightly")
     void applicationThatStopsAskingLosesItsShardsAlthoughItsPodIsProbedAndListed() throws Exception {
         AskingApplication a = start("pod-a");
         AskingApplication b = start("pod-b");
@@ -185,7 +183,6 @@ class ShardFaultsTest {
     }
 
     @Test
-    @Tag("nightly")
     void podWithAnotherNumberTakesNothingUntilTheOldPodHasEnded() throws Exception {
         AskingApplication old = start("pod-a");
         Map<Integer, Long> tokens = awaitEven(old);
@@ -205,7 +202,6 @@ class ShardFaultsTest {
     }
 
     @Test
-    @Tag("nightly")
     void restartedSidecarKeepsItsShardsAndTokens() throws Exception {
         AskingApplication a = start("pod-a", SHARDS, LONG_LEASE, cluster.set().nodes());
         AskingApplication b = start("pod-b", SHARDS, LONG_LEASE, cluster.set().nodes());

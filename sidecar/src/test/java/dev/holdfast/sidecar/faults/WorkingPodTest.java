@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** The lock goes to a pod that can work. Uses real sidecars, nodes and an API server, and plays the kubelet. */
-@Tag("thorough")
+@Tag("slice-2")
 @NeedsApiServer
 @Timeout(120)
 class WorkingPodTest {

@@ -12,11 +12,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/**
- * Runs Dapr's unchanged JavaScript SDK on two sidecars. It needs the npm registry, so it runs only with
- * {@code mvn -Pnightly verify}.
- */
-@Tag("nightly")
+/** Runs Dapr's unchanged JavaScript SDK on two sidecars. It needs the npm registry. */
+@Tag("slice-4")
 @Timeout(300)
 class DaprSdkTest extends TwoPods {
 

@@ -14,11 +14,13 @@ import java.time.Duration;
 import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Callers that hang up or repeat their request before they know whether they hold a key. */
 @Timeout(60)
+@Tag("slice-3")
 class UnreadAnswersTest extends TwoPods {
 
     private static final String ACQUIRE = "/v1/locks/orders/keys/%s/acquire";

@@ -28,6 +28,7 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -36,6 +37,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 /** Pod conditions on a real API server, with the rights of a sidecar, over a connection that can be cut. */
 @NeedsApiServer
 @Timeout(90)
+@Tag("thorough")
 class PodConditionsOnApiServerTest {
 
     private static final PodCondition FOLLOWS = PodCondition.campaigning("payments", "follows pod b");
