@@ -17,6 +17,7 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 
@@ -39,7 +40,7 @@ final class Applications implements AutoCloseable {
     private final Queue<Future<?>> running = new ConcurrentLinkedQueue<>();
     private final Set<Lease> stopped = ConcurrentHashMap.newKeySet();
     private final AtomicInteger number = new AtomicInteger();
-    private volatile boolean hangsUp = true;
+    private final Semaphore mayHangUp = new Semaphore(1, true);
 
     private interface Work {
         void once(Random random) throws IOException, InterruptedException;
@@ -67,7 +68,14 @@ final class Applications implements AutoCloseable {
             }
             repeat(random -> take(pod, "tools", "a", random));
         }
-        repeat(random -> hangUp(pods.get(random.nextInt(pods.size())), random));
+        repeat(random -> {
+            mayHangUp.acquire();
+            try {
+                hangUp(pods.get(random.nextInt(pods.size())), random);
+            } finally {
+                mayHangUp.release();
+            }
+        });
     }
 
     private void repeat(Work work) {
@@ -222,9 +230,6 @@ final class Applications implements AutoCloseable {
 
     /** Requests a new key, which another pod may hold, and hangs up at about the time of the answer. */
     private void hangUp(Pod pod, Random random) throws IOException, InterruptedException {
-        if (!hangsUp) {
-            return;
-        }
         String key = "hung-up-" + number.incrementAndGet();
         Pod other = pods.get(random.nextInt(pods.size()));
         String before = random.nextBoolean()
@@ -261,9 +266,9 @@ final class Applications implements AutoCloseable {
         }
     }
 
-    /** From now on no caller hangs up. */
-    void calmDown() {
-        hangsUp = false;
+    /** Returns when the last caller has hung up. A later one could not start the check of its key after {@link #close}. */
+    void calmDown() throws InterruptedException {
+        mayHangUp.acquire();
     }
 
     /** Ends all applications. Fails if one of them has failed unexpectedly. */
@@ -274,7 +279,7 @@ final class Applications implements AutoCloseable {
         lists.close();
         for (Future<?> each : running) {
             if (each.state() == Future.State.FAILED && !(each.exceptionNow() instanceof InterruptedException)) {
-                throw new AssertionError("an application failed", each.exceptionNow());
+                throw new AssertionError("an application failed with " + each.exceptionNow(), each.exceptionNow());
             }
         }
     }
