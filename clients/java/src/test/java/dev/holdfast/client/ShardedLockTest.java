@@ -20,13 +20,11 @@ import org.awaitility.Awaitility;
 import org.awaitility.core.ThrowingRunnable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** What the client does with each answer of a sidecar, also with those that a real one gives only after a fault. */
 @Timeout(60)
-@Tag("thorough")
 class ShardedLockTest {
 
     private final Logger logger = Logger.getLogger(ShardedLock.class.getName());
