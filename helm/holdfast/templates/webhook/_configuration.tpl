@@ -29,3 +29,8 @@ matchExpressions:
       {{- toYaml . | nindent 6 }}
   {{- end }}
 {{- end -}}
+
+{{/* AKS would edit the namespaceSelector and so become its owner. Each upgrade with Helm 4 would end with a conflict. */}}
+{{- define "holdfast.webhook.annotations" -}}
+admissions.enforcer/disabled: "true"
+{{- end -}}

@@ -12,11 +12,12 @@ metadata:
   name: holdfast
   labels:
     {{- include "holdfast.labels" . | nindent 4 }}
-  {{- if eq .Values.webhook.certificate.source "CertManager" }}
   annotations:
+    {{- include "holdfast.webhook.annotations" . | nindent 4 }}
+    {{- if eq .Values.webhook.certificate.source "CertManager" }}
     # cert-manager's cainjector adds the caBundle.
     cert-manager.io/inject-ca-from: {{ .Release.Namespace }}/holdfast-webhook
-  {{- end }}
+    {{- end }}
 webhooks:
   - name: inject.holdfast.dev
     {{- include "holdfast.webhook.call" . | nindent 4 }}

@@ -198,6 +198,7 @@ class ChartTest {
 
         assertThat(manifests.names("ValidatingAdmissionPolicy")).isEmpty();
         assertThat(manifests.names("ValidatingAdmissionPolicyBinding")).isEmpty();
+        assertThat(manifests.names("ValidatingWebhookConfiguration")).isEmpty();
     }
 
     @Test

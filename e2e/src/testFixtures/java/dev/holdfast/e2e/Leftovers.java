@@ -16,6 +16,7 @@ final class Leftovers {
             "admissionregistration.k8s.io/v1",
                     List.of(
                             "MutatingWebhookConfiguration",
+                            "ValidatingWebhookConfiguration",
                             "ValidatingAdmissionPolicy",
                             "ValidatingAdmissionPolicyBinding"),
             "apiextensions.k8s.io/v1", List.of("CustomResourceDefinition"));

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.awaitility.Awaitility.await;
 
+import io.fabric8.kubernetes.api.model.admissionregistration.v1.ValidatingAdmissionPolicyBinding;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -73,6 +74,15 @@ class InstallationTest {
         await().atMost(SOON)
                 .untilAsserted(() -> assertThat(refusal())
                         .contains("but no Holdfast sidecar", "kubectl -n holdfast-system get deployment"));
+    }
+
+    /** A policy without a binding has no effect, like one that the API server has not loaded yet. */
+    @Test
+    void aPodWithoutSidecarIsRefusedBeforeThePolicyTakesEffect() {
+        chart.ofKind(ValidatingAdmissionPolicyBinding.class)
+                .forEach(binding -> server.client().resource(binding).delete());
+
+        await().atMost(SOON).untilAsserted(() -> assertThat(refusal()).contains("operator-not-ready.holdfast.dev"));
     }
 
     private String refusal() {

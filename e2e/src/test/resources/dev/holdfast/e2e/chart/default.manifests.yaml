@@ -514,6 +514,8 @@ metadata:
     app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: holdfast-VERSION
+  annotations:
+    admissions.enforcer/disabled: "true"
 webhooks:
   - name: inject.holdfast.dev
     admissionReviewVersions: [v1]
@@ -638,7 +640,6 @@ spec:
       matchLabels:
         holdfast.dev/inject: "true"
   validations:
-    # Only a native sidecar counts, because the pod may have its own container of that name.
     - expression: >-
         object.spec.?initContainers.orValue([]).exists(c, c.name == 'holdfast' && c.?restartPolicy.orValue('') == 'Always')
       message: >-
@@ -1973,3 +1974,53 @@ spec:
     selector: {}
     parameterNotFoundAction: Allow
   validationActions: [Warn]
+---
+# Source: holdfast/templates/policies/injected.yaml
+# The API server loads new policies only once a second, but new webhooks at once. So right after an installation, this
+# webhook refuses the same pods. Later the policy refuses them first, with a better message.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingWebhookConfiguration
+metadata:
+  name: holdfast-injected
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "VERSION"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-VERSION
+  annotations:
+    admissions.enforcer/disabled: "true"
+webhooks:
+  - name: operator-not-ready.holdfast.dev
+    admissionReviewVersions: [v1]
+    # Each call must fail, so there is no caBundle, and the operator does not serve this path.
+    clientConfig:
+      service:
+        name: holdfast-webhook
+        namespace: holdfast-system
+        path: /refuse
+        port: 443
+    rules:
+      - apiGroups: [""]
+        apiVersions: [v1]
+        operations: [CREATE]
+        resources: [pods]
+        scope: Namespaced
+    objectSelector:
+      matchLabels:
+        holdfast.dev/inject: "true"
+    namespaceSelector:
+      matchExpressions:
+        - key: kubernetes.io/metadata.name
+          operator: NotIn
+          values:
+            - kube-system
+            - holdfast-system
+    matchConditions:
+      - name: has-no-sidecar
+        expression: >-
+          !object.spec.?initContainers.orValue([]).exists(c, c.name == 'holdfast' && c.?restartPolicy.orValue('') == 'Always')
+    failurePolicy: Fail
+    matchPolicy: Equivalent
+    sideEffects: None
+    timeoutSeconds: 1

@@ -488,6 +488,8 @@ metadata:
     app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: holdfast-VERSION
+  annotations:
+    admissions.enforcer/disabled: "true"
 webhooks:
   - name: inject.holdfast.dev
     admissionReviewVersions: [v1]

@@ -3485,6 +3485,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: holdfast-VERSION
   annotations:
+    admissions.enforcer/disabled: "true"
     # cert-manager's cainjector adds the caBundle.
     cert-manager.io/inject-ca-from: holdfast-system/holdfast-webhook
 webhooks:
@@ -4101,7 +4102,6 @@ spec:
       matchLabels:
         holdfast.dev/inject: "true"
   validations:
-    # Only a native sidecar counts, because the pod may have its own container of that name.
     - expression: >-
         object.spec.?initContainers.orValue([]).exists(c, c.name == 'holdfast' && c.?restartPolicy.orValue('') == 'Always')
       message: >-

@@ -103,6 +103,23 @@ record LockHolders(String lock, List<Hold> holds, List<Pod> claims, List<Pod> li
         return (int) living.stream().filter(LockHolders::isCandidate).count();
     }
 
+    /** What the user must do if the lock has no candidates. */
+    String howToGetCandidates() {
+        return living.stream()
+                .filter(LockHolders::runsWithoutSidecar)
+                .map(pod -> pod.getMetadata().getName())
+                .min(Comparator.naturalOrder())
+                .map(name -> "pod " + name + " has no sidecar, because it is older than its label or than the"
+                        + " installation of Holdfast; restart its workload")
+                .orElse("label pods holdfast.dev/inject=true and name the lock in the annotation holdfast.dev/locks");
+    }
+
+    private static boolean runsWithoutSidecar(Pod pod) {
+        return pod.getStatus() != null
+                && "Running".equals(pod.getStatus().getPhase())
+                && sidecar(pod).findAny().isEmpty();
+    }
+
     SortedSet<String> serviceAccounts() {
         return living.stream().map(LockHolders::serviceAccount).collect(toCollection(TreeSet::new));
     }

@@ -93,7 +93,7 @@ final class LockStatus {
         if (elsewhere.isPresent()) {
             conditions.set("Held", false, "HeldInAnotherCluster", holds(elsewhere.get()));
         } else if (holders.isEmpty()) {
-            conditions.set("Held", false, "NotHeld", notHeld(lock, lockHolders.candidates(), across.pausing()));
+            conditions.set("Held", false, "NotHeld", notHeld(lock, lockHolders, across.pausing()));
         } else {
             String slots = holders.size() + " of " + lock.getSpec().holders() + " slots are held";
             conditions.set("Held", true, "Held", isOneOfSeveral ? slots : holds(holders.getFirst()));
@@ -186,17 +186,16 @@ final class LockStatus {
                 + "with fencing token " + holder.fencingToken();
     }
 
-    private static String notHeld(DistributedLock lock, int candidates, List<String> pausing) {
+    private static String notHeld(DistributedLock lock, LockHolders pods, List<String> pausing) {
         if (!pausing.isEmpty()) {
             return "no pod holds the lock, because it has spec.suspend in cluster " + String.join(" and ", pausing);
         }
         if (lock.getSpec().suspends()) {
             return "no pod holds the lock, because it has spec.suspend";
         }
-        return candidates == 0
-                ? "no pod campaigns; label pods holdfast.dev/inject=true and name the lock in the annotation"
-                        + " holdfast.dev/locks"
-                : "no pod holds the lock; candidates: " + candidates;
+        return pods.candidates() == 0
+                ? "no pod campaigns; " + pods.howToGetCandidates()
+                : "no pod holds the lock; candidates: " + pods.candidates();
     }
 
     /**

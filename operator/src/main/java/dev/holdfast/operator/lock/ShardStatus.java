@@ -62,7 +62,7 @@ record ShardStatus(KubernetesClient client, EventRecorder events, Clock wallCloc
         Conditions conditions =
                 new Conditions(before.map(DistributedLockStatus::conditions).orElse(List.of()), generation, wallClock);
         common.describe(nodes, pods, division.change().or(across::notNamed), conditions);
-        describeOwners(division.shards(), owners, pods.candidates(), conditions);
+        describeOwners(division.shards(), owners, pods, conditions);
         across.handover().ifPresent(it -> conditions.set(ClusterHandover.TYPE, it.isDone(), it.reason(), it.message()));
         DistributedLockStatus status = new DistributedLockStatus(
                 conditions.list().stream()
@@ -114,7 +114,7 @@ record ShardStatus(KubernetesClient client, EventRecorder events, Clock wallCloc
                         pod + verb + shards(its.stream().map(ShardStatus::shard).toList())));
     }
 
-    private static void describeOwners(int count, List<Holder> owners, int candidates, Conditions conditions) {
+    private static void describeOwners(int count, List<Holder> owners, LockHolders pods, Conditions conditions) {
         List<Integer> free = IntStream.range(0, count)
                 .filter(shard -> !isOwned(shard, owners))
                 .boxed()
@@ -124,8 +124,9 @@ record ShardStatus(KubernetesClient client, EventRecorder events, Clock wallCloc
             return;
         }
         String message = "no pod owns " + (owners.isEmpty() ? "any shard" : shards(free) + " of " + count);
+        int candidates = pods.candidates();
         if (candidates == 0) {
-            message += "; label pods holdfast.dev/inject=true and name the lock in the annotation holdfast.dev/locks";
+            message += "; " + pods.howToGetCandidates();
         } else if (owners.isEmpty()) {
             message += "; a pod gets shards only while its application asks for them; candidates: " + candidates;
         }

@@ -118,6 +118,24 @@ class LockHoldersTest {
         assertThat(LockHolders.locksOf(pod)).hasSize(64).contains("lock-0", "lock-63");
     }
 
+    @Test
+    void aPodThatRunsWithoutSidecarIsNamed() {
+        Pod crashed = holding("a", 1, SINCE, SINCE);
+        Pod without = holding("b", 1, SINCE, null)
+                .edit()
+                .withNewStatus()
+                .withPhase("Running")
+                .endStatus()
+                .build();
+        Pod pending =
+                without.edit().editStatus().withPhase("Pending").endStatus().build();
+
+        assertThat(LockHolders.of("payments", List.of(crashed, without)).howToGetCandidates())
+                .startsWith("pod b has no sidecar");
+        assertThat(LockHolders.of("payments", List.of(crashed, pending)).howToGetCandidates())
+                .startsWith("label pods");
+    }
+
     private static Pod holding(String name, long token, @Nullable String since, @Nullable String ended) {
         var status = new PodBuilder()
                 .withNewMetadata()
