@@ -475,7 +475,7 @@
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-surefire-plugin</artifactId>
-        <version>3.5.6</version>
+        <version>3.6.1</version>
         <configuration>
           <argLine>--enable-native-access=ALL-UNNAMED -XX:+UseSerialGC -Dtest.process=${surefire.forkNumber} -Dtest.nightly=${test.nightly} ${test.jvm.flags}</argLine>
           <environmentVariables>

@@ -14,6 +14,8 @@
 
   <properties>
     <jib.skip>false</jib.skip>
+    <!-- These tests mostly wait, so two processes run them, each with its own API server. -->
+    <forkCount>2</forkCount>
   </properties>
 
   <dependencies>
@@ -178,20 +180,4 @@
       </plugin>
     </plugins>
   </build>
-
-  <profiles>
-    <!--
-      These tests mostly wait, so two processes run them, each with its own API server. To share the classes out, Surefire
-      loads them in Maven's own Java, which must be new enough for that.
-    -->
-    <profile>
-      <id>two-processes</id>
-      <activation>
-        <jdk>[25,)</jdk>
-      </activation>
-      <properties>
-        <forkCount>2</forkCount>
-      </properties>
-    </profile>
-  </profiles>
 </project>

@@ -15,6 +15,8 @@
   <properties>
     <!-- The simulations need Java's optimizer. -->
     <test.jvm.flags/>
+    <!-- These tests mostly wait, so two processes run them. -->
+    <forkCount>2</forkCount>
   </properties>
 
   <dependencies>
@@ -89,17 +91,4 @@
       </plugin>
     </plugins>
   </build>
-
-  <profiles>
-    <!-- As in the operator's module: these tests mostly wait. -->
-    <profile>
-      <id>two-processes</id>
-      <activation>
-        <jdk>[25,)</jdk>
-      </activation>
-      <properties>
-        <forkCount>2</forkCount>
-      </properties>
-    </profile>
-  </profiles>
 </project>
