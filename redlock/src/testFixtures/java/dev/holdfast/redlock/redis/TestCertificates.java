@@ -9,7 +9,7 @@ import java.security.GeneralSecurityException;
 import java.security.KeyStore;
 import java.util.Base64;
 
-/** A self-signed certificate for 127.0.0.1, made by this JDK's keytool, as PEM files. */
+/** A self-signed certificate for 127.0.0.1 and ::1, made by this JDK's keytool, as PEM files. */
 public record TestCertificates(Path certificate, Path key) {
 
     public static TestCertificates make() throws IOException, InterruptedException, GeneralSecurityException {
@@ -26,7 +26,7 @@ public record TestCertificates(Path certificate, Path key) {
                         "-dname",
                         "CN=holdfast test",
                         "-ext",
-                        "SAN=ip:127.0.0.1",
+                        "SAN=ip:127.0.0.1,ip:::1",
                         "-storetype",
                         "PKCS12",
                         "-storepass",

@@ -54,13 +54,18 @@ final class PodStatus {
                 new PoolOptions().setHttp1MaxSize(CONNECTIONS).setCleanerPeriod((int) CLOSE_UNUSED.toMillis()));
         this.options = new RequestOptions()
                 .setMethod(HttpMethod.PATCH)
-                .setHost(pod.apiHost())
+                .setHost(inAuthority(pod.apiHost()))
                 .setPort(pod.apiPort())
                 .setURI("/api/v1/namespaces/" + pod.namespace() + "/pods/" + pod.name()
                         + "/status?fieldManager=holdfast-sidecar")
                 .putHeader("Content-Type", "application/strategic-merge-patch+json")
                 .putHeader("Accept", "application/json")
                 .putHeader("User-Agent", "holdfast-sidecar");
+    }
+
+    /** The kubelet names an IPv6 address without brackets, and Vert.x refuses that. */
+    private static String inAuthority(String host) {
+        return host.contains(":") && !host.startsWith("[") ? "[" + host + "]" : host;
     }
 
     /**

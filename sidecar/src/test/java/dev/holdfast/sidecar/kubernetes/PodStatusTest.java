@@ -1,12 +1,28 @@
 package dev.holdfast.sidecar.kubernetes;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.holdfast.redlock.redis.TestCertificates;
+import dev.holdfast.sidecar.config.SidecarConfig.Cluster;
 import dev.holdfast.sidecar.kubernetes.PodStatus.Answer;
+import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
+import io.vertx.core.http.HttpServerOptions;
+import io.vertx.core.json.JsonArray;
+import io.vertx.core.json.JsonObject;
+import io.vertx.core.net.PemKeyCertOptions;
+import java.net.InetAddress;
+import java.net.NetworkInterface;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Optional;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class PodStatusTest {
 
@@ -31,5 +47,36 @@ class PodStatusTest {
     void distinguishesADeletedPodFromTemporaryErrors(int status, String body, String expected) {
         Answer answer = PodStatus.answer(status, Optional.empty(), Buffer.buffer(body));
         assertThat(answer.getClass().getSimpleName()).isEqualTo(expected);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"::1", "[::1]"})
+    void reachesAnApiServerOverIpv6(String host, @TempDir Path folder) throws Exception {
+        assumeTrue(
+                NetworkInterface.getByInetAddress(InetAddress.ofLiteral("::1")) != null,
+                "needs IPv6 on the loopback interface");
+        TestCertificates tls = TestCertificates.make();
+        var keys = new PemKeyCertOptions()
+                .setCertPath(tls.certificate().toString())
+                .setKeyPath(tls.key().toString());
+        Vertx vertx = Vertx.vertx();
+        try {
+            int port = vertx.createHttpServer(
+                            new HttpServerOptions().setSsl(true).setKeyCertOptions(keys))
+                    .requestHandler(request -> request.response().end("{}"))
+                    .listen(0, "::1")
+                    .await()
+                    .actualPort();
+            Path token = Files.writeString(folder.resolve("token"), "token");
+            var status =
+                    new PodStatus(new Cluster.Pod("shop", "pod", "uid", host, port, token, tls.certificate()), vertx);
+
+            await().atMost(Duration.ofSeconds(30))
+                    .untilAsserted(() -> assertThat(status.patch(new JsonArray(), new JsonObject())
+                                    .get())
+                            .isInstanceOf(Answer.Patched.class));
+        } finally {
+            vertx.close().await();
+        }
     }
 }
