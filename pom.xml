@@ -61,6 +61,7 @@
     <surefire.failIfNoSpecifiedTests>false</surefire.failIfNoSpecifiedTests>
     <!-- Tests that hang fail before a CI gives up. The last line of the log is then the name of their class. -->
     <test.timeout.seconds>1800</test.timeout.seconds>
+    <exec.executable>java</exec.executable>
     <!-- Only the two modules that are images say false. -->
     <jib.skip>true</jib.skip>
     <image.base>docker.io/library/eclipse-temurin:25-jre</image.base>
@@ -301,6 +302,11 @@
             <!-- Jars, not class folders: what starts faster from an archive of classes needs them. -->
             <containerizingMode>packaged</containerizingMode>
           </configuration>
+        </plugin>
+        <plugin>
+          <groupId>org.codehaus.mojo</groupId>
+          <artifactId>exec-maven-plugin</artifactId>
+          <version>3.6.4</version>
         </plugin>
         <plugin>
           <groupId>org.cyclonedx</groupId>
@@ -595,30 +601,15 @@
         </plugins>
       </build>
     </profile>
-    <!-- `./holdfast images` adds this. Of the test folders, it compiles only the training run that makes the sidecar's runtime. -->
+    <!-- A Maven that runs on JDK 25 selects no toolchain, and the java on the PATH may be older. -->
     <profile>
-      <id>without-tests</id>
+      <id>without-toolchain</id>
+      <activation>
+        <jdk>[25,26)</jdk>
+      </activation>
       <properties>
-        <skipTests>true</skipTests>
+        <exec.executable>${java.home}/bin/java</exec.executable>
       </properties>
-      <build>
-        <plugins>
-          <plugin>
-            <groupId>org.apache.maven.plugins</groupId>
-            <artifactId>maven-compiler-plugin</artifactId>
-            <configuration>
-              <!-- The compiler finds what these use in their own module. -->
-              <implicit>class</implicit>
-              <testIncludes>
-                <testInclude>dev/holdfast/sidecar/image/ImageParts.java</testInclude>
-                <testInclude>dev/holdfast/redlock/redis/FreePorts.java</testInclude>
-                <testInclude>dev/holdfast/redlock/redis/RedisCluster.java</testInclude>
-                <testInclude>dev/holdfast/redlock/redis/TestCertificates.java</testInclude>
-              </testIncludes>
-            </configuration>
-          </plugin>
-        </plugins>
-      </build>
     </profile>
     <!-- What Maven Central requires of a library; `.github/release library` uses it. -->
     <profile>

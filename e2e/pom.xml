@@ -15,7 +15,6 @@
     <test.timeout.seconds>7200</test.timeout.seconds>
     <!-- The tests on a cluster need the images, so they run only with that profile, or by their names. -->
     <e2e.excluded>**/*E2eTest.java</e2e.excluded>
-    <e2e.java>java</e2e.java>
     <e2e.reports>${project.build.directory}/surefire-reports</e2e.reports>
   </properties>
 
@@ -176,7 +175,6 @@
       <plugin>
         <groupId>org.codehaus.mojo</groupId>
         <artifactId>exec-maven-plugin</artifactId>
-        <version>3.6.4</version>
         <executions>
           <execution>
             <id>skipped-tests</id>
@@ -186,7 +184,6 @@
             <phase>verify</phase>
             <configuration>
               <skip>${maven.test.skip}</skip>
-              <executable>${e2e.java}</executable>
               <arguments>
                 <argument>--class-path=${project.build.testOutputDirectory}</argument>
                 <argument>dev.holdfast.e2e.SkippedSummary</argument>
@@ -201,16 +198,6 @@
   </build>
 
   <profiles>
-    <!-- A Maven that runs on JDK 25 selects no toolchain, and the java on the PATH may be older. -->
-    <profile>
-      <id>without-toolchain</id>
-      <activation>
-        <jdk>[25,26)</jdk>
-      </activation>
-      <properties>
-        <e2e.java>${java.home}/bin/java</e2e.java>
-      </properties>
-    </profile>
     <profile>
       <id>images</id>
       <properties>

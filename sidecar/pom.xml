@@ -14,7 +14,8 @@
 
   <properties>
     <jib.skip>false</jib.skip>
-    <image.base>gcr.io/distroless/base-debian12:nonroot</image.base>
+    <!-- It has no shell. Besides glibc it has zlib, libstdc++ and libgcc, which the Java of a distribution needs. -->
+    <image.base>gcr.io/distroless/cc-debian13:nonroot</image.base>
     <image.jar>${project.build.directory}/image/sidecar.jar</image.jar>
     <!-- What the sidecar and its libraries use, and no more; TCP keep-alive times are in jdk.net. -->
     <image.modules>java.base,java.logging,java.naming,java.security.sasl,jdk.net,jdk.unsupported</image.modules>
@@ -141,10 +142,6 @@
         <groupId>com.google.cloud.tools</groupId>
         <artifactId>jib-maven-plugin</artifactId>
         <configuration>
-          <from>
-            <!-- A C library and no shell; a release pins the digest of that day here. -->
-            <image>gcr.io/distroless/base-debian12:nonroot</image>
-          </from>
           <to>
             <image>${image.registry}/sidecar:${image.tag}</image>
           </to>
@@ -212,6 +209,31 @@
   </build>
 
   <profiles>
+    <!-- Java runs the build step of the image from its source, so only the linters need it compiled. -->
+    <profile>
+      <id>lint</id>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.codehaus.mojo</groupId>
+            <artifactId>build-helper-maven-plugin</artifactId>
+            <executions>
+              <execution>
+                <id>build-step</id>
+                <goals>
+                  <goal>add-test-source</goal>
+                </goals>
+                <configuration>
+                  <sources>
+                    <source>src/image/java</source>
+                  </sources>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
     <profile>
       <id>images</id>
       <build>
@@ -278,26 +300,40 @@
               </execution>
             </executions>
           </plugin>
-          <!-- A forked JVM on the right JDK with the test class path is what making the parts needs, and what Surefire has. -->
+          <!-- Puts the path of each dependency into a property. -->
           <plugin>
             <groupId>org.apache.maven.plugins</groupId>
-            <artifactId>maven-surefire-plugin</artifactId>
+            <artifactId>maven-dependency-plugin</artifactId>
+            <executions>
+              <execution>
+                <goals>
+                  <goal>properties</goal>
+                </goals>
+                <phase>prepare-package</phase>
+              </execution>
+            </executions>
+          </plugin>
+          <plugin>
+            <groupId>org.codehaus.mojo</groupId>
+            <artifactId>exec-maven-plugin</artifactId>
             <executions>
               <execution>
                 <id>parts-of-the-image</id>
                 <goals>
-                  <goal>test</goal>
+                  <goal>exec</goal>
                 </goals>
                 <phase>package</phase>
                 <configuration>
-                  <skipTests>false</skipTests>
-                  <test>ImageParts</test>
-                  <systemPropertyVariables>
-                    <image.parts>${project.build.directory}/image</image.parts>
-                    <image.jar>${image.jar}</image.jar>
-                    <image.options>${project.basedir}/src/image/java.args</image.options>
-                    <image.modules>${image.modules}</image.modules>
-                  </systemPropertyVariables>
+                  <useMavenLogger>true</useMavenLogger>
+                  <arguments>
+                    <argument>--enable-native-access=ALL-UNNAMED</argument>
+                    <argument>-XX:TieredStopAtLevel=1</argument>
+                    <argument>--class-path=${image.jar}${path.separator}${com.github.codemonstur:embedded-redis:jar}</argument>
+                    <argument>src/image/java/dev/holdfast/sidecar/image/ImageParts.java</argument>
+                    <argument>${project.build.directory}/image</argument>
+                    <argument>src/image/java.args</argument>
+                    <argument>${image.modules}</argument>
+                  </arguments>
                 </configuration>
               </execution>
             </executions>

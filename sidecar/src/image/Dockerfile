@@ -1,11 +1,11 @@
 # The ordinary way, from the project's root: docker build -f sidecar/src/image/Dockerfile -t sidecar .
 # The same parts as the image that Maven packs without Docker (docs/decisions.md, 11).
-FROM maven:3.9-eclipse-temurin-25 AS build
+FROM docker.io/library/maven:3.9-eclipse-temurin-25 AS build
 WORKDIR /holdfast
 COPY . .
-RUN mvn -B -q -Pimages -DskipTests -Djib.skip=true -pl sidecar -am package
+RUN mvn -B -q -Pimages -Dmaven.test.skip=true -Djib.skip=true -pl sidecar -am package
 
-FROM gcr.io/distroless/base-debian12:nonroot
+FROM gcr.io/distroless/cc-debian13:nonroot
 LABEL org.opencontainers.image.title="Holdfast: sidecar" org.opencontainers.image.licenses="Apache-2.0"
 COPY --from=build /holdfast/sidecar/target/image/java /opt/holdfast/java
 COPY --from=build /holdfast/sidecar/target/image/layer/app /app

@@ -107,7 +107,6 @@ class EveryTestRunsTest {
     }
 
     private static boolean isStartedByName(String name) {
-        return Project.read(Project.ROOT.resolve(".ci/run")).contains("-Dtest=" + name + '\n')
-                || Project.read(Project.ROOT.resolve("sidecar/pom.xml")).contains("<test>" + name + "</test>");
+        return Project.read(Project.ROOT.resolve(".ci/run")).contains("-Dtest=" + name + '\n');
     }
 }

@@ -88,6 +88,14 @@ class ImagesE2eTest {
         assertThat(there).containsExactlyInAnyOrderElementsOf(listed);
     }
 
+    /** Java would load them at each start, although the sidecar trusts only those in its configuration. */
+    @Test
+    void sidecarHasNoPublicAuthorities() {
+        String security = "opt/holdfast/java/lib/security/";
+
+        assertThat(unpack("sidecar", security).resolve(security)).isDirectoryNotContaining("glob:**/cacerts");
+    }
+
     private Path unpack(String module, String libraries) {
         return new ImageTar(Project.imageTar(module)).unpack(folder, libraries, "usr/share/sbom/");
     }

@@ -29,7 +29,7 @@ class ImagesCommandTest {
                 [INFO] --- maven-compiler-plugin:3.15.0:compile (default-compile) @ holdfast-redlock ---
                 [INFO] --- compiler:3.15.0:compile (default-compile) @ holdfast-sidecar ---
                 [INFO] --- surefire:3.5.6:test (default-test) @ holdfast-sidecar ---
-                [INFO] --- surefire:3.5.6:test (parts-of-the-image) @ holdfast-sidecar ---
+                [INFO] --- exec:3.6.4:exec (parts-of-the-image) @ holdfast-sidecar ---
                 [INFO] --- jib:3.5.2:buildTar (image) @ holdfast-sidecar ---
                 """);
 
@@ -42,7 +42,7 @@ class ImagesCommandTest {
                         "packing the image of the sidecar, with its base image",
                         "loading the image of the operator",
                         "loading the image of the sidecar");
-        assertThat(home.resolve("target/images.log")).content().contains("-Pimages,without-tests ");
+        assertThat(home.resolve("target/images.log")).content().contains("-Pimages -Dmaven.test.skip=true ");
     }
 
     @Test

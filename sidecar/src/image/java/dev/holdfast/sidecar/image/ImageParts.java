@@ -1,0 +1,64 @@
+package dev.holdfast.sidecar.image;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.spi.ToolProvider;
+
+/**
+ * The build step that makes the parts of the image: a Java runtime with the needed modules, the Java options, and an
+ * archive of the classes that a sidecar loads in a pod. The Maven profile {@code images} runs it from its source.
+ */
+final class ImageParts {
+
+    private ImageParts() {}
+
+    /** Takes the folder that has {@code sidecar.jar} and gets the parts, the file of Java options, and the modules. */
+    static void main(String[] arguments) throws Exception {
+        Path parts = Path.of(arguments[0]).toAbsolutePath();
+        Path options = Path.of(arguments[1]);
+        Path jar = parts.resolve("sidecar.jar");
+        Path java = link(arguments[2], parts.resolve("java"));
+
+        StagedImage image = new StagedImage(parts.resolve("root"));
+        image.stage(jar);
+        Path archive = image.root().resolve(StagedImage.ARCHIVE);
+        try (TrainingRun training = new TrainingRun(parts.resolve("training"))) {
+            List<String> staged = image.arguments(options, image.root().toString());
+            training.run(java, staged, "-XX:AOTCacheOutput=" + archive);
+            // With this mode, Java does not start without the archive. In the container, it does.
+            training.run(java, staged, "-XX:AOTCache=" + archive, "-XX:AOTMode=on");
+        }
+
+        StagedImage layer = new StagedImage(parts.resolve("layer"));
+        layer.stage(jar);
+        Files.copy(archive, layer.root().resolve(StagedImage.ARCHIVE));
+        List<String> inContainer = new ArrayList<>(image.arguments(options, ""));
+        inContainer.addFirst("-XX:AOTCache=/" + StagedImage.ARCHIVE);
+        Files.write(layer.root().resolve(StagedImage.ARGUMENTS), inContainer);
+    }
+
+    /** Returns the launcher of the new runtime. */
+    private static Path link(String modules, Path runtime) throws IOException {
+        String[] options = {
+            "--add-modules=" + modules,
+            // The option --strip-debug would need binutils.
+            "--strip-java-debug-attributes",
+            "--no-header-files",
+            "--no-man-pages",
+            // The sidecar trusts only the authorities in its configuration, but Java would load the public ones too.
+            "--exclude-files=**cacerts",
+            "--output=" + runtime
+        };
+        int exitCode = ToolProvider.findFirst("jlink")
+                .map(jlink -> jlink.run(System.out, System.err, options))
+                .orElse(1);
+        if (exitCode != 0) {
+            throw new IOException("jlink does not work in " + System.getProperty("java.home")
+                    + "; build with Temurin 25 (https://adoptium.net)");
+        }
+        return runtime.resolve("bin/java");
+    }
+}

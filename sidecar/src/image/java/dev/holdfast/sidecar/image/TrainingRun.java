@@ -1,0 +1,193 @@
+package dev.holdfast.sidecar.image;
+
+import dev.holdfast.redlock.redis.NodeSet;
+import dev.holdfast.sidecar.SidecarMain;
+import io.vertx.core.json.JsonArray;
+import io.vertx.core.json.JsonObject;
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpRequest.BodyPublishers;
+import java.net.http.HttpResponse.BodyHandlers;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+
+/** Uses a sidecar as a pod does, so that Java sees which classes belong in the archive. */
+final class TrainingRun implements AutoCloseable {
+
+    private static final Duration LEASE = Duration.ofSeconds(2);
+
+    /** Of the leases that outlast the start of a training run. */
+    private static final Duration LONG_LEASE = Duration.ofSeconds(60);
+
+    private static final String RESUMED_KEY = "/v1/locks/orders/keys/c/acquire";
+    private static final String RESUMED_REQUEST = "{\"leaseDuration\":\"60s\",\"wait\":\"5s\",\"requestId\":\"r\"}";
+
+    private final Path directory;
+    private final NodeSet set;
+    private final FakeApiServer apiServer;
+    // Uses HTTP/1.1, like the callers in a pod. An upgrade to HTTP/2 would load classes that are never used.
+    private final HttpClient client =
+            HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
+
+    TrainingRun(Path directory) throws Exception {
+        this.directory = Files.createDirectories(directory);
+        set = TrainingNodes.start(directory, LONG_LEASE);
+        Path locks = Files.createDirectories(directory.resolve("locks"));
+        Files.writeString(locks.resolve("payments.json"), lock("payments", "Leader", LEASE));
+        Files.writeString(locks.resolve("shifts.json"), lock("shifts", "Leader", LONG_LEASE));
+        Files.writeString(locks.resolve("orders.json"), lock("orders", "Mutex", LEASE));
+        apiServer = new FakeApiServer(directory.resolve("kubernetes"));
+    }
+
+    private String lock(String name, String mode, Duration lease) {
+        JsonArray nodes = new JsonArray();
+        set.nodes().forEach(node -> nodes.add(node.toString()));
+        return new JsonObject()
+                .put("lock", name)
+                .put("mode", mode)
+                .put("leaseDuration", lease.toSeconds() + "s")
+                .put(
+                        "nodeSet",
+                        new JsonObject()
+                                .put("name", set.name())
+                                .put("uid", set.uid())
+                                .put("maxLeaseDuration", LONG_LEASE.toSeconds() + "s")
+                                .put("nodes", nodes))
+                .encode();
+    }
+
+    /**
+     * Starts a sidecar that resumes the leases of a killed one, uses it, and ends it.
+     *
+     * @param arguments of both sidecars
+     * @param archive further arguments of the second one
+     */
+    void run(Path java, List<String> arguments, String... archive) throws Exception {
+        Path state = Files.createTempDirectory(directory, "state");
+        int port = ChildProcess.freePortPair();
+        leaveLeases(start(java, arguments, port, state), port);
+
+        List<String> all = new ArrayList<>(List.of(archive));
+        all.addAll(arguments);
+        ChildProcess sidecar = start(java, all, port, state);
+        sidecar.awaitLogged("leases resumed");
+        useResumed(port);
+        use(port);
+        sidecar.awaitLogged("unused memory returned to the kernel");
+        sidecar.process().destroy();
+        sidecar.awaitSuccess();
+    }
+
+    /** Returns when the sidecar serves. */
+    private ChildProcess start(Path java, List<String> arguments, int port, Path state) throws Exception {
+        List<String> command = new ArrayList<>(List.of(java.toString()));
+        command.addAll(arguments);
+        command.add(SidecarMain.class.getName());
+        ProcessBuilder builder = new ProcessBuilder(command);
+        builder.environment().clear();
+        builder.environment()
+                .putAll(Map.of(
+                        "MALLOC_ARENA_MAX", "1",
+                        "HOLDFAST_CONFIG", directory.toString(),
+                        "HOLDFAST_POD", "pod",
+                        "HOLDFAST_LOG_LEVEL", "INFO,memory=DEBUG",
+                        "HOLDFAST_PORT", Integer.toString(port),
+                        "HOLDFAST_HEALTH_PORT", Integer.toString(port + 1),
+                        "HOLDFAST_NAMESPACE", "shop",
+                        "HOLDFAST_POD_UID", "uid",
+                        "KUBERNETES_SERVICE_HOST", "127.0.0.1",
+                        "KUBERNETES_SERVICE_PORT", Integer.toString(apiServer.port())));
+        builder.environment().put("HOLDFAST_SHARED_MEMORY", state.toString());
+        ChildProcess sidecar = ChildProcess.start(builder, directory.resolve("sidecar.log"));
+        sidecar.await("a response", () -> serves(port));
+        return sidecar;
+    }
+
+    private boolean serves(int port) throws InterruptedException {
+        try {
+            return get(port, "/v1/locks").contains("payments");
+        } catch (IOException _) {
+            return false;
+        }
+    }
+
+    /** Acquires a lock and a key, and kills the sidecar. */
+    private void leaveLeases(ChildProcess sidecar, int port) throws Exception {
+        get(port, "/v1/locks/shifts?until=held&timeout=20s");
+        post(port, RESUMED_KEY, RESUMED_REQUEST);
+        sidecar.process().destroyForcibly().waitFor();
+    }
+
+    /** Releases the resumed leases, or the shutdown would wait for their promises. */
+    private void useResumed(int port) throws Exception {
+        release(port, new JsonObject(post(port, RESUMED_KEY, RESUMED_REQUEST)).getString("leaseId"));
+        long token = new JsonObject(get(port, "/v1/locks/shifts")).getLong("fencingToken");
+        post(port, "/v1/locks/shifts/resign", "{\"fencingToken\":" + token + ",\"standDown\":\"1h\"}");
+    }
+
+    private void release(int port, String lease) throws IOException, InterruptedException {
+        client.send(
+                HttpRequest.newBuilder(uri(port, "/v1/leases/" + lease))
+                        .DELETE()
+                        .build(),
+                BodyHandlers.ofString());
+    }
+
+    /** Runs all code that a pod needs soon after its start. */
+    private void use(int port) throws Exception {
+        get(port, "/v1/locks/payments?until=held&timeout=20s");
+        try (InputStream _ = stream(port, "/v1/locks/payments/events");
+                InputStream _ = stream(port, "/v1/locks/orders/keys/a/hold")) {
+            for (String path : List.of("/v1/locks/payments/held", "/", "/v1/locks/none", "/openapi.yaml")) {
+                get(port, path);
+            }
+            for (String path : List.of("/livez", "/startupz", "/metrics")) {
+                get(port + 1, path);
+            }
+            String lease = new JsonObject(post(port, "/v1/locks/orders/keys/b/acquire", "{\"wait\":\"1s\"}"))
+                    .getString("leaseId");
+            post(port, "/v1/leases/" + lease + "/renew", "");
+            release(port, lease);
+            post(port, "/v1/locks/payments/resign", "{\"standDown\":\"100ms\"}");
+            get(port, "/v1/locks/payments?until=held&timeout=20s");
+        }
+        // Waits for one or two renewals.
+        Thread.sleep(LEASE);
+    }
+
+    /** Returns when the first event begins. */
+    private InputStream stream(int port, String path) throws IOException, InterruptedException {
+        InputStream events = client.send(HttpRequest.newBuilder(uri(port, path)).build(), BodyHandlers.ofInputStream())
+                .body();
+        events.skipNBytes(1);
+        return events;
+    }
+
+    private static URI uri(int port, String path) {
+        return URI.create("http://127.0.0.1:" + port + path);
+    }
+
+    private String get(int port, String path) throws IOException, InterruptedException {
+        return client.send(HttpRequest.newBuilder(uri(port, path)).build(), BodyHandlers.ofString())
+                .body();
+    }
+
+    private String post(int port, String path, String body) throws IOException, InterruptedException {
+        HttpRequest request = HttpRequest.newBuilder(uri(port, path))
+                .POST(BodyPublishers.ofString(body))
+                .build();
+        return client.send(request, BodyHandlers.ofString()).body();
+    }
+
+    @Override
+    public void close() {
+        apiServer.close();
+    }
+}
