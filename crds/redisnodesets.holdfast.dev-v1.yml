@@ -234,7 +234,7 @@ spec:
                   rule: "(has(self.durable) && self.durable) == (has(oldSelf.durable)\
                     \ && oldSelf.durable)"
               image:
-                default: "valkey/valkey:8.1-alpine"
+                default: "docker.io/valkey/valkey:8.1-alpine"
                 description: "The nodes' image. Valkey, or Redis 6.2 or later. The\
                   \ cluster's Redis needs Redis 7 or later."
                 maxLength: 512

@@ -25,7 +25,7 @@ spec:
       containers:
         - name: app
           # Any image with bash and curl works.
-          image: buildpack-deps:bookworm-curl
+          image: docker.io/library/buildpack-deps:bookworm-curl
           imagePullPolicy: IfNotPresent
           command:
             - bash

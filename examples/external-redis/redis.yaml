@@ -42,7 +42,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: redis
-          image: redis:7.2-alpine
+          image: docker.io/library/redis:7.2-alpine
           imagePullPolicy: IfNotPresent
           # With noeviction, Redis never deletes a lock to free memory.
           command: [sh, -c, 'exec redis-server --save "" --maxmemory 64mb --maxmemory-policy noeviction --requirepass "$PASSWORD"']

@@ -24,7 +24,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: work
-          image: buildpack-deps:bookworm-curl
+          image: docker.io/library/buildpack-deps:bookworm-curl
           imagePullPolicy: IfNotPresent
           command:
             - sh

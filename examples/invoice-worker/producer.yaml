@@ -20,7 +20,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: produce
-          image: postgres:17-alpine
+          image: docker.io/library/postgres:17-alpine
           imagePullPolicy: IfNotPresent
           command:
             - bash

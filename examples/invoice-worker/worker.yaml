@@ -27,7 +27,7 @@ spec:
       containers:
         - name: worker
           # Any image with bash, psql, wget and timeout works.
-          image: postgres:17-alpine
+          image: docker.io/library/postgres:17-alpine
           imagePullPolicy: IfNotPresent
           command: [bash, /app/worker.sh]
           envFrom:

@@ -28,7 +28,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: work
-          image: buildpack-deps:bookworm-curl
+          image: docker.io/library/buildpack-deps:bookworm-curl
           imagePullPolicy: IfNotPresent
           command: [sh, -c, "date +%s.%N; sleep 5; date +%s.%N"]
           resources:
@@ -72,7 +72,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: work
-          image: buildpack-deps:bookworm-curl
+          image: docker.io/library/buildpack-deps:bookworm-curl
           imagePullPolicy: IfNotPresent
           command: [sh, -c, "date +%s.%N; sleep 5; date +%s.%N"]
           resources:

@@ -27,7 +27,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: work
-          image: buildpack-deps:bookworm-curl
+          image: docker.io/library/buildpack-deps:bookworm-curl
           imagePullPolicy: IfNotPresent
           command: [sh, -c, "date +%s.%N; sleep 5; date +%s.%N"]
           resources:
@@ -70,7 +70,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: work
-          image: buildpack-deps:bookworm-curl
+          image: docker.io/library/buildpack-deps:bookworm-curl
           imagePullPolicy: IfNotPresent
           command: [sh, -c, "date +%s.%N; sleep 5; date +%s.%N"]
           resources:

@@ -27,7 +27,7 @@ spec:
       containers:
         - name: app
           # Any image with Perl and curl works.
-          image: buildpack-deps:bookworm-curl
+          image: docker.io/library/buildpack-deps:bookworm-curl
           imagePullPolicy: IfNotPresent
           command: [perl, /app/server.pl]
           ports:
@@ -68,7 +68,7 @@ data:
   server.pl: |
     use strict;
     use warnings;
-    use IO::Socket::INET;
+    use IO::Socket::IP;
 
     $SIG{TERM} = sub { exit 0 };
     $SIG{PIPE} = 'IGNORE';
@@ -80,7 +80,7 @@ data:
         eval {
             local $SIG{ALRM} = sub { die "too late\n" };
             alarm 1;
-            my $socket = IO::Socket::INET->new(PeerAddr => $sidecar) or die "no sidecar\n";
+            my $socket = IO::Socket::IP->new(PeerAddr => $sidecar) or die "no sidecar\n";
             print $socket "GET /v1/locks/payments HTTP/1.0\r\nHost: localhost\r\n\r\n";
             local $/;
             $state = <$socket> // '';
@@ -89,7 +89,10 @@ data:
         return $state;
     }
 
-    my $server = IO::Socket::INET->new(LocalPort => 8080, Listen => 32, ReuseAddr => 1) or die "cannot listen: $@";
+    # Listens on IPv6 and IPv4, or on IPv4 alone if the kernel has no IPv6.
+    my @port = (LocalPort => 8080, Listen => 32, ReuseAddr => 1);
+    my $server = IO::Socket::IP->new(LocalHost => '::', V6Only => 0, @port)
+        // IO::Socket::IP->new(@port) or die "cannot listen: $@";
     while (1) {
         my $client = $server->accept or next;
         while (defined(my $line = <$client>)) { last if $line =~ /^\r?\n$/ }

@@ -42,7 +42,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: postgres
-          image: postgres:17-alpine
+          image: docker.io/library/postgres:17-alpine
           imagePullPolicy: IfNotPresent
           # Ends idle transactions, which releases their row locks.
           args: [-c, idle_in_transaction_session_timeout=10s]

@@ -44,7 +44,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: postgres
-          image: postgres:17-alpine
+          image: docker.io/library/postgres:17-alpine
           imagePullPolicy: IfNotPresent
           env:
             - name: POSTGRES_DB

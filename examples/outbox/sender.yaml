@@ -25,7 +25,7 @@ spec:
       containers:
         - name: sender
           # Any image with bash, psql, wget and timeout works.
-          image: postgres:17-alpine
+          image: docker.io/library/postgres:17-alpine
           imagePullPolicy: IfNotPresent
           command: [bash, /app/sender.sh]
           envFrom:

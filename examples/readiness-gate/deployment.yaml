@@ -41,16 +41,19 @@ spec:
       containers:
         - name: app
           # Any image with Perl works. The server returns the name of its pod.
-          image: buildpack-deps:bookworm-curl
+          image: docker.io/library/buildpack-deps:bookworm-curl
           imagePullPolicy: IfNotPresent
           command:
             - perl
-            - -MIO::Socket::INET
+            - -MIO::Socket::IP
             - -e
             - |
               $SIG{TERM} = sub { exit 0 };
               $SIG{PIPE} = 'IGNORE';
-              my $server = IO::Socket::INET->new(LocalPort => 8080, Listen => 32, ReuseAddr => 1) or die $@;
+              # Listens on IPv6 and IPv4, or on IPv4 alone if the kernel has no IPv6.
+              my @port = (LocalPort => 8080, Listen => 32, ReuseAddr => 1);
+              my $server = IO::Socket::IP->new(LocalHost => '::', V6Only => 0, @port)
+                  // IO::Socket::IP->new(@port) or die $@;
               while (1) {
                   my $client = $server->accept or next;
                   while (defined(my $line = <$client>)) { last if $line =~ /^\r?\n$/ }

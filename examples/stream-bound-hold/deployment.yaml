@@ -25,7 +25,7 @@ spec:
       containers:
         - name: print
           # Any image with bash and Perl works.
-          image: buildpack-deps:bookworm-curl
+          image: docker.io/library/buildpack-deps:bookworm-curl
           imagePullPolicy: IfNotPresent
           command:
             - bash

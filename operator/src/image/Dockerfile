@@ -1,6 +1,6 @@
 # The ordinary way, from the project's root: docker build -f operator/src/image/Dockerfile -t operator .
 # The same as the image that Maven packs without Docker.
-FROM maven:3.9-eclipse-temurin-25 AS build
+FROM docker.io/library/maven:3.9-eclipse-temurin-25 AS build
 WORKDIR /holdfast
 COPY . .
 RUN mvn -B -q -DskipTests -pl operator -am package dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory=target/libraries \
@@ -9,7 +9,7 @@ RUN mvn -B -q -DskipTests -pl operator -am package dependency:copy-dependencies 
     && cp operator/target/holdfast-operator-*.jar image/app/classpath \
     && echo '"/app/classpath/*:/app/libs/*"' >image/app/jib-classpath-file
 
-FROM eclipse-temurin:25-jre
+FROM docker.io/library/eclipse-temurin:25-jre
 LABEL org.opencontainers.image.title="Holdfast: operator" org.opencontainers.image.licenses="Apache-2.0"
 COPY --from=build /holdfast/image/app /app
 ENV MALLOC_ARENA_MAX=1

@@ -58,7 +58,7 @@ public record RedisNodeSetSpec(
 
         @JsonPropertyDescription(
                 "The nodes' image. Valkey, or Redis 6.2 or later. The cluster's Redis needs Redis 7 or later.")
-        @Default(DEFAULT_IMAGE)
+        @Default(QUALIFIED_IMAGE)
         @Size(min = 1, max = 512)
         String image,
 
@@ -116,14 +116,19 @@ public record RedisNodeSetSpec(
     /** An even number of nodes tolerates no more failures than one node less. */
     public static final List<Integer> NODE_COUNTS = List.of(1, 3, 5, 7, 9);
 
+    /** The name of the default image on Docker Hub, without the registry. */
     public static final String DEFAULT_IMAGE = "valkey/valkey:8.1-alpine";
+
+    /** CRI-O refuses a name without a registry if a machine searches several. */
+    private static final String QUALIFIED_IMAGE = "docker.io/" + DEFAULT_IMAGE;
+
     public static final Duration DEFAULT_MAX_LEASE = Duration.ofSeconds(60);
 
     /** The API server fills in most defaults. A resource that was read from a file has none yet. */
     public RedisNodeSetSpec {
         nodes = nodes == 0 ? NODES : nodes;
         pods = pods == 0 ? PODS : pods;
-        image = image == null ? DEFAULT_IMAGE : image;
+        image = image == null ? QUALIFIED_IMAGE : image;
         maxLeaseDuration = maxLeaseDuration == null ? DEFAULT_MAX_LEASE : maxLeaseDuration;
         tls = Tls.normalize(tls);
         imagePullSecrets = imagePullSecrets == null ? List.of() : List.copyOf(imagePullSecrets);
@@ -139,7 +144,7 @@ public record RedisNodeSetSpec(
         return new RedisNodeSetSpec(
                 nodes,
                 PODS,
-                DEFAULT_IMAGE,
+                QUALIFIED_IMAGE,
                 List.of(),
                 maxLeaseDuration,
                 null,

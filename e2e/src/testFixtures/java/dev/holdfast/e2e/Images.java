@@ -1,6 +1,7 @@
 package dev.holdfast.e2e;
 
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -8,6 +9,7 @@ import java.util.Set;
 /** The public images that the tests' pods use. If the cluster cannot pull them, environment variables name others. */
 final class Images {
 
+    private static final String REGISTRY = "docker.io/library/";
     private static final String PUBLIC_APP = "buildpack-deps:bookworm-curl";
 
     /** The public images of the examples, and the variable that replaces each one. */
@@ -36,7 +38,8 @@ final class Images {
 
     /** Returns all images that the examples may use. */
     static Set<String> ofExamples() {
-        Set<String> images = new HashSet<>(PUBLIC.keySet());
+        Set<String> images = new HashSet<>();
+        PUBLIC.keySet().forEach(image -> images.add(REGISTRY + image));
         images.add(NIGHTLY_REPORT);
         return images;
     }
@@ -51,7 +54,10 @@ final class Images {
         for (var each : PUBLIC.entrySet()) {
             String image = environment.get(each.getValue());
             if (image != null) {
-                changed = changed.replace("image: " + each.getKey() + "\n", "image: " + image + "\n");
+                // The examples of released versions name no registry.
+                for (String name : List.of(each.getKey(), REGISTRY + each.getKey())) {
+                    changed = changed.replace("image: " + name + "\n", "image: " + image + "\n");
+                }
             }
         }
         String redis = environment.get("HOLDFAST_E2E_REDIS_IMAGE");

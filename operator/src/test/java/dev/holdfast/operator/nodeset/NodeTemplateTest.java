@@ -3,7 +3,6 @@ package dev.holdfast.operator.nodeset;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.crds.RedisNodeSet;
-import dev.holdfast.crds.RedisNodeSetSpec;
 import dev.holdfast.operator.Released;
 import dev.holdfast.operator.api.Labels;
 import dev.holdfast.operator.api.SecretStore;
@@ -153,7 +152,10 @@ class NodeTemplateTest {
         PodTemplateSpec before = released.getSpec().getTemplate();
         PodTemplateSpec plain = node("{}", List.of()).getSpec().getTemplate();
         // The recorded set had another image, and a password that was not recorded.
-        before.getSpec().getContainers().getFirst().setImage(RedisNodeSetSpec.DEFAULT_IMAGE);
+        before.getSpec()
+                .getContainers()
+                .getFirst()
+                .setImage(plain.getSpec().getContainers().getFirst().getImage());
         before.getMetadata()
                 .getAnnotations()
                 .put(
