@@ -41,9 +41,10 @@ type Owner struct {
 type Pod struct {
 	Metadata Metadata
 	Spec     struct {
-		NodeName, ServiceAccountName                                     string
-		InitContainers                                                   []Container
-		ImagePullSecrets, Tolerations, SecurityContext, RuntimeClassName json.RawMessage
+		NodeName, ServiceAccountName                   string
+		InitContainers                                 []Container
+		ImagePullSecrets, Tolerations, SecurityContext json.RawMessage
+		RuntimeClassName                               *string
 	}
 	Status struct {
 		Phase, Message                           string

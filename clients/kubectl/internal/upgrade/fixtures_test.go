@@ -113,6 +113,10 @@ func whenHeld(p *cluster.Pod) {
 	p.Spec.InitContainers[0].Env = append(p.Sidecar().Env, cluster.Variable{Name: "HOLDFAST_START", Value: "WhenHeld"})
 }
 
+func runtimeClass(name string) func(*cluster.Pod) {
+	return func(p *cluster.Pod) { p.Spec.RuntimeClassName = &name }
+}
+
 func stopsOnLoss(p *cluster.Pod) {
 	p.Spec.InitContainers[0].Env = append(p.Sidecar().Env, cluster.Variable{Name: "HOLDFAST_STOP_WITHIN", Value: "12s"})
 }

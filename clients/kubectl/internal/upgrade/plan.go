@@ -247,10 +247,19 @@ func (r rules) obstacleToResuming(pod cluster.Pod, lock cluster.Lock) string {
 		return "the new image resumes no leases from shared memory"
 	case cannotResume:
 		return "the new image resumes no leases"
+	case mayRunInGVisor(pod):
+		return fmt.Sprintf("its RuntimeClass %s may be gVisor, where leases do not resume", *pod.Spec.RuntimeClassName)
 	case lock.Lease() < shortestLease:
 		return fmt.Sprintf("a restart may outlast a lease below %v", shortestLease)
 	}
 	return ""
+}
+
+// mayRunInGVisor guesses by the name of the pod's RuntimeClass. gVisor gives each container a new boot_id, so the next
+// sidecar discards the saved leases. With WhenHeld every name counts, because a wrong guess lets two applications run.
+func mayRunInGVisor(pod cluster.Pod) bool {
+	name := pod.Spec.RuntimeClassName
+	return name != nil && (pod.StartsWhenHeld() || strings.Contains(*name, "gvisor") || strings.Contains(*name, "runsc"))
 }
 
 func (r rules) imageFor(pod cluster.Pod) cluster.Image {

@@ -33,6 +33,14 @@ func TestAPodOfShardsHasRecoveredWhenItTakesPartAgain(t *testing.T) {
 	assertError(t, step{pod: with}.missing(pod("a-1", "shards", reports("shards", "NotHeld", ""))), "neither holds shards nor campaigns")
 }
 
+func TestWithoutWhenHeldOnlyTheNamesOfGVisorCount(t *testing.T) {
+	for name, want := range map[string]bool{"gvisor": true, "runsc-kvm": true, "nvidia": false} {
+		if got := mayRunInGVisor(pod("a-1", "plain", runtimeClass(name))); got != want {
+			t.Errorf("%s: got %v", name, got)
+		}
+	}
+}
+
 func TestPlan(t *testing.T) {
 	const (
 		noPlace = "because the pod has nowhere to save leases"
@@ -121,6 +129,11 @@ func TestPlan(t *testing.T) {
 			rules: rules{accepted: []harm{gap, lostKeys}},
 			pods:  pods{pod("a-1", "plain", released, whenHeld, ofJob, holds("plain")), pod("b-1", "plain", image("v2"))},
 			want:  []string{"SKIP a-1: its application runs on without plain, " + noPlace + "; let its Job end, or use --accept unguarded"},
+		},
+		"one with any RuntimeClass is skipped": {
+			pods: pods{pod("a-1", "plain", whenHeld, ofJob, runtimeClass("sandbox"), holds("plain"))},
+			want: []string{"SKIP a-1: its application runs on without plain, because its RuntimeClass sandbox may be gVisor, " +
+				"where leases do not resume; let its Job end, or use --accept unguarded"},
 		},
 		"one that has lost its lock is skipped": {
 			pods: pods{pod("a-1", "plain", whenHeld)},
