@@ -23,6 +23,8 @@ jobs:
         with:
           distribution: temurin
           java-version: 25
+      # MariaDB's package would remove the runner's MySQL later. Without that one, .ci/programs takes MySQL from conda-forge.
+      - run: sudo apt-get purge --yes 'mysql-server*'
       # The cluster needs root. A release runs all slices, and any other commit chooses one.
       - run: sudo --preserve-env=CI,HOLDFAST_CI_SLICE,JAVA_HOME env "PATH=$PATH:$CONDA/condabin" .ci/run
         env:

@@ -94,13 +94,14 @@ jobs:
   release:
     needs: library
     runs-on: ubuntu-24.04
-    timeout-minutes: 5
+    timeout-minutes: 15
     permissions:
       contents: write
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
       - run: |
           .github/release notes "${GITHUB_REF_NAME#v}" >notes.md
-          gh release create "$GITHUB_REF_NAME" --verify-tag --notes-file notes.md
+          clients/kubectl/release "$GITHUB_REF_NAME" "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/releases/download/$GITHUB_REF_NAME" plugin
+          gh release create "$GITHUB_REF_NAME" --verify-tag --notes-file notes.md plugin/*
         env:
           GH_TOKEN: ${{ github.token }}
