@@ -92,10 +92,10 @@ class TwoClustersE2eTest {
     void install(@TempDir Path folder) {
         String key = folder.resolve("ca.key").toString();
         String authority = folder.resolve("ca.crt").toString();
-        ProgramRun.of(
-                        ("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 3650 -subj /CN=eu -keyout "
-                                        + key + " -out " + authority)
-                                .split(" "))
+        ProgramRun.of(("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -pkeyopt ec_param_enc:named_curve"
+                                + " -addext basicConstraints=critical,CA:TRUE -nodes -days 3650 -subj /CN=eu -keyout "
+                                + key + " -out " + authority)
+                        .split(" "))
                 .orThrow();
         inParallel(regions, region -> install(region, key, authority));
     }

@@ -83,7 +83,8 @@ record RedisServer(Program program, int port) {
                     .or(() -> bundled(directory).flatMap(Binary::probe))
                     .orElseThrow(() -> new LocalFailure(
                             "no Redis server of version 6.2 or later runs on this machine; install redis or name"
-                                    + " one with --redis-server PATH"));
+                                    + " one with --redis-server PATH. On Apple silicon, the bundled one needs"
+                                    + " \"brew install openssl@3\""));
         }
 
         /** The library has servers for some operating systems and processors, and throws on others. */
