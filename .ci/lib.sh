@@ -43,15 +43,21 @@ jdk25() {
     fail "JDK 25 is missing; install it, or set HOLDFAST_JAVA_HOME"
 }
 
+# Installs a package of conda-forge into a folder: conda_create PACKAGE FOLDER WHAT_IS_MISSING
+conda_create() {
+    local conda
+    conda=$(command -v micromamba || command -v conda) || fail "missing: $3; put that on the PATH, or install micromamba"
+    rm -rf "$2" # An interrupted run may have left half of it.
+    "$conda" create --yes --quiet --prefix "$2" --override-channels --channel conda-forge "$1" >&2 \
+        || fail "missing: $3; ${conda##*/} could not install $1"
+}
+
 # Installs a package of conda-forge into the cache, unless its programs are on the PATH: from_conda PACKAGE PROGRAM...
 from_conda() {
-    local package=$1 prefix=$CACHE/packages/${1%%[=<>]*} conda program
+    local package=$1 prefix=$CACHE/packages/${1%%[=<>]*} program
     shift
     ! has "$@" || return 0
-    conda=$(command -v micromamba || command -v conda) || fail "missing: $*; put that on the PATH, or install micromamba"
-    rm -rf "$prefix" # An interrupted run may have left half of it.
-    "$conda" create --yes --quiet --prefix "$prefix" --override-channels --channel conda-forge "$package" >&2 \
-        || fail "missing: $*; ${conda##*/} could not install $package"
+    conda_create "$package" "$prefix" "$*"
     mkdir -p "$CACHE/bin"
     for program in "$@"; do
         ln -sf "$prefix/bin/$program" "$CACHE/bin/"

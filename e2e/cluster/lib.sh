@@ -14,6 +14,24 @@ is_machine() { [[ $1 =~ ^[1-9][0-9]?$ ]] && (($1 <= MAX_MACHINES)); }
 ((EUID == 0)) || fail "a cluster needs root; with Docker, the tests start one themselves"
 is_machine "$CLUSTER" || fail "CLUSTER is \"$CLUSTER\"; set it to the number of the cluster's first machine, from 1 to $MAX_MACHINES"
 
+# The family of the nodes, pods and Services. This computer always reaches the machines over IPv4.
+export CLUSTER_IP_FAMILY=${CLUSTER_IP_FAMILY:-IPv4}
+case $CLUSTER_IP_FAMILY in
+    IPv4) export NODE_PREFIX=10.251.0. SERVICE_PREFIX=10.96.0. SERVICES=10.96.0.0/16 PODS=10.244.0.0/16 ANYWHERE=0.0.0.0/0 ;;
+    IPv6) export NODE_PREFIX=fd00:251:: SERVICE_PREFIX=fd00:96:: SERVICES=fd00:96::/112 PODS=fd00:244::/32 ANYWHERE=::/0 ;;
+    *) fail "CLUSTER_IP_FAMILY is \"$CLUSTER_IP_FAMILY\"; set it to IPv4 or IPv6" ;;
+esac
+
+# Another version of Kubernetes than the one on the PATH, and the folder of its programs.
+export CLUSTER_VERSION=${CLUSTER_VERSION:-}
+[[ $CLUSTER_VERSION =~ ^(1\.[0-9]+)?$ ]] || fail "CLUSTER_VERSION is \"$CLUSTER_VERSION\"; set it to a version such as 1.30"
+export OTHER_KUBERNETES=${CLUSTER_VERSION:+$CACHE/packages/kubernetes-$CLUSTER_VERSION}
+
+# Prints the subnet of a machine's pods.
+pods_of() {
+    if [[ $CLUSTER_IP_FAMILY == IPv4 ]]; then printf '10.244.%s.0/24' "$1"; else printf 'fd00:244:%s::/64' "$1"; fi
+}
+
 # Prints the folder with the files of a machine.
 disk() { printf '%s/machine%s' "$CACHE" "$1"; }
 

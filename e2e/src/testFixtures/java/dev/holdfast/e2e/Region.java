@@ -17,23 +17,19 @@ final class Region implements AutoCloseable {
 
     static final Duration ONE_WAY = Duration.ofMillis(40);
 
-    private static final Path SCRIPTS = Project.ROOT.resolve("e2e/cluster");
-    private static final Pattern KUBECONFIG = Pattern.compile("(?m)^export KUBECONFIG=(.+)$");
-
     final String name;
     final Kube kube;
 
     private final int machine;
-    private final Path kubeconfig;
+    private final SmallCluster cluster;
     private final Distance balancer;
 
     /** Starts the cluster. */
     Region(String name, int machine) throws IOException {
         this.name = name;
         this.machine = machine;
-        Matcher started = KUBECONFIG.matcher(script("start", "1"));
-        this.kubeconfig = Path.of(started.results().findAny().orElseThrow().group(1));
-        this.kube = Kube.of(kubeconfig, "default");
+        this.cluster = new SmallCluster(machine);
+        this.kube = cluster.kube;
         this.balancer = new Distance(new InetSocketAddress("10.251.0." + machine, port()), ONE_WAY);
     }
 
@@ -48,10 +44,6 @@ final class Region implements AutoCloseable {
 
     /** Installs the chart, and provides a volume for the cluster's node. */
     void install() throws IOException {
-        script(
-                "load",
-                Project.imageTar("operator").toString(),
-                Project.imageTar("sidecar").toString());
         Path volume = Files.createDirectories(files().resolve("node"));
         Files.setPosixFilePermissions(volume, PosixFilePermissions.fromString("rwxrwxrwx"));
         kube.apply("""
@@ -60,22 +52,12 @@ final class Region implements AutoCloseable {
                 metadata: {name: node}
                 spec: {capacity: {storage: 1Gi}, accessModes: [ReadWriteOnce], hostPath: {path: %s/node}}
                 """.formatted(NodeShell.FOLDER));
-        ProgramRun.of(
-                        "helm",
-                        "install",
-                        "holdfast",
-                        Project.CHART.toString(),
-                        "--kubeconfig=" + kubeconfig,
-                        "--namespace=" + Installation.OPERATOR_NAMESPACE,
-                        "--create-namespace",
-                        "--wait",
-                        "--set=clusterName=" + name + ",operator.replicas=1,clusterNodeSet.enabled=false")
-                .orThrow();
+        cluster.install("clusterName=" + name + ",clusterNodeSet.enabled=false");
     }
 
     /** The machine's {@link NodeShell#FOLDER} on this computer, which stays readable when the machine is lost. */
     private Path files() {
-        return kubeconfig.resolveSibling(".." + NodeShell.FOLDER).normalize();
+        return cluster.kubeconfig.resolveSibling(".." + NodeShell.FOLDER).normalize();
     }
 
     /** The lines of worker.sh, with this cluster's name after each pod. A pod may be in the middle of its last line. */
@@ -89,7 +71,7 @@ final class Region implements AutoCloseable {
     }
 
     Kubectl kubectl() {
-        return Kubectl.find(kubeconfig, kube.namespace()).orElseThrow();
+        return cluster.kubectl();
     }
 
     JsonNode status(String kind, String resource) {
@@ -98,20 +80,12 @@ final class Region implements AutoCloseable {
 
     /** @param action as for {@code e2e/cluster/machine} */
     void machine(String action) {
-        script("machine", action, Integer.toString(machine));
-    }
-
-    private String script(String script, String... arguments) {
-        Stream<String> program =
-                Stream.of("env", "CLUSTER=" + machine, SCRIPTS.resolve(script).toString());
-        return ProgramRun.of(Stream.concat(program, Stream.of(arguments)).toArray(String[]::new))
-                .orThrow();
+        cluster.script("machine", action, Integer.toString(machine));
     }
 
     @Override
     public void close() throws IOException {
         balancer.close();
-        kube.close();
-        script("stop");
+        cluster.close();
     }
 }
