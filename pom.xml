@@ -314,6 +314,8 @@
           <version>2.9.1</version>
           <configuration>
             <skip>${jib.skip}</skip>
+            <!-- Otherwise the profile release, which replaces the deploy plugin, would switch it off. -->
+            <skipNotDeployed>false</skipNotDeployed>
             <projectType>application</projectType>
             <outputDirectory>${project.build.directory}/sbom</outputDirectory>
             <outputFormat>json</outputFormat>
@@ -352,6 +354,13 @@
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-jar-plugin</artifactId>
           <version>3.5.1</version>
+          <configuration>
+            <archive>
+              <manifest>
+                <addDefaultImplementationEntries>true</addDefaultImplementationEntries>
+              </manifest>
+            </archive>
+          </configuration>
         </plugin>
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>

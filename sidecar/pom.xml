@@ -292,6 +292,7 @@
                     <transformer implementation="org.apache.maven.plugins.shade.resource.ManifestResourceTransformer">
                       <mainClass>dev.holdfast.sidecar.SidecarMain</mainClass>
                       <manifestEntries>
+                        <Implementation-Version>${project.version}</Implementation-Version>
                         <Multi-Release>true</Multi-Release>
                       </manifestEntries>
                     </transformer>

@@ -52,6 +52,7 @@ func commands() []command {
 		&keys.One{Clock: clock},
 		&ui.Command{},
 		&upgrade.Command{},
+		versionCommand{},
 	}
 }
 
@@ -78,6 +79,9 @@ func run(ctx context.Context, arguments []string, out, errOut io.Writer) int {
 
 // dispatch accepts kubectl's options before and after the command's name.
 func dispatch(ctx context.Context, arguments []string, out io.Writer) error {
+	if slices.Equal(arguments, []string{"--version"}) {
+		arguments = []string{"version"}
+	}
 	client := &kubectl.Client{}
 	options := flag.NewFlagSet("kubectl holdfast", flag.ContinueOnError)
 	options.SetOutput(io.Discard)

@@ -30,6 +30,9 @@ func TestHelpAndMistakesNeedNoCluster(t *testing.T) {
 	for _, line := range []string{"", "help", "--help", "-h"} {
 		assertRun(t, line, 0, "  upgrade ")
 	}
+	for _, line := range []string{"version", "--version"} {
+		assertRun(t, line, 0, "kubectl-holdfast "+version)
+	}
 	for _, line := range []string{"help upgrade", "upgrade -A --help"} {
 		assertRun(t, line, 0, "--skip-image-check")
 	}

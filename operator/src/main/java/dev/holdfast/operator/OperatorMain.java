@@ -4,6 +4,8 @@ import dev.holdfast.operator.nodeset.RedisNodeClient;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import java.security.Security;
 import java.time.Duration;
+import java.util.List;
+import java.util.Objects;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -22,12 +24,18 @@ public final class OperatorMain {
     private OperatorMain() {}
 
     public static void main(String[] arguments) throws InterruptedException {
+        String version = Objects.toString(OperatorMain.class.getPackage().getImplementationVersion(), "unknown");
+        if (List.of(arguments).contains("--version")) {
+            IO.println("holdfast-operator " + version);
+            return;
+        }
         Thread.setDefaultUncaughtExceptionHandler(OperatorMain::logUncaught);
         // A Redis node gets a new IP address when its pod moves.
         Security.setProperty("networkaddress.cache.ttl", "1");
         Security.setProperty("networkaddress.cache.negative.ttl", "1");
         try {
             OperatorConfig config = OperatorConfig.read(System.getenv());
+            log.atInfo().addKeyValue("version", version).log("the operator starts");
             KubernetesClient client = OperatorClient.builder().build();
             OperatorApp replica = new OperatorApp(config, client, new RedisNodeClient());
             Runtime.getRuntime().addShutdownHook(new Thread(() -> stop(replica), "holdfast-stop"));

@@ -38,6 +38,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -128,11 +129,18 @@ public final class SidecarMain {
     }
 
     public static void main(String[] arguments) throws InterruptedException {
+        String version = Objects.toString(SidecarMain.class.getPackage().getImplementationVersion(), "unknown");
+        if (List.of(arguments).contains("--version")) {
+            IO.println("holdfast-sidecar " + version);
+            return;
+        }
         Thread.setDefaultUncaughtExceptionHandler(SidecarMain::onBug);
         cacheNamesBriefly();
         try {
             Optional<Transport> transport = EarlySocket.open(SidecarConfig.apiAddress(System.getenv()));
-            SidecarMain sidecar = new SidecarMain(SidecarConfig.read(System.getenv()), transport);
+            SidecarConfig config = SidecarConfig.read(System.getenv());
+            log.atInfo().addKeyValue("version", version).log("the sidecar starts");
+            SidecarMain sidecar = new SidecarMain(config, transport);
             Runtime.getRuntime().addShutdownHook(new Thread(sidecar::stop, "holdfast-stop"));
             sidecar.serve();
         } catch (IllegalArgumentException e) {
