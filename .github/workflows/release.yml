@@ -1,5 +1,4 @@
-# A tag such as v0.1.0 publishes that version. The tagged commit must have it in every pom.xml, in Chart.yaml and as a
-# heading of CHANGELOG.md.
+# A tag such as v0.1.0 publishes that version. The tagged commit must have it as a heading of CHANGELOG.md.
 #
 # Secrets: CENTRAL_USERNAME and CENTRAL_PASSWORD are a user token of central.sonatype.com. GPG_KEY is the output of
 # `gpg --armor --export-secret-keys`, and GPG_PASSPHRASE its passphrase.
@@ -19,22 +18,35 @@ jobs:
   test:
     uses: ./.github/workflows/build.yml
 
-  images:
+  # The draft collects the files of both architectures.
+  draft:
     needs: test
+    runs-on: ubuntu-24.04
+    timeout-minutes: 5
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+      - run: |
+          .github/release notes "${GITHUB_REF_NAME#v}" >notes.md
+          gh release create "$GITHUB_REF_NAME" --draft --verify-tag --notes-file notes.md
+        env:
+          GH_TOKEN: ${{ github.token }}
+
+  build:
+    needs: draft
     strategy:
       matrix:
-        runner: [ubuntu-24.04, ubuntu-24.04-arm]
+        include:
+          - {runner: ubuntu-24.04, architecture: amd64, files: "*"}
+          - {runner: ubuntu-24.04-arm, architecture: arm64, files: "*.tar"}
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 30
     permissions:
-      contents: read
+      contents: write
       packages: write
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
-      - name: Check that the tag is the version of pom.xml, and has release notes
-        run: |
-          grep -Fx "  <version>${GITHUB_REF_NAME#v}</version>" pom.xml
-          .github/release notes "${GITHUB_REF_NAME#v}"
       - uses: actions/setup-java@d1374f8ac74474200d16ef8ecee22c7ae7a51880 # v6.3.0
         with:
           distribution: temurin
@@ -42,10 +54,21 @@ jobs:
       - run: docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
         env:
           TOKEN: ${{ github.token }}
-      - run: .github/release images "$REGISTRY"
+      - run: .github/build-release "${GITHUB_REF_NAME#v}" target/release
+      - run: gh release upload "$GITHUB_REF_NAME" --clobber target/release/${{ matrix.files }}
+        env:
+          GH_TOKEN: ${{ github.token }}
+      - name: Push the images of the release
+        run: |
+          for name in operator sidecar; do
+            image=$REGISTRY/$name:${GITHUB_REF_NAME#v}
+            docker load --input target/release/holdfast-"$name"-*.tar
+            docker tag "$image" "$image-${{ matrix.architecture }}"
+            docker push "$image-${{ matrix.architecture }}"
+          done
 
   publish:
-    needs: images
+    needs: build
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     permissions:
@@ -54,6 +77,7 @@ jobs:
       packages: write
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+      - run: .github/release set-version "${GITHUB_REF_NAME#v}"
       - uses: sigstore/cosign-installer@6f9f17788090df1f26f669e9d70d6ae9567deba6 # v4.1.2
       - run: docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
         env:
@@ -84,6 +108,7 @@ jobs:
           server-id: central
           server-username-env-var: CENTRAL_USERNAME
           server-password-env-var: CENTRAL_PASSWORD
+      - run: .github/release set-version "${GITHUB_REF_NAME#v}"
       - run: .github/release library
         env:
           CENTRAL_USERNAME: ${{ secrets.CENTRAL_USERNAME }}
@@ -100,8 +125,9 @@ jobs:
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
       - run: |
-          .github/release notes "${GITHUB_REF_NAME#v}" >notes.md
-          clients/kubectl/release "$GITHUB_REF_NAME" "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/releases/download/$GITHUB_REF_NAME" plugin
-          gh release create "$GITHUB_REF_NAME" --verify-tag --notes-file notes.md plugin/*
+          gh release download "$GITHUB_REF_NAME" --dir target/release
+          .github/release checksums target/release
+          gh release upload "$GITHUB_REF_NAME" --clobber target/release/checksums.txt
+          gh release edit "$GITHUB_REF_NAME" --draft=false
         env:
           GH_TOKEN: ${{ github.token }}

@@ -3,7 +3,7 @@
 FROM docker.io/library/maven:3.9-eclipse-temurin-25 AS build
 WORKDIR /holdfast
 COPY . .
-RUN mvn -B -q -DskipTests -pl operator -am package dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory=target/libraries \
+RUN mvn -B -q -Dmaven.test.skip=true -pl operator -am package dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory=target/libraries \
     && mkdir -p image/app/classpath \
     && cp -r operator/target/libraries image/app/libs \
     && cp operator/target/holdfast-operator-*.jar image/app/classpath \

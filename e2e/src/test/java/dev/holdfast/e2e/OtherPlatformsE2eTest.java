@@ -3,16 +3,14 @@ package dev.holdfast.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import java.util.List;
 import java.util.regex.Pattern;
-import org.awaitility.core.ConditionTimeoutException;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
 
 /** A leader, a key and a hand-over on clusters that differ from the one of all other tests. */
 @EnabledIfEnvironmentVariable(named = MachinesE2eTest.COMMAND, matches = ".+", disabledReason = "needs e2e/cluster")
-@Tag("slice-6")
+@Tag("slice-7")
 class OtherPlatformsE2eTest {
 
     private static final int MACHINE = 15;
@@ -40,7 +38,13 @@ class OtherPlatformsE2eTest {
         try (SmallCluster cluster = new SmallCluster(MACHINE, "CLUSTER_VERSION=" + version)) {
             var client = cluster.kube.client();
             assertThat(client.getKubernetesVersion().getGitVersion()).startsWith("v" + version);
-            assertThat(client.nodes().list().getItems().getFirst().getStatus().getNodeInfo().getKubeletVersion())
+            assertThat(client.nodes()
+                            .list()
+                            .getItems()
+                            .getFirst()
+                            .getStatus()
+                            .getNodeInfo()
+                            .getKubeletVersion())
                     .startsWith("v" + version);
 
             assertLocksWork(cluster);
@@ -53,10 +57,14 @@ class OtherPlatformsE2eTest {
         kube.apply(Project.read(Example.named("keyed-mutex").folder().resolve("lock.yaml")));
         // The example's short lease is for impatient readers. Here it must outlast the start of the other pod.
         Example.named("leader-election")
-                .applyTo(kube, yaml -> yaml.replace("locks: payments", "locks: payments,orders")
-                        .replace("replicas: 3", "replicas: 2")
-                        .replace("leaseDuration: 3s", "leaseDuration: 15s"));
-        assertThat(cluster.kubectl().run("rollout", "status", "deployment/payments", "--timeout=4m").code())
+                .applyTo(
+                        kube,
+                        yaml -> yaml.replace("locks: payments", "locks: payments,orders")
+                                .replace("replicas: 3", "replicas: 2")
+                                .replace("leaseDuration: 3s", "leaseDuration: 15s"));
+        assertThat(cluster.kubectl()
+                        .run("rollout", "status", "deployment/payments", "--timeout=4m")
+                        .code())
                 .as(() -> state(cluster))
                 .isZero();
 
@@ -89,15 +97,19 @@ class OtherPlatformsE2eTest {
     }
 
     private static JsonNode holder(Kube kube) {
-        return kube.resource("holdfast.dev/v1alpha1", "DistributedLock", "payments").at("/status/holder");
+        return kube.resource("holdfast.dev/v1alpha1", "DistributedLock", "payments")
+                .at("/status/holder");
     }
 
     private static String acquireKey(Kube kube, String pod, String wait) {
         String body = "{\"leaseDuration\":\"60s\",\"wait\":\"" + wait + "\"}";
-        return kube.exec(pod, "app", "sh", "-c", "curl -sS $HOLDFAST_URL/v1/locks/orders/keys/a/acquire -d '" + body + "'");
+        return kube.exec(
+                pod, "app", "sh", "-c", "curl -sS $HOLDFAST_URL/v1/locks/orders/keys/a/acquire -d '" + body + "'");
     }
 
     private static String state(SmallCluster cluster) {
-        return cluster.kubectl().run("get", "pods,dlock,rns,events", "--all-namespaces").output();
+        return cluster.kubectl()
+                .run("get", "pods,dlock,rns,events", "--all-namespaces")
+                .output();
     }
 }

@@ -22,6 +22,11 @@ final class Project {
 
     private Project() {}
 
+    /** The local repository of the Maven that runs the tests. Surefire sets the property. */
+    static Path mavenRepository() {
+        return Path.of(System.getProperty("localRepository"));
+    }
+
     static String read(Path file) {
         try {
             return Files.readString(file);

@@ -19,15 +19,30 @@ final class SmallCluster implements AutoCloseable {
     SmallCluster(int machine, String... variables) {
         this.variables = new ArrayList<>(List.of(variables));
         this.variables.add("CLUSTER=" + machine);
-        this.kubeconfig = Path.of(KUBECONFIG.matcher(script("start", "1")).results().findAny().orElseThrow().group(1));
+        this.kubeconfig = Path.of(KUBECONFIG
+                .matcher(script("start", "1"))
+                .results()
+                .findAny()
+                .orElseThrow()
+                .group(1));
         this.kube = Kube.of(kubeconfig, "default");
     }
 
     /** Installs the chart with one replica of the operator, and with these values as for {@code --set}. */
     void install(String values) {
-        script("load", Project.imageTar("operator").toString(), Project.imageTar("sidecar").toString());
-        ProgramRun.of("helm", "install", "holdfast", Project.CHART.toString(), "--kubeconfig=" + kubeconfig,
-                        "--namespace=" + Installation.OPERATOR_NAMESPACE, "--create-namespace", "--wait",
+        script(
+                "load",
+                Project.imageTar("operator").toString(),
+                Project.imageTar("sidecar").toString());
+        ProgramRun.of(
+                        "helm",
+                        "install",
+                        "holdfast",
+                        Project.CHART.toString(),
+                        "--kubeconfig=" + kubeconfig,
+                        "--namespace=" + Installation.OPERATOR_NAMESPACE,
+                        "--create-namespace",
+                        "--wait",
                         "--set=operator.replicas=1," + values)
                 .orThrow();
     }

@@ -1,0 +1,119 @@
+package dev.holdfast.e2e;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.TestInstance.Lifecycle;
+import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Builds the last commit as a release, and uses only that folder, on a cluster that has never seen Holdfast. */
+@EnabledIfEnvironmentVariable(named = MachinesE2eTest.COMMAND, matches = ".+", disabledReason = "needs e2e/cluster")
+@TestInstance(Lifecycle.PER_CLASS)
+@Tag("slice-7")
+class ReleaseE2eTest {
+
+    private static final String VERSION = "1.2.3";
+    private static final int MACHINE = 16;
+
+    private final Path release;
+
+    ReleaseE2eTest(@TempDir Path release) {
+        this.release = release;
+    }
+
+    @BeforeAll
+    void buildTheRelease() {
+        build(VERSION, release).orThrow();
+    }
+
+    @Test
+    void checkoutKeepsItsVersion() {
+        assertThat(shell(Project.ROOT + "/holdfast --version")).isEqualTo("holdfast " + Project.VERSION + "\n");
+    }
+
+    @Test
+    void mistakesChangeNothing(@TempDir Path empty) {
+        assertThat(build("v1", empty).output()).contains("such as 0.1.0");
+        assertThat(empty).isEmptyDirectory();
+        assertThat(build(VERSION, release).output()).contains("is not empty");
+    }
+
+    @Test
+    void eachFileHasItsChecksumAndEachImageItsSbom() {
+        assertThat(shell("sha256sum -c checksums.txt").lines())
+                .hasSameElementsAs(shell("ls")
+                        .lines()
+                        .filter(name -> !name.equals("checksums.txt"))
+                        .map(name -> name + ": OK")
+                        .toList());
+        for (String image : List.of("operator", "sidecar")) {
+            assertThat(Kube.json(shell("cat holdfast-" + image + "-*.cdx.json"))
+                            .at("/metadata/component/version")
+                            .asText())
+                    .isEqualTo(VERSION);
+        }
+    }
+
+    @Test
+    void projectGetsTheLibraries(@TempDir Path folder) throws IOException {
+        shell("tar -xf holdfast-libraries-*.tar.gz -C " + folder);
+
+        new LibraryUser(folder)
+                .assertResolves(
+                        VERSION,
+                        "<repository><id>holdfast</id><url>"
+                                + folder.resolve("holdfast-libraries").toUri() + "</url></repository>");
+    }
+
+    @Test
+    void installationElectsAHolderAndEachProgramPrintsTheVersion(@TempDir Path programs) {
+        shell("tar -xf kubectl-holdfast-*-linux-$(go env GOARCH).tar.gz -C " + programs);
+        try (SmallCluster cluster = new SmallCluster(MACHINE)) {
+            String login = "export KUBECONFIG=" + cluster.kubeconfig + " PATH=" + programs + ":$PATH; ";
+            cluster.script("load", shell("realpath *.tar").lines().toArray(String[]::new));
+            shell(login + "helm install holdfast holdfast-*.tgz --namespace holdfast-system --create-namespace --wait"
+                    + " --set clusterNodeSet.image=" + Images.redis().orElseThrow());
+            cluster.kube.apply("""
+                    apiVersion: holdfast.dev/v1alpha1
+                    kind: DistributedLock
+                    metadata: {name: payments}
+                    spec: {mode: Leader}
+                    """);
+            Site.soon("the webhook admits a pod")
+                    .ignoreExceptions()
+                    .untilAsserted(() -> shell(login
+                            + "kubectl run first --labels holdfast.dev/inject=true --annotations holdfast.dev/locks=payments --image "
+                            + Images.app() + " -- sleep infinity"));
+
+            shell(login + "kubectl wait dlock payments --for condition=Held --timeout 3m");
+
+            assertThat(shell(login + "kubectl holdfast status payments")).contains("first");
+            assertThat(shell(login + "kubectl holdfast version")).isEqualTo("kubectl-holdfast " + VERSION + "\n");
+            assertThat(List.of("first -c holdfast", "-n holdfast-system deployment/holdfast-operator"))
+                    .allSatisfy(pod -> assertThat(shell(login + "kubectl logs " + pod))
+                            .contains("\"version\":\"" + VERSION + '"'));
+        }
+    }
+
+    private static ProgramRun build(String version, Path folder) {
+        return ProgramRun.of(
+                Duration.ofMinutes(20),
+                Project.ROOT.resolve(".github/build-release").toString(),
+                version,
+                folder.toString(),
+                "-Djib.from.image=" + System.getenv("HOLDFAST_E2E_BASE_IMAGE"));
+    }
+
+    private String shell(String command) {
+        return ProgramRun.of("sh", "-c", "cd \"$0\"; " + command, release.toString())
+                .orThrow();
+    }
+}
