@@ -63,6 +63,7 @@ class GuidesTest {
             // phases of pods
             "Failed",
             "Pending",
+            "Running",
             "Succeeded");
 
     @Test
