@@ -72,6 +72,9 @@ final class Campaign {
     }
 
     private static String replayedBy(Settings settings) {
+        if (settings.election.isPresent()) {
+            return "LeaderSimulationTest#oneSchedule";
+        }
         if (settings.scene.isPresent()) {
             return "ClusterSimulationTest#oneSchedule";
         }

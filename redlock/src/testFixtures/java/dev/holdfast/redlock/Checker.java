@@ -80,6 +80,7 @@ final class Checker {
     }
 
     private static final class Belief {
+        private final SimApp app;
         private final SimHost host;
         private final String attempt;
         private final Duration longestPromise;
@@ -100,6 +101,7 @@ final class Checker {
         private Departure departure = Departure.VANISHED;
 
         Belief(SimApp app, Lease lease, Duration longestPromise) {
+            this.app = app;
             this.host = app.host();
             this.attempt = app.sent(lease).attempt;
             this.boot = host.boot;
@@ -115,7 +117,7 @@ final class Checker {
         boolean ask(long now) {
             heldAt = now;
             long left = left();
-            long promised = lease.promise(longestPromise).toNanos();
+            long promised = app.promise(lease, longestPromise).toNanos();
             until += Math.max(0, promised - left);
             return (lease.isPromising() && !wasHandingOver) || promised == 0 || promised <= left;
         }
@@ -283,7 +285,8 @@ final class Checker {
         long delay = app.lock().lockDelay().toNanos();
         if (attempt.dirty && delay > 0) {
             require(took >= delay * 0.85, "lockDelay was skipped for a lease from a vanished holder");
-        } else if (!attempt.mayBeDirty || delay == 0) {
+        } else if ((!attempt.mayBeDirty || delay == 0) && settings.election.isEmpty()) {
+            // An election reports the lease in a later event, and its process may pause before that.
             requireInternal(
                     took <= app.lock().leaseDuration().toNanos() / 2.0 / (1 - settings.drift) + 1000,
                     I10,

@@ -18,7 +18,11 @@ enum Invariant {
     I11("a node that lost its memory has no vote until the longest lease has passed"),
     I12("only an orderly release clears a node's mark that a holder has vanished"),
     I13("a resource that checks tokens accepts each new holder"),
-    I14("after the faults, each lock is acquired and released again, and nothing is left behind");
+    I14("after the faults, each lock is acquired and released again, and nothing is left behind"),
+    I15("an election releases its lease only when its listeners have finished or timed out"),
+    I16("an election campaigns again only when its release has finished or timed out"),
+    I17("a leader that is asked to hand over promises no more, and releases the lock"),
+    I18("no term begins while a condition is not met, or while the election is suspended");
 
     private final String meaning;
 

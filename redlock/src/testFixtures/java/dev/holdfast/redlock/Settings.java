@@ -1,5 +1,6 @@
 package dev.holdfast.redlock;
 
+import dev.holdfast.redlock.election.ElectionFault;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -38,6 +39,9 @@ final class Settings {
 
     /** What happens to two clusters; empty unless the schedule is about that. */
     final Optional<ClusterScene> scene;
+
+    /** Present if applications use an election, with the fault that is planted in it. Otherwise they use the engine. */
+    final Optional<ElectionFault> election;
 
     final SimRandom random;
     final Focus focus;
@@ -90,6 +94,12 @@ final class Settings {
     final boolean standings;
 
     private Settings(long seed, Optional<Mistake> mistake, Optional<ClusterScene> scene) {
+        this(seed, mistake, scene, Optional.empty());
+    }
+
+    private Settings(
+            long seed, Optional<Mistake> mistake, Optional<ClusterScene> scene, Optional<ElectionFault> election) {
+        this.election = election;
         this.mistake = mistake;
         this.scene = scene;
         this.seed = seed;
@@ -185,6 +195,15 @@ final class Settings {
 
     static Settings of(long seed) {
         return new Settings(seed, Optional.empty(), Optional.empty());
+    }
+
+    /** A schedule whose applications use elections. */
+    static Settings leaders(long seed) {
+        return leaders(seed, ElectionFault.NONE);
+    }
+
+    static Settings leaders(long seed, ElectionFault fault) {
+        return new Settings(seed, Optional.empty(), Optional.empty(), Optional.of(fault));
     }
 
     /** A schedule on external nodes. */

@@ -1,35 +1,27 @@
 package dev.holdfast.redlock;
 
-import dev.holdfast.redlock.Acquisition.Acquired;
-import dev.holdfast.redlock.Lease.Departure;
-import dev.holdfast.redlock.Statistics.Count;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Optional;
-import org.jspecify.annotations.Nullable;
 
-/** An application that contends for one lock again and again, and uses every feature of the engine. */
-final class SimApp {
+/** The application of one host for one lock. It records the attempts that its process sends. */
+abstract sealed class SimApp permits SimContender, SimLeader {
 
     /** Per lease duration. More attempts count as busy waiting. */
     private static final int MOST_ATTEMPTS = 150;
 
-    private final Simulation simulation;
-    private final SimHost host;
+    final Simulation simulation;
+    final SimHost host;
     final int lockIndex;
-    private final Lock lock;
-    private final SimRandom random;
-    private @Nullable Try current;
-    /** The try of the last lease that was saved, also if its process has crashed. */
-    private @Nullable Try saved;
+    final Lock lock;
+    final SimRandom random;
+
     /** The last acquisition for each lock on the nodes. */
     private final Map<Integer, Sent> sent = new HashMap<>();
 
     private long currentWindow;
     private int attemptsInWindow;
-    private int waitsForVanished;
 
     SimApp(Simulation simulation, SimHost host, int lockIndex) {
         this.simulation = simulation;
@@ -39,49 +31,25 @@ final class SimApp {
         this.random = simulation.random;
     }
 
-    /** Resumes the last lease if the engine has it. Sometimes it does not, as if the lock's settings were gone. */
-    void start() {
-        Try before = saved;
-        Lease last = before == null ? null : before.lease;
-        if (before == null || last == null) {
-            pauseThenContend();
-            return;
-        }
-        boolean isLeft = host.engine().saved().stream()
-                .anyMatch(entry ->
-                        entry.lock().equals(lock.name()) && entry.note().equals(note(last)));
-        if (!isLeft && last.isHeld()) {
-            throw new Violation("a saved lease is missing");
-        }
-        if (!isLeft || random.percent(5)) {
-            saved = null;
-            pauseThenContend();
-            return;
-        }
-        Try next = new Try(false);
-        next.resumes = before;
-        current = next;
-        Contender contender = host.engine().resume(lock, last.slot(), next);
-        next.contender = contender;
-        host.deliver(SimHost.Kind.TIMER, host.boot, contender::start);
-        simulation.faults.mayCrashWithin(host, 4 * simulation.settings.baseDelay, 10);
-    }
+    /** A new process has started. */
+    abstract void start();
 
-    private static String note(Lease lease) {
-        return Long.toString(lease.fencingToken());
-    }
+    abstract void crashed();
 
-    /** Ends the pause between two tries. */
-    void wake() {
-        Try now = current;
-        if (host.alive && (now == null || now.isOver())) {
-            host.deliver(SimHost.Kind.TIMER, host.boot, this::contend);
-        }
-    }
+    /** The faults have ended, so the application wants the lock from now on. */
+    abstract void wake();
 
-    void crashed() {
-        current = null;
-    }
+    /** The schedule ends. */
+    abstract void stop();
+
+    /** Whether {@link #stop} has not had its effect. */
+    abstract boolean isStuck();
+
+    /** Asks the process how long the application may rely on this lease. */
+    abstract Duration promise(Lease lease, Duration atMost);
+
+    /** A node has answered the release of this attempt, or the request has timed out. */
+    void onReleaseAnswered(String attempt) {}
 
     SimHost host() {
         return host;
@@ -138,253 +106,6 @@ final class SimApp {
             last.dirty |= withDirt && last.grants <= simulation.settings.nodes / 2;
             last.mayBeDirty |= withDirt;
             last.grants++;
-        }
-    }
-
-    boolean isStuck() {
-        Try now = current;
-        return now != null && !now.over;
-    }
-
-    /** Withdraws, or releases the lock. */
-    void stop() {
-        Try now = current;
-        if (now != null) {
-            host.deliver(SimHost.Kind.TIMER, host.boot, now::stop);
-        }
-    }
-
-    private void pauseThenContend() {
-        if (simulation.ending) {
-            return;
-        }
-        long lease = simulation.settings.lease;
-        long pause = random.below(simulation.calm ? lease / 4 : lease);
-        if (!simulation.calm && simulation.settings.focus == Settings.Focus.EXPIRY && random.percent(30)) {
-            pause = random.below(30 * lease);
-        }
-        Try before = current;
-        host.after(pause, () -> {
-            if (current == before && !simulation.ending) {
-                contend();
-            }
-        });
-    }
-
-    private void contend() {
-        Duration patience = patience();
-        Try next = new Try(Patience.of(patience) instanceof Patience.WhileVanished);
-        current = next;
-        Contender contender = host.engine().contend(lock, patience, next);
-        next.contender = contender;
-        if (simulation.settings.standings && !simulation.calm) {
-            contender.stand(random.oneOf(Standing.values()));
-            host.after(
-                    random.below(4 * simulation.settings.lease),
-                    () -> contender.stand(random.oneOf(Standing.values())));
-        }
-        contender.start();
-        if (!simulation.calm && random.percent(10)) {
-            host.after(random.below(2 * simulation.settings.lease), next::withdraw);
-        }
-    }
-
-    private Duration patience() {
-        long lease = simulation.settings.lease;
-        return simulation.calm
-                ? Contender.FOREVER
-                : switch ((int) random.below(simulation.settings.impatient ? 3 : 10)) {
-                    case 0 -> Duration.ZERO;
-                    case 1 -> random.percent(30) ? whileVanished() : Duration.ofNanos(random.below(3 * lease));
-                    default -> Contender.FOREVER;
-                };
-    }
-
-    /** Alternates without a random number, so that a seed keeps its faults. */
-    private Duration whileVanished() {
-        return waitsForVanished++ % 3 == 2 ? Contender.WHILE_OVERDUE : Contender.WHILE_VANISHED;
-    }
-
-    /** One try to acquire the lock, and the lease that follows. */
-    private final class Try implements Contender.Listener {
-        private @Nullable Contender contender;
-        private @Nullable Lease lease;
-        private final boolean watches;
-        private final long startedAt = simulation.now;
-        private boolean withdrawn;
-        private boolean over;
-        private boolean ended;
-        private Departure departure = Departure.VANISHED;
-        /** The try of a crashed process whose lease this one resumes. */
-        private @Nullable Try resumes;
-        /** How the lease is released, once a hand-over has begun. */
-        private @Nullable Departure handsOver;
-
-        Try(boolean watches) {
-            this.watches = watches;
-        }
-
-        @Override
-        public void onResult(Acquisition acquisition) {
-            if (over) {
-                throw new Violation("a contender received two results");
-            }
-            over = true;
-            if (watches) {
-                simulation.statistics.add(Count.WATCHES);
-                simulation.checker.watched(SimApp.this, simulation.now - startedAt);
-            }
-            Try before = resumes;
-            if (before != null) {
-                resumes = null;
-                onResumed(before, acquisition);
-            } else if (acquisition instanceof Acquired(Lease acquired)) {
-                lease = acquired;
-                if (withdrawn) {
-                    return; // The engine releases it.
-                }
-                simulation.checker.acquired(SimApp.this, acquired);
-                if (simulation.settings.resumes && random.percent(95)) {
-                    acquired.save(note(acquired));
-                    saved = this;
-                }
-                hold(acquired);
-            } else {
-                simulation.statistics.add(Count.REFUSALS);
-                pauseThenContend();
-            }
-        }
-
-        private void onResumed(Try before, Acquisition acquisition) {
-            Lease last = Objects.requireNonNull(before.lease);
-            if (!(acquisition instanceof Acquired(Lease again))) {
-                simulation.checker.notResumed(last);
-                saved = null;
-                pauseThenContend();
-                return;
-            }
-            lease = again;
-            saved = this;
-            simulation.checker.resumed(SimApp.this, last, again);
-            if (before.handsOver == null) {
-                hold(again);
-            } else {
-                simulation.statistics.add(Count.RESUMED_HANDOVERS);
-                handOver(again, before.handsOver);
-            }
-        }
-
-        @Override
-        public void onLease(LeaseEvent event) {
-            if (ended) {
-                throw new Violation("an event after the end of a lease: " + event);
-            }
-            if (withdrawn) {
-                ended |= event instanceof LeaseEvent.Ended;
-                pauseThenContend();
-                return;
-            }
-            if (event instanceof LeaseEvent.Ended(LeaseEvent.Ending ending)) {
-                ended = true;
-                if (lease == null) {
-                    throw new Violation("a lease ended that was never acquired: " + ending);
-                }
-                if (ending == LeaseEvent.Ending.RELEASED) {
-                    simulation.checker.released(lease, departure);
-                }
-                simulation.statistics.add(
-                        switch (ending) {
-                            case RELEASED -> Count.RELEASES;
-                            case LOST -> Count.LOST;
-                            case OVERDUE -> Count.OVERDUE;
-                        });
-                pauseThenContend();
-            } else if (event instanceof LeaseEvent.Overdue && lease != null && random.percent(70)) {
-                handOver(lease, Departure.IN_ORDER);
-            }
-        }
-
-        @Override
-        public void onRefusal(Acquisition refusal) {
-            simulation.statistics.add(Count.REFUSALS);
-        }
-
-        private void hold(Lease held) {
-            long leaseTime = simulation.settings.lease;
-            long time = random.percent(70) ? random.below(leaseTime) : random.below(6 * leaseTime);
-            if (random.percent(10)) {
-                // At most the node set's longest lease.
-                long longer = leaseTime + random.below(simulation.settings.longest.toNanos() - leaseTime + 1);
-                host.after(random.below(2 * leaseTime), () -> held.renew(Duration.ofMillis(longer / 1_000_000)));
-            }
-            if (random.percent(5)) {
-                Duration bound = Duration.ofNanos(1 + random.below(leaseTime));
-                host.after(random.below(time + 1), () -> held.limit(Optional.of(bound)));
-            }
-            simulation.faults.mayCrashWithin(host, time + leaseTime / 4, 12);
-            host.after(time, () -> {
-                switch ((int) random.below(6)) {
-                    case 0 -> handOver(held, Departure.IN_ORDER);
-                    case 1 -> {
-                        simulation.statistics.add(Count.VANISHED);
-                        simulation.checker.vanished(held);
-                        handOver(held, Departure.VANISHED);
-                    }
-                    default -> release(held);
-                }
-            });
-        }
-
-        /** Hands over without the knowledge of the application, which may still rely on its promises. */
-        private void handOver(Lease held, Departure how) {
-            String successor = random.percent(50) ? "" : simulation.clusters.anySuccessor();
-            long begunAt = simulation.now;
-            handsOver = handsOver == Departure.VANISHED ? handsOver : how;
-            held.stopPromising().thenRun(() -> {
-                if (simulation.now > begunAt && held.isHeld()) {
-                    simulation.statistics.add(Count.PROMISES_KEPT);
-                }
-                departure = held.isHeld() ? how : departure;
-                held.release(successor, how);
-            });
-        }
-
-        private void release(Lease held) {
-            simulation.checker.stopped(SimApp.this, held);
-            departure = held.isHeld() ? Departure.IN_ORDER : departure;
-            if (random.percent(40)) {
-                held.release();
-            } else if (random.percent(5)) {
-                simulation.statistics.add(Count.KEPT);
-                if (saved == this && held.isHeld()) { // The next process finishes it if this one cannot.
-                    simulation.checker.released(held, Departure.IN_ORDER);
-                    simulation.faults.mayCrashWithin(host, 0, 30);
-                }
-                held.releaseAndKeep(Duration.ofNanos(1_000_000 + random.below(simulation.settings.lease)));
-            } else {
-                held.release(simulation.clusters.anySuccessor(), Departure.IN_ORDER);
-            }
-            if (random.percent(10)) {
-                held.renew(lock.leaseDuration());
-            }
-        }
-
-        boolean isOver() {
-            return over && (lease == null || ended);
-        }
-
-        void withdraw() {
-            if (!over && contender != null) {
-                withdrawn = true;
-                contender.withdraw();
-            }
-        }
-
-        void stop() {
-            withdraw();
-            if (lease != null && !ended && !withdrawn) {
-                release(lease);
-            }
         }
     }
 }

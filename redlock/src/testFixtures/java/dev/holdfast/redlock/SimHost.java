@@ -49,7 +49,9 @@ final class SimHost {
         this.cutFrom = new boolean[nodes];
         this.apps = new SimApp[simulation.settings.locks];
         for (int lock = 0; lock < apps.length; lock++) {
-            apps[lock] = new SimApp(simulation, this, lock);
+            apps[lock] = simulation.settings.election.isPresent()
+                    ? new SimLeader(simulation, this, lock)
+                    : new SimContender(simulation, this, lock);
         }
     }
 
@@ -281,6 +283,12 @@ final class SimHost {
         }
         if (!(request instanceof Request.Status || request instanceof Request.Observe)) {
             simulation.faults.onSending(this);
+        }
+    }
+
+    void answered(Request request) {
+        if (request instanceof Request.Release release) {
+            app(release.lock()).onReleaseAnswered(release.attempt());
         }
     }
 

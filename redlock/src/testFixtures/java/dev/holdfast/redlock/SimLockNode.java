@@ -240,6 +240,7 @@ final class SimLockNode implements LockNode {
                     .run(() -> host.app(acquire.lock())
                             .granted(Settings.entry(acquire.lock()), acquire.attempt(), granted.dirty()));
         }
+        host.answered(call.request);
         answer.delivery.run();
     }
 
@@ -269,6 +270,7 @@ final class SimLockNode implements LockNode {
         List<Call> unanswered = List.copyOf(broken.open);
         broken.open.clear();
         unanswered.forEach(each -> each.done = true);
+        unanswered.forEach(each -> host.answered(each.request));
         unanswered.forEach(each -> each.onFailure.accept(new Reply.Unreachable("no answer in time")));
         lost.run();
     }

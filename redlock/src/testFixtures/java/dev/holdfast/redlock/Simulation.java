@@ -169,7 +169,8 @@ final class Simulation {
             // clock may have jumped back while a member was in use.
             quarantine = 8 * settings.longest.toNanos() + (settings.nodeClockJumps ? 30 * settings.lease : 0);
         }
-        long delay = settings.lockDelay().toNanos();
+        // A leader may wait for a listener that hangs, and then stand down for a second.
+        long delay = settings.lockDelay().toNanos() + (settings.election.isPresent() ? SimLeader.TIMEOUT * 3 / 2 : 0);
         return (long) (1.4 * ((settings.mixedLeases ? 4 : 2) * settings.lease + delay + quarantine))
                 + 8 * settings.operationTimeout;
     }

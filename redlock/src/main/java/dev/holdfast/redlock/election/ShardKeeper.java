@@ -78,7 +78,7 @@ final class ShardKeeper {
     record Self(String pod, String machine, int count) {}
 
     /** Call it before the locks campaign. A shard that is held already counts as a question of the application. */
-    void start(List<? extends ShardLock> locks) {
+    void start(List<Election> locks) {
         synchronized (this) {
             moves = new ShardMoves(locks);
             if (moves.owns() != 0) {
@@ -111,6 +111,12 @@ final class ShardKeeper {
         change.accept(presence, now);
         if (wasPresent != isPresent(now) || took != presence.takes() || presence.isStopped()) {
             onHoldings();
+        }
+        if (wasPresent && !isPresent(now)) {
+            // The roster must show this before the shards arrive, or their heirs would pass on what looks like a
+            // surplus.
+            lookedAt = null;
+            schedule();
         }
         return !wasPresent && isPresent(now);
     }

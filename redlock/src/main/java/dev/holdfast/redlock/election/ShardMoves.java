@@ -2,9 +2,9 @@ package dev.holdfast.redlock.election;
 
 import static dev.holdfast.redlock.election.Plan.NOBODY;
 
+import dev.holdfast.redlock.Lease;
 import dev.holdfast.redlock.Tick;
 import dev.holdfast.redlock.election.ElectionEvent.Reason;
-import dev.holdfast.redlock.election.ShardLock.Tenure;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class ShardMoves {
 
-    private final List<? extends ShardLock> locks;
+    private final List<Election> locks;
     private final boolean[] wanted;
 
     /** To whom this pod hands each shard, until the roster shows an owner. */
@@ -28,14 +28,14 @@ final class ShardMoves {
     private final @Nullable Tick[] calledAt;
 
     /** Takes over the shards that are held already, and leaves all others alone. */
-    ShardMoves(List<? extends ShardLock> locks) {
+    ShardMoves(List<Election> locks) {
         this.locks = locks;
         this.wanted = new boolean[locks.size()];
         this.successors = new String[locks.size()];
         this.calledAt = new Tick[locks.size()];
         Arrays.fill(successors, NOBODY);
         for (int shard = 0; shard < wanted.length; shard++) {
-            wanted[shard] = locks.get(shard).tenure() == Tenure.HELD;
+            wanted[shard] = keeps(shard);
             if (!wanted[shard]) {
                 locks.get(shard).giveUp(Reason.HANDED_OVER, NOBODY);
             }
@@ -44,16 +44,26 @@ final class ShardMoves {
 
     /** See {@link RosterEntry#owns}. */
     long owns() {
-        return bits(shard -> wanted[shard] && locks.get(shard).tenure() == Tenure.HELD);
+        return bits(shard -> wanted[shard] && keeps(shard));
     }
 
     /** See {@link RosterEntry#awaits}. */
     long awaits() {
-        return bits(shard -> wanted[shard] && locks.get(shard).tenure() == Tenure.NONE);
+        return bits(shard -> wanted[shard] && !holds(shard));
     }
 
+    /** Includes a shard that is being released, because its application may not have learned of the end yet. */
     boolean holdsAny() {
-        return locks.stream().anyMatch(lock -> lock.tenure() != Tenure.NONE);
+        return locks.stream().anyMatch(Election::isLeadingOrReleasing);
+    }
+
+    private boolean holds(int shard) {
+        return locks.get(shard).lease().isPresent();
+    }
+
+    /** Whether this pod holds the shard, and does not hand it over. */
+    private boolean keeps(int shard) {
+        return locks.get(shard).lease().filter(Lease::isPromising).isPresent();
     }
 
     private long bits(IntPredicate isSet) {
@@ -93,7 +103,7 @@ final class ShardMoves {
             }
             Tick called = calledAt[shard];
             boolean isCalled = called != null && now.leastSince(called) < lingers;
-            if (locks.get(shard).tenure() != Tenure.NONE) {
+            if (holds(shard)) {
                 handToWaiting(shard, planned.get(shard), others);
             } else if (own.sharer().takes() && (isCalled || (wanted[shard] && !plan.isOwned(shard)))) {
                 want(shard);
@@ -113,7 +123,7 @@ final class ShardMoves {
     /** Contends for nothing, and keeps what it holds. */
     void takeNoMore() {
         for (int shard = 0; shard < wanted.length; shard++) {
-            if (locks.get(shard).tenure() == Tenure.NONE) {
+            if (!holds(shard)) {
                 giveUp(shard, Reason.HANDED_OVER, NOBODY);
             }
         }
@@ -124,13 +134,13 @@ final class ShardMoves {
         List<String> owners = owners(others);
         for (int shard = 0; shard < wanted.length; shard++) {
             // The roster does not show yet where a shard is that this pod has just released.
-            if (owners.get(shard).equals(NOBODY) && locks.get(shard).tenure() == Tenure.NONE) {
+            if (owners.get(shard).equals(NOBODY) && !holds(shard)) {
                 owners.set(shard, successors[shard]);
             }
         }
         List<String> planned = new Plan(sharers(others), owners).filled();
         for (int shard = 0; shard < wanted.length; shard++) {
-            giveUp(shard, reason, locks.get(shard).tenure() == Tenure.NONE ? NOBODY : planned.get(shard));
+            giveUp(shard, reason, holds(shard) ? planned.get(shard) : NOBODY);
         }
     }
 

@@ -5,7 +5,6 @@ import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.Roster;
 import dev.holdfast.redlock.Tick;
-import dev.holdfast.redlock.election.ElectionEvent.Reason;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -13,6 +12,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
 
@@ -31,8 +31,6 @@ public final class Shards implements AutoCloseable {
 
     /** An entry of the roster has one bit for each shard. */
     public static final int MOST = Long.SIZE;
-
-    private static final Duration STAND_DOWN = Duration.ofSeconds(1);
 
     private final String name;
     private final Redlock redlock;
@@ -53,6 +51,16 @@ public final class Shards implements AutoCloseable {
      * @throws IllegalArgumentException for another count, or if the lock's lease duration does not fit the node set
      */
     public Shards(Redlock redlock, Lock lock, int count, String machine, Environment environment) {
+        this(redlock, lock, count, machine, environment, shard -> new Election(redlock, shard));
+    }
+
+    Shards(
+            Redlock redlock,
+            Lock lock,
+            int count,
+            String machine,
+            Environment environment,
+            Function<Lock, Election> electionOf) {
         if (count < 2 || count > MOST) {
             throw new IllegalArgumentException("shards is " + count + "; set 2 to " + MOST);
         }
@@ -60,7 +68,7 @@ public final class Shards implements AutoCloseable {
         this.redlock = redlock;
         this.lease = lock.leaseDuration();
         this.elections = IntStream.range(0, count)
-                .mapToObj(shard -> new Election(redlock, lock.shard(shard)))
+                .mapToObj(shard -> electionOf.apply(lock.shard(shard)))
                 .toList();
         this.roster = redlock.roster(lock);
         // A hash keeps the entry short. Two machines with the same one only cause a needless second heir.
@@ -100,15 +108,14 @@ public final class Shards implements AutoCloseable {
     public void start() {
         for (Election election : elections) {
             election.beginOnlyIf(keeper::mayBegin);
+            election.afterEachRelease(keeper::onHoldings);
             election.observe(event -> {
-                if (event instanceof ElectionEvent.Acquired
-                        || event instanceof ElectionEvent.HandingOver
-                        || event instanceof ElectionEvent.Lost) {
+                if (event instanceof ElectionEvent.Acquired || event instanceof ElectionEvent.HandingOver) {
                     keeper.onHoldings();
                 }
             });
         }
-        keeper.start(elections.stream().map(ElectedShard::new).toList());
+        keeper.start(elections);
         elections.forEach(Election::start);
         isStarted = true;
     }
@@ -142,7 +149,7 @@ public final class Shards implements AutoCloseable {
      * @param standDown how long at least questions do not join again; one second if absent
      */
     public void handOver(Optional<Duration> standDown) {
-        keeper.change((presence, now) -> presence.resign(now, standDown.orElse(STAND_DOWN)));
+        keeper.change((presence, now) -> presence.resign(now, standDown.orElse(ElectionState.STAND_DOWN)));
     }
 
     /** This process ends soon, so it takes no more shards. */
@@ -179,7 +186,7 @@ public final class Shards implements AutoCloseable {
         elections.forEach(Election::end);
         Tick began = redlock.now();
         Supplier<Duration> left =
-                () -> Election.RELEASE_PATIENCE.minusNanos(redlock.now().mostSince(began));
+                () -> ElectionState.RELEASE_TIMEOUT.minusNanos(redlock.now().mostSince(began));
         elections.forEach(election -> election.await(left.get()));
         if (isStarted) {
             gone.orTimeout(left.get().toNanos(), TimeUnit.NANOSECONDS)
@@ -187,24 +194,5 @@ public final class Shards implements AutoCloseable {
                     .join();
         }
         roster.close();
-    }
-
-    private record ElectedShard(Election election) implements ShardLock {
-        @Override
-        public Tenure tenure() {
-            return election.leadership() instanceof Leadership.Leading leading
-                    ? (leading.handingOver() ? Tenure.LEAVING : Tenure.HELD)
-                    : Tenure.NONE;
-        }
-
-        @Override
-        public void want() {
-            election.want();
-        }
-
-        @Override
-        public void giveUp(Reason reason, String successor) {
-            election.giveUp(reason, successor);
-        }
     }
 }

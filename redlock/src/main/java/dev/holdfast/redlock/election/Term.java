@@ -24,7 +24,7 @@ final class Term {
     final Lease lease;
     final Instant since;
 
-    // Only the election's thread uses these fields.
+    // Only the election's inputs use these fields.
     private @Nullable Reason reason;
     private Departure departure = Departure.IN_ORDER;
     private String successor = "";

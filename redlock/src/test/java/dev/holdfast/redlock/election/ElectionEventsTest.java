@@ -15,12 +15,15 @@ import dev.holdfast.redlock.redis.RedisProcess;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** The events that observers of an election receive. Uses real nodes. */
 @Timeout(60)
@@ -128,6 +131,30 @@ class ElectionEventsTest {
 
             assertThat(next).isInstanceOf(Acquisition.Acquired.class);
             assertThat(election.leadership()).isNotInstanceOf(Leadership.Leading.class);
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(classes = {ElectionEvent.HandingOver.class, ElectionEvent.Lost.class})
+    void observerThatThrowsInAHandOverFreesTheLockAfterTheLastPromise(Class<?> throwsOn) throws Exception {
+        try (RedisCluster cluster = new RedisCluster(3, LEASE);
+                Election election = election(cluster)) {
+            election.observe(event -> {
+                if (throwsOn.isInstance(event)) {
+                    throw new IllegalStateException("thrown by the observer");
+                }
+            });
+            Redlock other = cluster.client("pod-b");
+            election.start();
+            await().atMost(PATIENCE).until(() -> election.leadership() instanceof Leadership.Leading);
+            long askedAt = System.nanoTime();
+            Duration promised = ((Leadership.Leading) election.promise()).validFor();
+
+            election.handOver(Optional.empty());
+
+            assertThat(other.acquire(Lock.named("payments", LEASE), LEASE.multipliedBy(5)))
+                    .isInstanceOf(Acquisition.Acquired.class);
+            assertThat(Duration.ofNanos(System.nanoTime() - askedAt)).isGreaterThan(promised);
         }
     }
 

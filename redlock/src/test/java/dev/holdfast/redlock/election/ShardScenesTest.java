@@ -171,7 +171,7 @@ class ShardScenesTest {
         assertAtMost(4, ofSeconds(1));
     }
 
-    /** The roster does not show the last move yet. Rarely, the named heir does not wait yet either. */
+    /** The roster does not show the last move yet. */
     @Test
     void podThatStopsRightAfterItGaveShardsAwayLeavesTheOthersEven() {
         int runs = 5 * SEEDS;
@@ -190,7 +190,7 @@ class ShardScenesTest {
 
             uneven += run.isEven() ? 0 : 1;
         }
-        assertThat(uneven).isLessThanOrEqualTo(runs / 40);
+        assertThat(uneven).isZero();
     }
 
     @Test
@@ -255,7 +255,7 @@ class ShardScenesTest {
             old.get(1).stop();
             run.nodes.pass(ofSeconds(60));
             assertThat(next)
-                    .map(pod -> pod.keeper.participation())
+                    .map(pod -> pod.shards.participation())
                     .containsOnly(new Participation.OtherCount("old-2", 16));
             assertThat(old.get(2).held()).isEqualTo(16);
 

@@ -13,6 +13,8 @@ import java.util.Random;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Shards while rosters, nodes and pods fail, in virtual time. {@link ShardSimulation} checks the rules. */
 class ShardSimulationTest {
@@ -63,7 +65,7 @@ class ShardSimulationTest {
         VirtualPod late = run.start("late", 16, Habit.FOLLOWS);
         run.nodes.pass(ofMinutes(2));
         assertThat(run.running()).map(VirtualPod::held).containsExactlyInAnyOrder(6, 5, 5, 0);
-        assertThat(late.keeper.participation()).isEqualTo(new Participation.Joining());
+        assertThat(late.shards.participation()).isEqualTo(new Participation.Joining());
 
         IntStream.range(0, 3).forEach(node -> run.nodes.full(node, false));
         run.awaitEven(ofSeconds(10));
@@ -74,7 +76,7 @@ class ShardSimulationTest {
     void podThatReturnsAfterPodsWithAnotherCountHaveBegunGetsNothing() {
         VirtualPod old = returnAfterAnotherCountHasBegun(new ShardSimulation(1));
 
-        assertThat(old.keeper.participation()).isEqualTo(new Participation.OtherCount("new", 16));
+        assertThat(old.shards.participation()).isEqualTo(new Participation.OtherCount("new", 16));
     }
 
     /** The new process has no saved leases, and replaces the entry of the one that made the promises. */
@@ -99,6 +101,18 @@ class ShardSimulationTest {
         run.beginsWithoutAsking = true;
 
         assertThatThrownBy(() -> returnAfterAnotherCountHasBegun(run)).hasMessageContaining("under another count");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"RELEASES_BEFORE_LISTENERS_END, beside another owner", "IGNORES_HAND_OVER, all shards are owned"})
+    void simulationNoticesAFaultInTheElection(ElectionFault fault, String violation) {
+        ShardSimulation run = new ShardSimulation(1);
+        run.fault = fault;
+        run.start("a", 16, Habit.FOLLOWS);
+        run.awaitEven(ofSeconds(1));
+        run.start("b", 16, Habit.FOLLOWS);
+
+        assertThatThrownBy(() -> run.awaitEven(RECOVERY)).hasMessageContaining(violation);
     }
 
     /** The old pod's shards from 16 on are free when it returns, and its looks at the roster fail at first. */

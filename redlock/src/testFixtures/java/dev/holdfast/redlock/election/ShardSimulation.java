@@ -26,6 +26,8 @@ final class ShardSimulation {
     /** A deliberate mistake: pods skip {@link ShardKeeper#mayBegin}. */
     boolean beginsWithoutAsking;
 
+    ElectionFault fault = ElectionFault.NONE;
+
     private final long seed;
     private final List<VirtualPod> pods = new ArrayList<>();
     private final long[] tokens = new long[Shards.MOST];
@@ -113,10 +115,10 @@ final class ShardSimulation {
         check(pod.wantsMore, pod, shard, "although it wants no more");
         for (VirtualPod other : pods) {
             if (other.self.count() != pod.self.count()) {
-                boolean works = other.shards.stream().anyMatch(VirtualShard::mayWork);
+                boolean works = other.workers.stream().anyMatch(ShardWorker::mayWork);
                 check(!works, pod, shard, "beside work under another count in " + other.self.pod());
             } else if (other != pod) {
-                check(!other.shards.get(shard).mayWork(), pod, shard, "beside another owner");
+                check(!other.workers.get(shard).mayWork(), pod, shard, "beside another owner");
             }
         }
         if (tokens[shard] > 0) {

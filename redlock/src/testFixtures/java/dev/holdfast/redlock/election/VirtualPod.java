@@ -5,12 +5,11 @@ import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.VirtualNodes;
 import dev.holdfast.redlock.VirtualProcess;
-import dev.holdfast.redlock.election.ShardLock.Tenure;
 import java.time.Duration;
 import java.util.List;
 import java.util.stream.IntStream;
 
-/** A pod of a {@link ShardSimulation}: the real engine and keeper, wired as in {@link Shards}, and an application. */
+/** A pod of a {@link ShardSimulation}: the real engine, the real {@link Shards} with their elections, and an application. */
 final class VirtualPod {
 
     /** How the application learns its shards. */
@@ -26,9 +25,9 @@ final class VirtualPod {
     final ShardKeeper.Self self;
     final VirtualNodes nodes;
     final VirtualProcess process;
-    final Redlock redlock;
-    final ShardKeeper keeper;
-    final List<VirtualShard> shards;
+    final Habit habit;
+    final Shards shards;
+    final List<ShardWorker> workers;
 
     /** Whether the application's last question wanted more shards. */
     boolean wantsMore = true;
@@ -37,7 +36,7 @@ final class VirtualPod {
     long askedAt;
 
     private final ShardSimulation simulation;
-    private final Habit habit;
+    private final Redlock redlock;
     private boolean hangs;
 
     VirtualPod(ShardSimulation simulation, ShardKeeper.Self self, Habit habit) {
@@ -48,16 +47,26 @@ final class VirtualPod {
         this.nodes = simulation.nodes;
         this.process = new VirtualProcess(nodes);
         this.redlock = nodes.client(self.pod(), ShardSimulation.LEASE, process);
-        this.keeper = new ShardKeeper(process, redlock.roster(lock), self, lock::leaseDuration, () -> {});
-        this.shards = IntStream.range(0, self.count())
-                .mapToObj(shard -> new VirtualShard(this, shard, lock.shard(shard)))
+        this.shards = new Shards(
+                redlock,
+                lock,
+                self.count(),
+                self.machine(),
+                process,
+                shard -> new VirtualElection(redlock, shard, process, simulation.fault).election);
+        this.workers = IntStream.range(0, self.count())
+                .mapToObj(shard -> new ShardWorker(
+                        simulation, this, shard, shards.elections().get(shard)))
                 .toList();
     }
 
     void start() {
-        keeper.start(shards);
+        shards.start();
+        if (simulation.beginsWithoutAsking) {
+            shards.elections().forEach(election -> election.beginOnlyIf(() -> true));
+        }
         if (habit == Habit.FOLLOWS) {
-            keeper.change((presence, _) -> presence.follow());
+            shards.follow();
         }
         eachSecond();
     }
@@ -67,7 +76,7 @@ final class VirtualPod {
             if (habit == Habit.POLLS) {
                 ask(wantsMore);
             }
-            shards.forEach(VirtualShard::promise);
+            workers.forEach(ShardWorker::poll);
         }
         process.after(SECOND, this::eachSecond);
     }
@@ -76,7 +85,7 @@ final class VirtualPod {
         process.run(() -> {
             wantsMore = more;
             askedAt = nodes.now();
-            keeper.change((presence, now) -> presence.asked(now, more));
+            shards.asked(more);
         });
     }
 
@@ -88,43 +97,28 @@ final class VirtualPod {
     /** The process ends when it has handed everything over. */
     void stop() {
         isStopping = true;
-        process.run(() -> {
-            keeper.change((presence, _) -> presence.stop());
-            keeper.gone().thenRun(process::kill);
-        });
+        process.run(() -> shards.stop().thenRun(this::exitAfterReleases));
+    }
+
+    private void exitAfterReleases() {
+        shards.elections().forEach(Election::stop);
+        redlock.drain().thenRun(process::kill);
     }
 
     void kill() {
-        IntStream.range(0, shards.size()).forEach(this::onLost);
+        IntStream.range(0, self.count()).forEach(shard -> simulation.onLost(this, shard));
         process.kill();
     }
 
     int held() {
-        return (int) shards.stream()
-                .filter(shard -> process.isAlive() && shard.tenure() == Tenure.HELD)
+        return (int) shards.elections().stream()
+                .filter(shard -> process.isAlive()
+                        && shard.lease().filter(Lease::isPromising).isPresent())
                 .count();
-    }
-
-    boolean mayBegin() {
-        return simulation.beginsWithoutAsking || keeper.mayBegin();
-    }
-
-    void onAcquired(int shard, Lease lease) {
-        simulation.onAcquired(this, shard, lease.fencingToken());
-    }
-
-    void onLeaving(Runnable resign) {
-        if (habit == Habit.FOLLOWS) {
-            process.after(nodes.random.nextLong(SECOND / 5), resign);
-        }
-    }
-
-    void onLost(int shard) {
-        simulation.onLost(this, shard);
     }
 
     @Override
     public String toString() {
-        return self.pod() + " has " + held() + " of " + self.count() + ", " + keeper.participation();
+        return self.pod() + " has " + held() + " of " + self.count() + ", " + shards.participation();
     }
 }

@@ -1,0 +1,529 @@
+package dev.holdfast.redlock.election;
+
+import dev.holdfast.redlock.Acquisition;
+import dev.holdfast.redlock.Acquisition.Holder;
+import dev.holdfast.redlock.Contender;
+import dev.holdfast.redlock.Lease;
+import dev.holdfast.redlock.Lease.Departure;
+import dev.holdfast.redlock.LeaseEvent;
+import dev.holdfast.redlock.Lock;
+import dev.holdfast.redlock.NodeStatus;
+import dev.holdfast.redlock.Redlock;
+import dev.holdfast.redlock.SavedLeases;
+import dev.holdfast.redlock.Standing;
+import dev.holdfast.redlock.Tick;
+import dev.holdfast.redlock.election.Election.Condition;
+import dev.holdfast.redlock.election.ElectionEvent.Reason;
+import dev.holdfast.redlock.election.ElectionPhase.Campaigning;
+import dev.holdfast.redlock.election.ElectionPhase.HandingOver;
+import dev.holdfast.redlock.election.ElectionPhase.Idle;
+import dev.holdfast.redlock.election.ElectionPhase.Leading;
+import dev.holdfast.redlock.election.ElectionPhase.Releasing;
+import dev.holdfast.redlock.election.ElectionPhase.Stopped;
+import dev.holdfast.redlock.election.ElectionPhase.Watching;
+import java.time.Duration;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.BooleanSupplier;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The state machine of an {@link Election}, whose methods of the same names have the documentation. It has no thread and
+ * never waits. Calls, the engine's events, and the end of listeners and of a release are all inputs, which an {@link
+ * ElectionDriver} runs one at a time.
+ *
+ * <p>The class is not final, because the simulation overrides single steps to show that it would notice their faults.
+ */
+class ElectionState {
+
+    /**
+     * How long a release waits for listeners, and then for nodes. Applications that follow the events must learn of the loss
+     * before another holder begins, even if this process gets very little CPU. But a listener that hangs must not keep
+     * the lock.
+     */
+    static final Duration RELEASE_TIMEOUT = Duration.ofSeconds(2);
+
+    /** How long a process does not campaign after it gave up the lock, unless the caller sets another time. */
+    static final Duration STAND_DOWN = Duration.ofSeconds(1);
+
+    /** How long a process does not campaign for a shard after {@link ShardKeeper#mayBegin} has refused a lease. */
+    private static final Duration AFTER_REFUSAL = Duration.ofMillis(250);
+
+    /**
+     * How long a named successor has to take a shard. In a rollout it has just started, beside other pods that start. A
+     * shard that an old pod takes instead must move again.
+     */
+    private static final Duration SHARD_RESERVATION = Duration.ofMillis(800);
+
+    final Redlock redlock;
+    final ElectionDriver driver;
+    private final QuorumState quorum;
+
+    // Callers write these fields.
+    private final List<Function<ElectionEvent, CompletableFuture<?>>> listeners = new CopyOnWriteArrayList<>();
+    private volatile Optional<CompletableFuture<Boolean>> resumption = Optional.empty();
+    private volatile CompletionStage<?> mayRelease = CompletableFuture.completedFuture(null);
+    private volatile BooleanSupplier mayBegin = () -> true;
+    private volatile boolean isStopping;
+
+    // Only inputs write these fields, except that a resumed term sets the phase before the first input.
+    private volatile ElectionPhase phase = new Idle();
+    private volatile Lock lock;
+    private volatile Set<Condition> unmet = Set.of();
+    private volatile Standing standing = Standing.WORKS;
+    private volatile boolean isSuspended;
+    private int preference;
+    private boolean isWanted = true;
+    private Duration standDown = Duration.ZERO;
+    private Tick standDownSince;
+
+    ElectionState(Redlock redlock, Lock lock, ElectionDriver driver) {
+        redlock.check(lock);
+        this.redlock = redlock;
+        this.lock = lock;
+        this.driver = driver;
+        this.quorum = new QuorumState(redlock.quorum());
+        this.standDownSince = redlock.now();
+    }
+
+    // Any thread may call the following methods.
+
+    ElectionPhase phase() {
+        return phase;
+    }
+
+    Lock lock() {
+        return lock;
+    }
+
+    Set<Condition> unmet() {
+        return unmet;
+    }
+
+    Standing standing() {
+        return standing;
+    }
+
+    boolean isSuspended() {
+        return isSuspended;
+    }
+
+    boolean isStopping() {
+        return isStopping;
+    }
+
+    boolean isStopped() {
+        return phase instanceof Stopped;
+    }
+
+    /** Reads the live lease, so the result is right even if the inputs are behind. */
+    Leadership leadership(Function<Lease, Duration> validity) {
+        ElectionPhase now = phase;
+        if (now.term() instanceof Term term) {
+            Duration validFor = validity.apply(term.lease);
+            if (validFor.isPositive()) {
+                return new Leadership.Leading(
+                        term.lease.fencingToken(), term.lease.slot(), validFor, term.since, !term.lease.isPromising());
+            }
+        }
+        return isStopping ? new Leadership.Stopping() : quorum.standby(redlock.nodeStatus(), holder(now));
+    }
+
+    private static Optional<Holder> holder(ElectionPhase phase) {
+        return Optional.ofNullable(phase.contender()).flatMap(Contender::holder);
+    }
+
+    void addListener(Function<ElectionEvent, CompletableFuture<?>> listener) {
+        listeners.add(listener);
+    }
+
+    void beginOnlyIf(BooleanSupplier test) {
+        mayBegin = test;
+    }
+
+    void releaseOnlyAfter(CompletionStage<?> applicationEnded) {
+        mayRelease = applicationEnded;
+    }
+
+    /** No term begins from now on, even if its lease is among the inputs already. {@link #stop} or {@link #end} must follow. */
+    void markStopping() {
+        isStopping = true;
+    }
+
+    CompletableFuture<Boolean> resume() {
+        for (SavedLeases.Entry entry : redlock.saved()) {
+            Optional<Term.Note> note =
+                    entry.lock().equals(lock.name()) ? Term.Note.parse(entry.note()) : Optional.empty();
+            if (note.isPresent()) {
+                ResumeListener listener = new ResumeListener(note.get());
+                resumption = Optional.of(listener.leads);
+                redlock.resume(lock, entry.slot(), listener).start();
+                return listener.leads.copy();
+            }
+        }
+        return CompletableFuture.completedFuture(false);
+    }
+
+    /** The result of {@link #resume}; empty unless it has found a saved term. */
+    Optional<CompletableFuture<Boolean>> resumption() {
+        return resumption;
+    }
+
+    // The following methods are the inputs.
+
+    /** The first input. It goes on with a resumed term. */
+    void begin() {
+        if (phase.term() instanceof Term term) {
+            emit(new ElectionEvent.Acquired(term.lease.fencingToken()));
+            term.reason().ifPresent(reason -> awaitPromises(term, reason));
+            checkSlot(term);
+        }
+    }
+
+    void start() {
+        if (phase instanceof Idle) {
+            campaign();
+        }
+    }
+
+    void allow(Condition condition, boolean isMet) {
+        Set<Condition> now = EnumSet.noneOf(Condition.class);
+        now.addAll(unmet);
+        if (isMet) {
+            now.remove(condition);
+        } else {
+            now.add(condition);
+        }
+        unmet = Set.copyOf(now);
+        if (!isMet) {
+            handOver(condition == Condition.IN_ORDER ? Reason.OUT_OF_ORDER : Reason.UNHEALTHY, "", Duration.ZERO);
+        }
+        if (mayCampaign() ? phase instanceof Watching : phase instanceof Campaigning) {
+            campaign();
+        }
+    }
+
+    void suspend(boolean now) {
+        if (isSuspended == now) {
+            return;
+        }
+        isSuspended = now;
+        if (phase.contender() != null || phase instanceof Releasing) {
+            Optional<Holder> holder = holder(phase);
+            restartCampaign();
+            emit(new ElectionEvent.HolderChanged(holder));
+        }
+    }
+
+    void stand(Standing now) {
+        if (standing != now && phase instanceof Campaigning(var contender)) {
+            contender.stand(now, preference);
+        }
+        standing = now;
+    }
+
+    void prefer(int rank) {
+        if (preference != rank && phase instanceof Campaigning(var contender)) {
+            contender.stand(standing, rank);
+        }
+        preference = rank;
+    }
+
+    void change(Lock settings) {
+        lock = settings;
+        if (phase.term() instanceof Term term) {
+            term.lease.limit(settings.maxHold());
+            checkSlot(term);
+        }
+        restartCampaign();
+    }
+
+    void want() {
+        if (!isWanted) {
+            isWanted = true;
+            start();
+        }
+    }
+
+    void giveUp(Reason reason, String successor) {
+        isWanted = false;
+        if (phase.term() instanceof Term term) {
+            term.lease.reserveAtLeast(SHARD_RESERVATION);
+            handOver(reason, successor, Duration.ZERO);
+        }
+        restartCampaign();
+    }
+
+    void giveWay() {
+        Standing own = standing;
+        if (phase instanceof Leading(var term) && own != Standing.WORKS) {
+            redlock.isBetterWaiting(lock, term.lease.slot(), own)
+                    .thenAccept(isWaiting -> driver.submit(() -> {
+                        if (isWaiting && phase.term() == term && standing == own) {
+                            handOver(Reason.UNHEALTHY, "", Duration.ZERO);
+                        }
+                    }));
+        }
+    }
+
+    void handOver(long token, String successor) {
+        if (leadsWith(token)) {
+            handOver(Reason.HANDED_OVER, successor, STAND_DOWN);
+        }
+    }
+
+    /** Begins a hand-over, or adds a reason to the one that has begun. Returns whether this process leads. */
+    boolean handOver(Reason reason, String successor, Duration standDownFor) {
+        Term term = phase.term();
+        if (term != null && term.leave(reason, successor, standDownFor)) {
+            awaitPromises(term, reason);
+        }
+        return term != null;
+    }
+
+    CompletableFuture<Boolean> resign(long token, Duration standDownFor) {
+        boolean leads = leadsWith(token);
+        if (leads) {
+            releaseNow(Reason.RESIGNED, standDownFor);
+        }
+        return phase instanceof Releasing releasing
+                ? releasing.finished().thenApply(_ -> leads)
+                : CompletableFuture.completedFuture(leads);
+    }
+
+    void stop() {
+        handOver(Reason.STOPPED, "", Duration.ZERO);
+        stopUnlessHolding();
+    }
+
+    void end() {
+        releaseNow(Reason.STOPPED, Duration.ZERO);
+        stopUnlessHolding();
+    }
+
+    /**
+     * The last input. After an observer has thrown, the engine would otherwise renew the lease forever. The application
+     * may not know of the end, so its promises are kept.
+     */
+    void abort() {
+        ElectionPhase last = phase;
+        isStopping = true;
+        campaign();
+        if ((last instanceof Releasing releasing ? releasing.ended() : last.term()) instanceof Term term) {
+            term.lease.stopSaving();
+            term.lease.stopPromising().thenRun(() -> term.lease.release("", Departure.VANISHED));
+        }
+    }
+
+    void onNodes(List<NodeStatus> nodes) {
+        quorum.onNodes(nodes).ifPresent(this::emit);
+    }
+
+    // The following methods are the steps of one term, in their order.
+
+    /** Enters the phase that fits a process without a term. */
+    private void campaign() {
+        ElectionPhase last = phase;
+        if (last.contender() instanceof Contender contender) {
+            contender.withdraw();
+        }
+        if (isStopping) {
+            enter(new Stopped());
+        } else if (!isWanted) {
+            enter(new Idle());
+        } else if (mayCampaign()) {
+            Contender contender = new CampaignListener().contender;
+            enter(new Campaigning(contender));
+            contender.stand(standing, preference);
+            contender.start(standDown.minusNanos(redlock.now().leastSince(standDownSince)));
+        } else {
+            Contender contender = new CampaignListener().contender;
+            enter(new Watching(contender));
+            contender.stand(Standing.LEAVING, preference); // It must not look like a better candidate to others.
+            contender.start(Contender.FOREVER);
+        }
+        if (last instanceof Releasing releasing) {
+            releasing.finished().complete(null);
+        }
+    }
+
+    private void onAcquired(Contender by, Lease lease) {
+        if (by != phase.contender()) {
+            return; // It has withdrawn, and the engine releases the lease.
+        }
+        if (isStopping || !mayBegin.getAsBoolean()) {
+            standDown(AFTER_REFUSAL);
+            return;
+        }
+        enter(new Leading(Term.begin(lease, redlock.wallTime())));
+        emit(new ElectionEvent.Acquired(lease.fencingToken()));
+    }
+
+    private void onLeaseEvent(@Nullable Lease lease, LeaseEvent event) {
+        if (phase.term() instanceof Term term && term.lease == lease) {
+            long token = term.lease.fencingToken();
+            switch (event) {
+                case LeaseEvent.AtRisk risk -> emit(new ElectionEvent.AtRisk(token, risk.validFor()));
+                case LeaseEvent.Recovered safe -> emit(new ElectionEvent.Recovered(token, safe.validFor()));
+                case LeaseEvent.Overdue _ -> handOver(Reason.MAX_HOLD, "", STAND_DOWN);
+                // The engine releases a lost lease.
+                case LeaseEvent.Ended _ -> await(endTerm(term, Reason.LOST), () -> onReleaseFinished(term));
+            }
+        }
+    }
+
+    private void awaitPromises(Term term, Reason reason) {
+        enter(new HandingOver(term));
+        term.lease
+                .stopPromising()
+                .thenCompose(_ -> mayRelease)
+                .thenRun(() -> driver.submit(() -> {
+                    if (phase.term() == term) { // Otherwise it was lost or released meanwhile.
+                        onPromisesEnded(term);
+                    }
+                }));
+        emit(new ElectionEvent.HandingOver(term.lease.fencingToken(), reason, term.lease.promise()));
+    }
+
+    /** The application has stopped, so it relies on no promise any more. */
+    private void releaseNow(Reason reason, Duration standDownFor) {
+        if (phase.term() instanceof Term term) {
+            term.leave(reason, "", standDownFor);
+            onPromisesEnded(term);
+        }
+    }
+
+    void onPromisesEnded(Term term) {
+        await(endTerm(term, term.reason().orElseThrow()), () -> onListenersFinished(term));
+    }
+
+    /** The result completes when all listeners have ended their work as leader. */
+    CompletableFuture<?> endTerm(Term term, Reason reason) {
+        term.lease.stopSaving(); // A term that has ended for the application never comes back.
+        enter(new Releasing(term, new CompletableFuture<>()));
+        return emit(new ElectionEvent.Lost(term.lease.fencingToken(), reason));
+    }
+
+    void onListenersFinished(Term term) {
+        await(term.lease.release(term.successor(), term.departure()), () -> onReleaseFinished(term));
+    }
+
+    void onReleaseFinished(Term term) {
+        standDown(term.standDown());
+    }
+
+    private void standDown(Duration duration) {
+        standDown = duration;
+        standDownSince = redlock.now();
+        campaign();
+    }
+
+    private void restartCampaign() {
+        if (phase.contender() != null) {
+            campaign();
+        }
+    }
+
+    private void stopUnlessHolding() {
+        if (phase.term() == null && !(phase instanceof Releasing)) {
+            campaign();
+        }
+    }
+
+    private void checkSlot(Term term) {
+        if (term.lease.slot() >= lock.holders()) {
+            handOver(Reason.FEWER_HOLDERS, "", Duration.ZERO);
+        }
+    }
+
+    private boolean leadsWith(long token) {
+        return phase.term() instanceof Term term && term.lease.fencingToken() == token;
+    }
+
+    private boolean mayCampaign() {
+        return unmet.isEmpty() && !isSuspended;
+    }
+
+    private void enter(ElectionPhase next) {
+        assert driver.isInInput();
+        phase = next;
+    }
+
+    private void await(CompletableFuture<?> work, Runnable input) {
+        driver.submitAfter(work, RELEASE_TIMEOUT, input);
+    }
+
+    private CompletableFuture<?> emit(ElectionEvent event) {
+        return isStopped()
+                ? CompletableFuture.completedFuture(null)
+                : CompletableFuture.allOf(listeners.stream()
+                        .map(listener -> listener.apply(event))
+                        .toArray(CompletableFuture[]::new));
+    }
+
+    /** Turns the engine's events for one campaign into inputs. */
+    private final class CampaignListener implements Contender.Listener {
+        private final Contender contender = redlock.contend(lock, Contender.FOREVER, this);
+        private @Nullable Lease won;
+
+        @Override
+        public void onResult(Acquisition acquisition) {
+            if (acquisition instanceof Acquisition.Acquired(var lease)) {
+                won = lease;
+                driver.submit(() -> onAcquired(contender, lease));
+            }
+        }
+
+        @Override
+        public void onLease(LeaseEvent event) {
+            driver.submit(() -> onLeaseEvent(won, event));
+        }
+
+        @Override
+        public void onRefusal(Acquisition refusal) {
+            if (refusal instanceof Acquisition.NoQuorum none) {
+                driver.submit(() -> quorum.onRefusal(none).ifPresent(ElectionState.this::emit));
+            }
+        }
+
+        @Override
+        public void onHolder(Optional<Holder> holder) {
+            driver.submit(() -> emit(new ElectionEvent.HolderChanged(holder)));
+        }
+    }
+
+    /** Resumes the term of an earlier process, so that the application gets promises before the election starts. */
+    private final class ResumeListener implements Contender.Listener {
+        private final Term.Note note;
+        private final CompletableFuture<Boolean> leads = new CompletableFuture<>();
+        private @Nullable Lease won;
+
+        ResumeListener(Term.Note note) {
+            this.note = note;
+        }
+
+        @Override
+        public void onResult(Acquisition acquisition) {
+            if (acquisition instanceof Acquisition.Acquired(var lease)) {
+                won = lease;
+                Term term = Term.resume(lease, note);
+                if (note.reason().isPresent()) {
+                    lease.stopPromising(); // The process may have died before it got that far.
+                }
+                phase = note.reason().isPresent() ? new HandingOver(term) : new Leading(term);
+            }
+            leads.complete(won != null);
+        }
+
+        @Override
+        public void onLease(LeaseEvent event) {
+            driver.submit(() -> onLeaseEvent(won, event));
+        }
+    }
+}

@@ -1,0 +1,74 @@
+package dev.holdfast.redlock.election;
+
+import java.time.Duration;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/** Runs an election and its observers on a virtual thread of their own, so that observers may block. */
+final class ElectionThread implements ElectionDriver {
+
+    private final BlockingQueue<Runnable> inputs = new LinkedBlockingQueue<>();
+    private volatile @Nullable Thread thread;
+    private volatile boolean hasEnded;
+
+    @Override
+    public synchronized void start(ElectionState state) {
+        if (thread == null) {
+            Thread own =
+                    Thread.ofVirtual().name("election-" + state.lock().name()).unstarted(() -> run(state));
+            thread = own;
+            own.start();
+        }
+    }
+
+    private void run(ElectionState state) {
+        try {
+            state.resumption().ifPresent(CompletableFuture::join);
+            state.begin();
+            while (!state.isStopped()) {
+                inputs.take().run();
+            }
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
+        } finally {
+            hasEnded = true;
+            state.abort();
+            inputs.forEach(Runnable::run); // Their callers wait for responses.
+        }
+    }
+
+    @Override
+    public void submit(Runnable input) {
+        inputs.add(input);
+    }
+
+    @Override
+    public void submitAfter(CompletableFuture<?> work, Duration timeout, Runnable input) {
+        work.orTimeout(timeout.toNanos(), TimeUnit.NANOSECONDS).whenComplete((_, _) -> submit(input));
+    }
+
+    @Override
+    public boolean isRunning() {
+        return thread != null && !hasEnded;
+    }
+
+    @Override
+    public boolean isInInput() {
+        return Thread.currentThread().equals(thread);
+    }
+
+    @Override
+    public void join(Duration timeout) {
+        Thread own = thread;
+        try {
+            if (own != null && own.isAlive()) {
+                own.join(timeout);
+            }
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
+        }
+    }
+}

@@ -1,0 +1,269 @@
+package dev.holdfast.redlock;
+
+import static dev.holdfast.redlock.Invariant.I15;
+import static dev.holdfast.redlock.Invariant.I16;
+import static dev.holdfast.redlock.Invariant.I17;
+import static dev.holdfast.redlock.Invariant.I18;
+
+import dev.holdfast.redlock.Lease.Departure;
+import dev.holdfast.redlock.Statistics.Count;
+import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.election.Election.Condition;
+import dev.holdfast.redlock.election.ElectionEvent;
+import dev.holdfast.redlock.election.ElectionEvent.Reason;
+import dev.holdfast.redlock.election.Leadership;
+import dev.holdfast.redlock.election.VirtualElection;
+import java.time.Duration;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * An application that uses a real {@link Election}, and ends its terms in every way. The {@link Checker} sees its promises
+ * and tokens. This class checks the order of the election's steps, by the events and by the requests to the nodes.
+ */
+final class SimLeader extends SimApp {
+
+    /** How long an election must wait for listeners, and for nodes. */
+    static final long TIMEOUT = Duration.ofSeconds(2).toNanos();
+
+    private @Nullable VirtualElection driver;
+
+    /** The last term that began with a valid lease, also if its process has crashed. */
+    private @Nullable ObservedTerm last;
+
+    /** The term whose lease the election is releasing; null again when it campaigns. */
+    private @Nullable ObservedTerm releasing;
+
+    private static final class ObservedTerm {
+        private final String attempt;
+        private Lease lease;
+        private boolean mustHandOver;
+        private long endedAt;
+        private int releaseAnswers;
+
+        ObservedTerm(Lease lease, String attempt) {
+            this.lease = lease;
+            this.attempt = attempt;
+        }
+    }
+
+    SimLeader(Simulation simulation, SimHost host, int lockIndex) {
+        super(simulation, host, lockIndex);
+    }
+
+    private VirtualElection driver() {
+        return Objects.requireNonNull(driver);
+    }
+
+    private Election election() {
+        return driver().election;
+    }
+
+    @Override
+    void start() {
+        Environment process = host.engine().contenders().engine.environment;
+        driver = new VirtualElection(host.engine(), lock, process, simulation.settings.election.orElseThrow());
+        election().addListener(this::onEvent);
+        run(() -> {
+            election()
+                    .resume()
+                    .thenRun(() -> driver().lease().ifPresent(this::onResumed))
+                    .whenComplete((_, bug) -> Optional.ofNullable(bug).ifPresent(simulation::report));
+            election().start();
+            disturbLater();
+        });
+    }
+
+    private void run(Runnable task) {
+        host.deliver(SimHost.Kind.TIMER, host.boot, task);
+    }
+
+    @Override
+    void crashed() {
+        releasing = null;
+    }
+
+    @Override
+    void wake() {
+        run(() -> {
+            List.of(Condition.values()).forEach(condition -> election().allow(condition, true));
+            election().suspend(false);
+            election().stand(Standing.WORKS);
+        });
+    }
+
+    @Override
+    void stop() {
+        run(() -> {
+            driver().lease().ifPresent(lease -> simulation.checker.stopped(this, lease));
+            election().close();
+        });
+    }
+
+    @Override
+    boolean isStuck() {
+        return driver().isRunning();
+    }
+
+    @Override
+    Duration promise(Lease lease, Duration atMost) {
+        return election().promise(atMost) instanceof Leadership.Leading leading
+                        && leading.fencingToken() == lease.fencingToken()
+                ? leading.validFor()
+                : Duration.ZERO;
+    }
+
+    private void onResumed(Lease lease) {
+        ObservedTerm term = Objects.requireNonNull(last);
+        simulation.checker.resumed(this, term.lease, lease);
+        term.lease = lease;
+        if (term.mustHandOver) {
+            simulation.statistics.add(Count.RESUMED_HANDOVERS);
+            expectHandOver(term);
+        }
+    }
+
+    private CompletableFuture<?> onEvent(ElectionEvent event) {
+        simulation.log("host", host.index, event, lock.name());
+        ObservedTerm term = last;
+        switch (event) {
+            case ElectionEvent.Acquired _ -> driver().lease().ifPresent(this::onAcquired);
+            case ElectionEvent.Lost lost
+            when term != null && term.lease.isHeld() -> {
+                return onReleasing(term, lost.reason() == Reason.UNHEALTHY ? Departure.VANISHED : driver().departure());
+            }
+            case ElectionEvent.Lost _ -> simulation.statistics.add(Count.LOST);
+            default -> {}
+        }
+        return CompletableFuture.completedFuture(null);
+    }
+
+    private void onAcquired(Lease lease) {
+        if (last == null || last.lease != lease) {
+            require(election().mayLead() && !election().isSuspended(), I18, "a term began");
+            last = new ObservedTerm(lease, sent(lease).attempt);
+            simulation.checker.acquired(this, lease);
+        }
+        ObservedTerm term = last;
+        long time = upToLeases(random.percent(70) ? 1 : 6);
+        simulation.faults.mayCrashWithin(host, time + simulation.settings.lease, 20);
+        host.after(time, () -> leave(term));
+    }
+
+    private void leave(ObservedTerm term) {
+        Optional<Duration> standDown = Optional.of(Duration.ofNanos(random.nextBoolean() ? 0 : upToLeases(0.5)));
+        if (random.nextBoolean()) {
+            simulation.checker.stopped(this, term.lease);
+            election().resign(term.lease.fencingToken(), standDown);
+            return;
+        }
+        if (random.nextBoolean()) {
+            election().handOver(standDown);
+        } else {
+            election().handOver(term.lease.fencingToken(), simulation.clusters.anySuccessor());
+        }
+        expectHandOver(term);
+    }
+
+    /** Inputs run in order, so this check runs after the request. */
+    private void expectHandOver(ObservedTerm term) {
+        driver().submit(() -> {
+            term.mustHandOver = true;
+            boolean leads = driver().lease().equals(Optional.of(term.lease));
+            require(!leads || !term.lease.isPromising(), I17, "the leader still extends its promises");
+            if (simulation.calm) {
+                long latest = 2 * simulation.settings.longestPromise.toNanos() + TIMEOUT;
+                host.after(latest, () -> require(!term.lease.isHeld(), I17, "the lease is still held"));
+            }
+        });
+    }
+
+    /** A listener may be quick, be slow, or hang. */
+    private CompletableFuture<?> onReleasing(ObservedTerm term, Departure departure) {
+        releasing = term;
+        term.endedAt = host.tick().monotonic();
+        CompletableFuture<Void> listener = new CompletableFuture<>();
+        if (simulation.calm || random.percent(95)) {
+            host.after(random.nextBoolean() ? 0 : upToLeases(0.1), () -> listener.complete(null));
+        }
+        if (random.percent(20)) {
+            host.after(random.below(2 * simulation.settings.baseDelay), this::disturb);
+        }
+        term.lease.ended().thenAccept(ending -> {
+            if (ending == LeaseEvent.Ending.RELEASED) {
+                simulation.statistics.add(Count.RELEASES);
+                simulation.checker.released(term.lease, departure);
+                require(listener.isDone() || hasTimedOut(term), I15, "a listener still works as leader");
+            }
+        });
+        return listener;
+    }
+
+    private boolean hasTimedOut(ObservedTerm term) {
+        return host.tick().monotonic() - term.endedAt >= TIMEOUT;
+    }
+
+    @Override
+    void onReleaseAnswered(String attempt) {
+        if (releasing != null && releasing.attempt.equals(attempt)) {
+            releasing.releaseAnswers++;
+        }
+    }
+
+    @Override
+    void sending(int entry, String attempt) {
+        ObservedTerm term = releasing;
+        releasing = null;
+        if (term != null && term.lease.ended().getNow(LeaseEvent.Ending.RELEASED) == LeaseEvent.Ending.RELEASED) {
+            require(term.releaseAnswers >= election().quorum() || hasTimedOut(term), I16, "an attempt began");
+        }
+        super.sending(entry, attempt);
+    }
+
+    private void disturbLater() {
+        host.after(upToLeases(8), () -> {
+            disturb();
+            disturbLater();
+        });
+    }
+
+    /** Gives the election an input that may come in any phase. */
+    private void disturb() {
+        if (simulation.calm) {
+            return;
+        }
+        switch ((int) random.below(4)) {
+            case 0 -> {
+                Condition condition = random.oneOf(Condition.values());
+                election().allow(condition, false);
+                Optional.ofNullable(last)
+                        .filter(_ -> driver().lease().isPresent())
+                        .ifPresent(this::expectHandOver);
+                host.after(upToLeases(2), () -> election().allow(condition, true));
+            }
+            case 1 -> {
+                election().suspend(true);
+                host.after(upToLeases(2), () -> election().suspend(false));
+            }
+            case 2 -> {
+                election().stand(simulation.settings.standings ? random.oneOf(Standing.values()) : Standing.WORKS);
+                election().giveWay();
+            }
+            default -> election().change(lock);
+        }
+    }
+
+    private long upToLeases(double leases) {
+        return random.below((long) (leases * simulation.settings.lease));
+    }
+
+    /** Does not throw, because a future would swallow the exception. */
+    private void require(boolean holds, Invariant invariant, String otherwise) {
+        if (!holds) {
+            simulation.report(new Violation(invariant, otherwise));
+        }
+    }
+}

@@ -1,0 +1,43 @@
+package dev.holdfast.redlock.election;
+
+import dev.holdfast.redlock.Lock;
+import dev.holdfast.redlock.Redlock;
+import dev.holdfast.redlock.election.ElectionEvent.Reason;
+import java.time.Duration;
+
+/** A fault that a test plants in the real {@link ElectionState}, by replacing one of its steps. */
+public enum ElectionFault {
+    NONE,
+    RELEASES_BEFORE_LISTENERS_END,
+    CAMPAIGNS_BEFORE_RELEASE_ENDS,
+    IGNORES_HAND_OVER;
+
+    ElectionState plant(Redlock redlock, Lock lock, ElectionDriver driver) {
+        return switch (this) {
+            case NONE -> new ElectionState(redlock, lock, driver);
+            case RELEASES_BEFORE_LISTENERS_END ->
+                new ElectionState(redlock, lock, driver) {
+                    @Override
+                    void onPromisesEnded(Term term) {
+                        endTerm(term, term.reason().orElseThrow());
+                        onListenersFinished(term);
+                    }
+                };
+            case CAMPAIGNS_BEFORE_RELEASE_ENDS ->
+                new ElectionState(redlock, lock, driver) {
+                    @Override
+                    void onListenersFinished(Term term) {
+                        term.lease.release(term.successor(), term.departure());
+                        onReleaseFinished(term);
+                    }
+                };
+            case IGNORES_HAND_OVER ->
+                new ElectionState(redlock, lock, driver) {
+                    @Override
+                    boolean handOver(Reason reason, String successor, Duration standDownFor) {
+                        return reason == Reason.HANDED_OVER || super.handOver(reason, successor, standDownFor);
+                    }
+                };
+        };
+    }
+}

@@ -1,0 +1,81 @@
+package dev.holdfast.redlock.election;
+
+import dev.holdfast.redlock.election.ElectionEvent.Reason;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+
+/** The work of a {@link VirtualPod}'s application on one shard. */
+final class ShardWorker {
+
+    private final ShardSimulation simulation;
+    private final VirtualPod pod;
+    private final int shard;
+    private final Election election;
+
+    /** The token under which the application works; 0 for none. */
+    private long token;
+
+    /** Until when the application may work, by its last response. */
+    private long promisedUntil;
+
+    /** Until when a listener still passes the end of an orderly term on. */
+    private long listensUntil;
+
+    ShardWorker(ShardSimulation simulation, VirtualPod pod, int shard, Election election) {
+        this.simulation = simulation;
+        this.pod = pod;
+        this.shard = shard;
+        this.election = election;
+        election.addListener(this::onEvent);
+    }
+
+    /** After its sidecar's death, the application may work for as long as was promised. */
+    boolean mayWork() {
+        return pod.nodes.now() < Math.max(promisedUntil, listensUntil)
+                || (pod.process.isAlive() && election.lease().isPresent());
+    }
+
+    void poll() {
+        if (token != 0 && election.promise() instanceof Leadership.Leading leading) {
+            promisedUntil =
+                    Math.max(promisedUntil, pod.nodes.now() + leading.validFor().toNanos());
+        }
+    }
+
+    private CompletableFuture<?> onEvent(ElectionEvent event) {
+        switch (event) {
+            case ElectionEvent.Acquired acquired -> {
+                token = acquired.fencingToken();
+                simulation.onAcquired(pod, shard, token);
+                poll();
+            }
+            case ElectionEvent.HandingOver leaving
+            when pod.habit == VirtualPod.Habit.FOLLOWS ->
+                pod.process.after(simulation.millis(0, 200).toNanos(), () -> resign(leaving.fencingToken()));
+            case ElectionEvent.Lost lost -> {
+                token = 0;
+                simulation.onLost(pod, shard);
+                return passOn(lost);
+            }
+            default -> {}
+        }
+        return CompletableFuture.completedFuture(null);
+    }
+
+    private void resign(long leaving) {
+        if (token == leaving) {
+            token = 0;
+            promisedUntil = 0;
+            election.resign(leaving, Optional.of(Duration.ZERO));
+        }
+    }
+
+    private CompletableFuture<?> passOn(ElectionEvent.Lost lost) {
+        long takes = simulation.millis(0, 5).toNanos();
+        listensUntil = lost.reason() == Reason.LOST ? 0 : pod.nodes.now() + takes;
+        CompletableFuture<Void> passedOn = new CompletableFuture<>();
+        pod.process.after(takes, () -> passedOn.complete(null));
+        return passedOn;
+    }
+}

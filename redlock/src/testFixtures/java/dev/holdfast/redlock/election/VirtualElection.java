@@ -1,0 +1,95 @@
+package dev.holdfast.redlock.election;
+
+import dev.holdfast.redlock.Environment;
+import dev.holdfast.redlock.Lease;
+import dev.holdfast.redlock.Lock;
+import dev.holdfast.redlock.Redlock;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.Optional;
+import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
+
+/** Drives a real {@link Election} in virtual time, where the product has an {@link ElectionThread}. */
+public final class VirtualElection implements ElectionDriver {
+
+    public final Election election;
+    private final ElectionState state;
+    private final Environment process;
+    private final Queue<Runnable> inputs = new ArrayDeque<>();
+    private boolean hasBegun;
+    private boolean isScheduled;
+    private boolean isInInput;
+
+    public VirtualElection(Redlock redlock, Lock lock, Environment process, ElectionFault fault) {
+        this.process = process;
+        this.state = fault.plant(redlock, lock, this);
+        this.election = new Election(state);
+    }
+
+    /** The lease of the present term, if it is still valid. */
+    public Optional<Lease> lease() {
+        return election.lease();
+    }
+
+    /** How the lease is about to be released. Call it while listeners receive {@link ElectionEvent.Lost}. */
+    public Lease.Departure departure() {
+        return ((ElectionPhase.Releasing) state.phase()).ended().departure();
+    }
+
+    @Override
+    public void start(ElectionState started) {
+        started.resumption()
+                .orElse(CompletableFuture.completedFuture(false))
+                .thenRun(() -> process.after(0, () -> {
+                    if (!hasBegun) {
+                        hasBegun = true;
+                        run(started::begin);
+                    }
+                }));
+    }
+
+    @Override
+    public void submit(Runnable input) {
+        inputs.add(input);
+        schedule();
+    }
+
+    /** Each input is an event of its own, so that the process may pause or crash between any two. */
+    private void schedule() {
+        if (hasBegun && !isScheduled && !inputs.isEmpty()) {
+            isScheduled = true;
+            process.after(0, () -> {
+                isScheduled = false;
+                run(inputs.remove());
+            });
+        }
+    }
+
+    private void run(Runnable input) {
+        isInInput = true;
+        input.run();
+        isInInput = false;
+        schedule();
+    }
+
+    @Override
+    public void submitAfter(CompletableFuture<?> work, Duration timeout, Runnable input) {
+        process.after(timeout.toNanos(), () -> work.cancel(false));
+        work.whenComplete((_, _) -> submit(input));
+    }
+
+    @Override
+    public boolean isRunning() {
+        return !state.isStopped();
+    }
+
+    @Override
+    public boolean isInInput() {
+        return isInInput;
+    }
+
+    /** Virtual time passes only when the caller has returned. */
+    @Override
+    public void join(Duration timeout) {}
+}
