@@ -118,6 +118,14 @@ public final class Lease implements AutoCloseable {
         return token;
     }
 
+    /**
+     * The duration that each renewal asks for. It may differ from the lock's present setting, because a lease never gets
+     * shorter, not even when another process resumes it.
+     */
+    public Duration leaseDuration() {
+        return Duration.ofNanos(claim.timing.lease());
+    }
+
     /** Whether the lock is held at this instant. */
     public boolean isHeld() {
         return validFor().isPositive();

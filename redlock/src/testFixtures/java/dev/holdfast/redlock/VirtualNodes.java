@@ -151,7 +151,7 @@ public final class VirtualNodes {
 
         @Override
         public void send(Request request, Consumer<Reply> reply) {
-            if (!process.isConnected()) {
+            if (!process.isConnected() || (request instanceof Request.Enlist && !process.reachesRosters())) {
                 timeOut(request, reply);
             } else if (request instanceof Request.Enlist && isMistreated()) {
                 mistreat(request, reply);

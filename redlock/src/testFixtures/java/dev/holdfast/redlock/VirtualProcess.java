@@ -18,6 +18,7 @@ public final class VirtualProcess implements Environment {
     private boolean isAlive = true;
     private boolean isFrozen;
     private boolean isCutOff;
+    private boolean reachesRosters = true;
 
     public VirtualProcess(VirtualNodes world) {
         this.world = world;
@@ -44,6 +45,14 @@ public final class VirtualProcess implements Environment {
     public void cutOff(boolean now) {
         isCutOff = now;
         List.copyOf(onConnection).forEach(this::run);
+    }
+
+    public void loseRosterRequests() {
+        reachesRosters = false;
+    }
+
+    boolean reachesRosters() {
+        return reachesRosters;
     }
 
     boolean isConnected() {

@@ -14,9 +14,9 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 
 /**
@@ -249,7 +249,7 @@ public final class Election implements AutoCloseable {
     }
 
     /** For a shard: releases a new lease, before any listener learns of it, unless the test passes at that moment. */
-    void beginOnlyIf(BooleanSupplier test) {
+    void beginOnlyIf(Predicate<Lease> test) {
         state.beginOnlyIf(test);
     }
 

@@ -29,8 +29,8 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.function.BooleanSupplier;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -69,7 +69,7 @@ class ElectionState {
     private final List<Function<ElectionEvent, CompletableFuture<?>>> listeners = new CopyOnWriteArrayList<>();
     private volatile Optional<CompletableFuture<Boolean>> resumption = Optional.empty();
     private volatile CompletionStage<?> mayRelease = CompletableFuture.completedFuture(null);
-    private volatile BooleanSupplier mayBegin = () -> true;
+    private volatile Predicate<Lease> mayBegin = _ -> true;
     private volatile boolean isStopping;
 
     // Only inputs write these fields, except that a resumed term sets the phase before the first input.
@@ -143,7 +143,7 @@ class ElectionState {
         listeners.add(listener);
     }
 
-    void beginOnlyIf(BooleanSupplier test) {
+    void beginOnlyIf(Predicate<Lease> test) {
         mayBegin = test;
     }
 
@@ -357,7 +357,7 @@ class ElectionState {
         if (by != phase.contender()) {
             return; // It has withdrawn, and the engine releases the lease.
         }
-        if (isStopping || !mayBegin.getAsBoolean()) {
+        if (isStopping || !mayBegin.test(lease)) {
             standDown(AFTER_REFUSAL);
             return;
         }

@@ -115,6 +115,14 @@ record RosterEntry(
         return spareMillis > 0;
     }
 
+    /**
+     * The longest lease that this entry outlasts, in milliseconds. It stays for one such lease in which the pod counts
+     * itself as listed, and for another in which the pod's last promises run out.
+     */
+    long coveredLeaseMillis() {
+        return spareMillis / 2;
+    }
+
     Plan.Sharer sharer() {
         return new Plan.Sharer(pod, machine, since, stance == Stance.TAKES);
     }

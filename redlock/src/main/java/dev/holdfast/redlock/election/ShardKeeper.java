@@ -1,6 +1,9 @@
 package dev.holdfast.redlock.election;
 
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+
 import dev.holdfast.redlock.Environment;
+import dev.holdfast.redlock.Lease;
 import dev.holdfast.redlock.Roster;
 import dev.holdfast.redlock.Tick;
 import dev.holdfast.redlock.election.ElectionEvent.Reason;
@@ -55,6 +58,11 @@ final class ShardKeeper {
 
     /** When the roster last showed an earlier process of this pod, whose promises may still run. */
     private @Nullable Tick predecessorSeenAt;
+
+    private long predecessorLeaseMillis;
+
+    /** The longest lease that this pod's entry outlasts, whether or not the nodes have got its latest write. */
+    private long coveredLeaseMillis;
 
     private @Nullable Tick enlistedAt;
     private @Nullable Tick lookedAt;
@@ -133,14 +141,17 @@ final class ShardKeeper {
      * Whether a shard that was just acquired may go to the application. A pod that was frozen or cut off still contends by
      * its old plan, and pods with another number of shards may have begun meanwhile.
      */
-    synchronized boolean mayBegin() {
+    synchronized boolean mayBegin(Lease acquired) {
         Tick now = environment.now();
         lookSoon();
-        return isEnlisted(now) && isPresent(now) && presence.takes();
+        return isEnlisted(now)
+                && acquired.leaseDuration().toMillis() <= coveredLeaseMillis
+                && isPresent(now)
+                && presence.takes();
     }
 
     private boolean isEnlisted(Tick now) {
-        return enlistedAt != null && now.mostSince(enlistedAt) < lease.get().toNanos();
+        return enlistedAt != null && now.mostSince(enlistedAt) < MILLISECONDS.toNanos(coveredLeaseMillis);
     }
 
     private boolean isPresent(Tick now) {
@@ -215,6 +226,7 @@ final class ShardKeeper {
         }
         update(started);
         isListed |= own.isMember();
+        coveredLeaseMillis = Math.min(coveredLeaseMillis, own.coveredLeaseMillis());
         isLooking = true;
         lookedAt = now;
         String text = isListed ? own.text() : "";
@@ -234,10 +246,9 @@ final class ShardKeeper {
                 ? (presence.takes() ? Stance.TAKES : Stance.FULL)
                 : (started.holdsAny() ? Stance.LEAVES : Stance.GONE);
         boolean joins = mayEnlist && !own.isMember();
-        // One lease for which this pod counts itself as listed, and one for its last promises.
-        long spare = stance != Stance.GONE || mayPredecessorHavePromised()
-                ? 2 * lease.get().toMillis()
-                : 0;
+        // A held lease keeps its length when the setting becomes shorter.
+        long longest = stance == Stance.GONE ? 0 : Math.max(lease.get().toMillis(), started.longestLeaseMillis());
+        long spare = 2 * Math.max(longest, mayPredecessorHavePromised() ? predecessorLeaseMillis : 0);
         RosterEntry now = new RosterEntry(
                 own.pod(),
                 own.machine(),
@@ -253,7 +264,7 @@ final class ShardKeeper {
 
     private boolean mayPredecessorHavePromised() {
         return predecessorSeenAt != null
-                && environment.now().leastSince(predecessorSeenAt) < lease.get().toNanos();
+                && environment.now().leastSince(predecessorSeenAt) < MILLISECONDS.toNanos(predecessorLeaseMillis);
     }
 
     private synchronized void onRead(ShardMoves started, Optional<Map<String, Long>> read, Stance written, Tick sent) {
@@ -289,6 +300,7 @@ final class ShardKeeper {
             }
             participation = new Participation.Enlisted();
             enlistedAt = sent;
+            coveredLeaseMillis = own.coveredLeaseMillis();
             follow(started, now);
         } else {
             mayEnlist = true;
@@ -298,8 +310,11 @@ final class ShardKeeper {
     }
 
     private void see(List<RosterEntry> entries, Tick now) {
-        if (own.since() == 0 && entries.stream().anyMatch(entry -> entry.pod().equals(own.pod()) && entry.mayWork())) {
-            predecessorSeenAt = now;
+        for (RosterEntry entry : entries) {
+            if (own.since() == 0 && entry.pod().equals(own.pod()) && entry.mayWork()) {
+                predecessorSeenAt = now;
+                predecessorLeaseMillis = entry.coveredLeaseMillis();
+            }
         }
         List<RosterEntry> members = entries.stream()
                 .filter(entry -> entry.isMember()

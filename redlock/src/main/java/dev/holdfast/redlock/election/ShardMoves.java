@@ -57,6 +57,15 @@ final class ShardMoves {
         return locks.stream().anyMatch(Election::isLeadingOrReleasing);
     }
 
+    /** The duration of the longest lease that this pod holds, in milliseconds; 0 if it holds none. */
+    long longestLeaseMillis() {
+        return locks.stream()
+                .flatMap(lock -> lock.lease().stream())
+                .mapToLong(lease -> lease.leaseDuration().toMillis())
+                .max()
+                .orElse(0);
+    }
+
     private boolean holds(int shard) {
         return locks.get(shard).lease().isPresent();
     }

@@ -15,6 +15,7 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Shards while rosters, nodes and pods fail, in virtual time. {@link ShardSimulation} checks the rules. */
 class ShardSimulationTest {
@@ -93,6 +94,46 @@ class ShardSimulationTest {
         run.start("new", 32, Habit.POLLS);
 
         run.awaitEven(RECOVERY_OF_TWO_COUNTS);
+    }
+
+    /** A held lease keeps its length. A restarted sidecar knows that length only from its predecessor's entry. */
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void anotherCountWaitsForLeasesFromBeforeTheSettingWasShortened(boolean sidecarRestarts) {
+        ShardSimulation run = new ShardSimulation(1);
+        run.lease = ofSeconds(60);
+        VirtualPod old = run.start("old", 16, Habit.FOLLOWS);
+        run.awaitEven(ofSeconds(1));
+        run.lease = ofSeconds(10);
+        old.changeLease(run.lease);
+        run.nodes.pass(ofMinutes(5));
+        if (sidecarRestarts) {
+            old.kill();
+            old = run.start(old.self, Habit.FOLLOWS);
+            run.nodes.pass(ofSeconds(1));
+        }
+
+        old.process.cutOff(true);
+        VirtualPod next = run.start("new", 32, Habit.FOLLOWS);
+
+        run.await("the new pod has all shards", ofMinutes(4), () -> next.held() == 32);
+    }
+
+    @Test
+    void noLongerLeaseBeginsBeforeTheRosterKnowsOfIt() {
+        ShardSimulation run = new ShardSimulation(1);
+        VirtualPod leaving = run.start("leaving", 16, Habit.FOLLOWS);
+        VirtualPod heir = run.start("heir", 16, Habit.FOLLOWS);
+        run.nodes.pass(ofSeconds(15));
+        heir.process.loseRosterRequests();
+        heir.changeLease(ofSeconds(60));
+        leaving.stop();
+        run.nodes.pass(ofSeconds(2));
+
+        heir.process.cutOff(true);
+        VirtualPod next = run.start("new", 32, Habit.FOLLOWS);
+
+        run.await("the new pod has all shards", ofMinutes(4), () -> next.held() == 32);
     }
 
     @Test

@@ -19,12 +19,16 @@ final class ShardSimulation {
 
     static final Duration LEASE = Duration.ofSeconds(10);
 
+    static final Duration LONGEST_LEASE = Duration.ofSeconds(60);
     private static final Duration STEP = Duration.ofMillis(50);
 
     final VirtualNodes nodes;
 
     /** A deliberate mistake: pods skip {@link ShardKeeper#mayBegin}. */
     boolean beginsWithoutAsking;
+
+    /** The lease duration of pods that start from now on. */
+    Duration lease = LEASE;
 
     ElectionFault fault = ElectionFault.NONE;
 
@@ -115,7 +119,7 @@ final class ShardSimulation {
         check(pod.wantsMore, pod, shard, "although it wants no more");
         for (VirtualPod other : pods) {
             if (other.self.count() != pod.self.count()) {
-                boolean works = other.workers.stream().anyMatch(ShardWorker::mayWork);
+                boolean works = other.workers.stream().anyMatch(VirtualWorker::mayWork);
                 check(!works, pod, shard, "beside work under another count in " + other.self.pod());
             } else if (other != pod) {
                 check(!other.workers.get(shard).mayWork(), pod, shard, "beside another owner");

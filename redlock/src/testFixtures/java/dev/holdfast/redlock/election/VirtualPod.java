@@ -20,6 +20,7 @@ final class VirtualPod {
         POLLS
     }
 
+    private static final String LOCK = "orders";
     private static final long SECOND = Duration.ofSeconds(1).toNanos();
 
     final ShardKeeper.Self self;
@@ -27,7 +28,7 @@ final class VirtualPod {
     final VirtualProcess process;
     final Habit habit;
     final Shards shards;
-    final List<ShardWorker> workers;
+    final List<VirtualWorker> workers;
 
     /** Whether the application's last question wanted more shards. */
     boolean wantsMore = true;
@@ -40,13 +41,13 @@ final class VirtualPod {
     private boolean hangs;
 
     VirtualPod(ShardSimulation simulation, ShardKeeper.Self self, Habit habit) {
-        Lock lock = Lock.named("orders", ShardSimulation.LEASE);
+        Lock lock = Lock.named(LOCK, simulation.lease);
         this.simulation = simulation;
         this.self = self;
         this.habit = habit;
         this.nodes = simulation.nodes;
         this.process = new VirtualProcess(nodes);
-        this.redlock = nodes.client(self.pod(), ShardSimulation.LEASE, process);
+        this.redlock = nodes.client(self.pod(), ShardSimulation.LONGEST_LEASE, process);
         this.shards = new Shards(
                 redlock,
                 lock,
@@ -55,7 +56,7 @@ final class VirtualPod {
                 process,
                 shard -> new VirtualElection(redlock, shard, process, simulation.fault).election);
         this.workers = IntStream.range(0, self.count())
-                .mapToObj(shard -> new ShardWorker(
+                .mapToObj(shard -> new VirtualWorker(
                         simulation, this, shard, shards.elections().get(shard)))
                 .toList();
     }
@@ -63,7 +64,7 @@ final class VirtualPod {
     void start() {
         shards.start();
         if (simulation.beginsWithoutAsking) {
-            shards.elections().forEach(election -> election.beginOnlyIf(() -> true));
+            shards.elections().forEach(election -> election.beginOnlyIf(_ -> true));
         }
         if (habit == Habit.FOLLOWS) {
             shards.follow();
@@ -76,7 +77,7 @@ final class VirtualPod {
             if (habit == Habit.POLLS) {
                 ask(wantsMore);
             }
-            workers.forEach(ShardWorker::poll);
+            workers.forEach(VirtualWorker::poll);
         }
         process.after(SECOND, this::eachSecond);
     }
@@ -87,6 +88,10 @@ final class VirtualPod {
             askedAt = nodes.now();
             shards.asked(more);
         });
+    }
+
+    void changeLease(Duration lease) {
+        process.run(() -> shards.change(Lock.named(LOCK, lease)));
     }
 
     /** Only for an application that polls. */

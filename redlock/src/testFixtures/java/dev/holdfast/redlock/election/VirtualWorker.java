@@ -6,7 +6,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 
 /** The work of a {@link VirtualPod}'s application on one shard. */
-final class ShardWorker {
+final class VirtualWorker {
 
     private final ShardSimulation simulation;
     private final VirtualPod pod;
@@ -22,7 +22,7 @@ final class ShardWorker {
     /** Until when a listener still passes the end of an orderly term on. */
     private long listensUntil;
 
-    ShardWorker(ShardSimulation simulation, VirtualPod pod, int shard, Election election) {
+    VirtualWorker(ShardSimulation simulation, VirtualPod pod, int shard, Election election) {
         this.simulation = simulation;
         this.pod = pod;
         this.shard = shard;
@@ -37,7 +37,7 @@ final class ShardWorker {
     }
 
     void poll() {
-        if (token != 0 && election.promise() instanceof Leadership.Leading leading) {
+        if (token != 0 && election.promise(ShardSimulation.LONGEST_LEASE) instanceof Leadership.Leading leading) {
             promisedUntil =
                     Math.max(promisedUntil, pod.nodes.now() + leading.validFor().toNanos());
         }
