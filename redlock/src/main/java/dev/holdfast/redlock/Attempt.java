@@ -163,7 +163,7 @@ final class Attempt {
             // A replaced server must not be among those that store the token.
             if (!claim.sawReplaced() && engine.rules.acquiredInTime(timing, startedAt, now, remaining)) {
                 decided = true;
-                Lease acquired = new Lease(engine, observer, claim, witness, token);
+                Lease acquired = new Lease(engine, observer, new LeaseState(engine, claim, token), witness);
                 lease = acquired;
                 onAcquired.accept(acquired, dirty);
             } else {

@@ -6,6 +6,7 @@ import dev.holdfast.redlock.ExternalNode.Sight;
 import dev.holdfast.redlock.ExternalNode.Voter;
 import dev.holdfast.redlock.LockNode.Subscription;
 import java.time.Duration;
+import java.util.BitSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Consumer;
@@ -80,6 +81,12 @@ final class Engine {
 
     int nodes() {
         return nodes.size();
+    }
+
+    BitSet allNodes() {
+        BitSet all = new BitSet();
+        all.set(0, nodes());
+        return all;
     }
 
     String address(int node) {

@@ -4,7 +4,6 @@ import dev.holdfast.redlock.Contender.Listener;
 import dev.holdfast.redlock.Lease.Departure;
 import dev.holdfast.redlock.SavedLeases.Leftover;
 import java.time.Duration;
-import java.util.BitSet;
 import java.util.Optional;
 import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
@@ -13,8 +12,7 @@ import org.jspecify.annotations.Nullable;
  * Goes on with a lease that an earlier process saved. It asks no node. For the nodes, that process has only paused: the
  * attempt is the same, and its acknowledgements count from the same moments, by clocks that belong to the kernel.
  *
- * <p>That needs a file that is never behind what others know. So a {@link Lease} saves each promise, each
- * acknowledgement, the begin of a hand-over and its end before any other thread can see them. Thread-safe.
+ * <p>That needs a file that is never behind what others know. {@link LeaseState} keeps it so. Thread-safe.
  */
 final class Resumption {
 
@@ -69,9 +67,24 @@ final class Resumption {
 
     // Everything below runs in tasks of the engine.
 
+    /** Empty if the lease has lapsed, or if this process is about to end. */
     private Optional<Lease> resume(Leftover leftover) {
-        Claim claim = new Claim(engine, contenders.claims, lock, leftover.lease());
-        return Lease.resume(engine, contenders.observer, claim, leftover);
+        SavedLease saved = leftover.lease();
+        Claim claim = new Claim(engine, contenders.claims, lock, saved);
+        LeaseState state = new LeaseState(engine, claim, saved.token());
+        Tick now = engine.now();
+        if (!saved.isBefore(now) || LeaseRenewal.hasLapsed(engine, state, now)) {
+            leftover.place().erase();
+            return Optional.empty();
+        }
+        state.restore(leftover, now);
+        Lease resumed = new Lease(engine, contenders.observer, state, new RecordWatch(engine.rules, engine.nodes()));
+        resumed.save(saved.note()); // With the new number of operations, in case this process dies too.
+        if (state.isLeftBehind()) {
+            return Optional.empty();
+        }
+        contenders.claims.adopt(claim.id);
+        return Optional.of(resumed);
     }
 
     private void finish() {
@@ -112,9 +125,10 @@ final class Resumption {
         claims.adopt(claim.id);
         long left = engine.rules.keptAfterRestart(saved.keptUntil().orElseThrow(), engine.now());
         claim.keepAfterwards(Math.max(0, Math.ceilDiv(left, 1_000_000)));
-        BitSet all = new BitSet();
-        all.set(0, engine.nodes());
         claim.release(
-                all, Departure.IN_ORDER, "", isConfirmed -> claim.afterRelease(isConfirmed, leftover.place()::erase));
+                engine.allNodes(),
+                Departure.IN_ORDER,
+                "",
+                isConfirmed -> claim.afterRelease(isConfirmed, leftover.place()::erase));
     }
 }

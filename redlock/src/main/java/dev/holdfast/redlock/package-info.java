@@ -21,6 +21,7 @@
  *       is the part of one engine.
  *   <li>A {@code RecordWatch} watches another holder's record. A {@code Claim} is one attempt's identity on the nodes, and
  *       {@code Claims} knows which of them are not released yet.
+ *   <li>{@code LeaseState} has the promises of a lease, and saves them. {@code LeaseRenewal} has its timer and its rounds.
  *   <li>{@code Lease}, {@code Acquisition} and {@code RedlockObserver} are what callers receive. Only these three know
  *       each other.
  *   <li>A {@code SlotContender} makes one {@code Attempt} after the other, when its {@code WaitQueue} gives it a turn.

@@ -69,8 +69,12 @@ class ArchitectureTest {
         private static final Set<String> RESULTS = Set.of("Acquisition", "Lease", "RedlockObserver");
 
         /** These need nothing of their files. They stay nested, because their names are released. */
-        private static final Set<String> NESTED_BY_NAME_ONLY =
-                Set.of("Lease$Departure", "Acquisition$Holder", "Acquisition$NodeFault", "Contender$Listener");
+        private static final Set<String> NESTED_BY_NAME_ONLY = Set.of(
+                "Lease$Departure",
+                "Lease$Renewal",
+                "Acquisition$Holder",
+                "Acquisition$NodeFault",
+                "Contender$Listener");
 
         @Override
         public SliceIdentifier getIdentifierOf(JavaClass type) {
@@ -78,7 +82,10 @@ class ArchitectureTest {
                 return SliceIdentifier.ignore();
             }
             String name = type.getName().substring(type.getPackageName().length() + 1);
-            String file = NESTED_BY_NAME_ONLY.contains(name) ? name : name.replaceAll("\\$.*", "");
+            String file = NESTED_BY_NAME_ONLY.stream()
+                    .filter(nested -> (name + '$').startsWith(nested + '$'))
+                    .findAny()
+                    .orElse(name.replaceAll("\\$.*", ""));
             return SliceIdentifier.of(RESULTS.contains(file) ? "results" : file);
         }
 

@@ -1,0 +1,304 @@
+package dev.holdfast.redlock;
+
+import dev.holdfast.redlock.Acquisition.NodeFault;
+import dev.holdfast.redlock.Lease.Renewal;
+import dev.holdfast.redlock.SharedRounds.Gathering;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.List;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/** The timer of a {@link Lease}, and its rounds of renewal. Only tasks of the engine use it. */
+final class LeaseRenewal {
+
+    /** In nanoseconds. Report the loss this long before validity ends, so that it is never late. */
+    private static final long LAST_MOMENT = 5_000_000;
+
+    private final Engine engine;
+    private final LeaseState state;
+    private final Claim claim;
+    private final RecordWatch witness;
+    private final Owner owner;
+    private final SharedRounds.Seat seat;
+    private Environment.@Nullable Timer timer;
+    private Tick roundAt;
+
+    /** In nanoseconds. By how much all rounds so far were early, less how much they were late. */
+    private long ahead;
+
+    private boolean atRisk;
+    private boolean overdue;
+
+    /** Whether the lease was resumed, and no quorum has renewed it since. */
+    private boolean catchingUp;
+
+    /** Learns what the timer and the rounds find, within their tasks. */
+    interface Owner {
+        void onEvent(LeaseEvent event);
+
+        void onRound(Renewal outcome, long tookNanos);
+
+        void onPromisesEnded();
+
+        void onLapsed();
+    }
+
+    LeaseRenewal(Engine engine, LeaseState state, RecordWatch witness, Owner owner) {
+        this.engine = engine;
+        this.state = state;
+        this.claim = state.claim;
+        this.witness = witness;
+        this.owner = owner;
+        this.roundAt = state.heldSince();
+        this.seat = engine.rounds.seat(round -> step(engine.now(), round));
+    }
+
+    /** Whether too little of a lease is left to go on with it. */
+    static boolean hasLapsed(Engine engine, LeaseState state, Tick now) {
+        return !engine.rules.mayStillRenew(state.remaining(now) - LAST_MOMENT);
+    }
+
+    void start() {
+        bookRound();
+        schedule(engine.now());
+    }
+
+    /** Starts with a round now, because the restart has used up part of the lease. */
+    void startResumed() {
+        catchingUp = true;
+        roundAt = engine.now().plus(-state.timing.renewEvery());
+        bookRound();
+        onTimer();
+    }
+
+    void stop() {
+        seat.cancel();
+        if (timer != null) {
+            timer.cancel();
+        }
+    }
+
+    /** An additional round. The lease keeps its duration if that is longer than the asked one. */
+    void renewNow(LeaseTiming asked, Consumer<Renewal> onDecided) {
+        claim.timing = asked.lease() > claim.timing.lease() ? asked : claim.timing;
+        renew(engine.allNodes(), onDecided);
+    }
+
+    void onHandOver() {
+        checkPromises(engine.now());
+        reschedule();
+        if (overdue) {
+            renew(
+                    engine.allNodes(),
+                    _ -> {}); // It has not been renewed since maxHold was over, so its end may be near.
+        }
+    }
+
+    /** Sets the timer again after a change. In the last moment the timer is already due, and must not move. */
+    void reschedule() {
+        Tick now = engine.now();
+        if (!state.isOver() && isToBeRenewed() && state.remaining(now) > LAST_MOMENT) {
+            schedule(now);
+        }
+    }
+
+    /**
+     * One timer for everything: renewals, the warning, and the ends of the lease, of promises and of {@code maxHold}.
+     */
+    private void onTimer() {
+        Tick now = engine.now();
+        if (!state.isOver() && isToBeRenewed() && now.mostSince(roundAt) >= state.timing.renewEvery()) {
+            seat.lead(now);
+        } else {
+            step(now, null);
+        }
+    }
+
+    /** False after {@code maxHold}, unless a hand-over has begun. */
+    boolean isToBeRenewed() {
+        return !overdue || !state.isPromising();
+    }
+
+    private void bookRound() {
+        seat.bookRenewal(roundAt, state.timing.renewEvery(), ahead);
+    }
+
+    /** @param round the round that this lease leads or joins; null between two rounds */
+    private void step(Tick now, @Nullable Gathering round) {
+        if (state.isOver()) {
+            return;
+        }
+        if (hasLapsed(engine, state, now)) {
+            owner.onLapsed();
+            return;
+        }
+        checkPromises(now);
+        checkMaxHold(now);
+        checkRisk(now);
+        BitSet nodes = nodesToRenew(now, round);
+        schedule(now);
+        if (!nodes.isEmpty()) {
+            renew(nodes, _ -> {});
+        }
+    }
+
+    private void schedule(Tick now) {
+        long left = state.remaining(now);
+        long next = state.timing.rejoinEvery() - now.mostSince(roundAt) % state.timing.rejoinEvery();
+        if (catchingUp) { // The restart has used up part of the lease, and new connections may be slow.
+            next = Math.min(next, state.timing.operationTimeout());
+        }
+        if (!atRisk) {
+            next = Math.min(next, left - state.timing.riskBudget());
+        }
+        if (left > LAST_MOMENT) {
+            next = Math.min(next, left - LAST_MOMENT);
+        }
+        if (state.isPromising() && !overdue) {
+            next = Math.min(next, state.untilMaxHold(now));
+        }
+        long promiseLeft = state.isPromising() ? 0 : state.promiseLeft(now);
+        if (promiseLeft > 0) {
+            next = Math.min(next, promiseLeft);
+        }
+        if (timer != null) {
+            timer.cancel();
+        }
+        timer = engine.after(Math.max(next, 1), this::onTimer);
+    }
+
+    private void checkPromises(Tick now) {
+        if (!state.isPromising() && state.promiseLeft(now) <= 0) {
+            owner.onPromisesEnded();
+        }
+    }
+
+    private void checkMaxHold(Tick now) {
+        if (state.isPromising() && !overdue && state.untilMaxHold(now) <= 0) {
+            overdue = true;
+            owner.onEvent(new LeaseEvent.Overdue(Duration.ofNanos(state.remaining(now))));
+        }
+    }
+
+    private void checkRisk(Tick now) {
+        long left = state.remaining(now);
+        if (!atRisk && left <= state.timing.riskBudget()) {
+            atRisk = true;
+            owner.onEvent(new LeaseEvent.AtRisk(Duration.ofNanos(left)));
+        }
+    }
+
+    /** All nodes in a round. Between two rounds, only the nodes that have not acknowledged the last one. */
+    private BitSet nodesToRenew(Tick now, @Nullable Gathering round) {
+        BitSet nodes = new BitSet();
+        if (!isToBeRenewed()) {
+            return nodes;
+        }
+        if (round != null) {
+            ahead += state.timing.renewEvery() - round.began.mostSince(roundAt);
+            roundAt = round.began;
+            bookRound();
+        }
+        long lately = engine.rules.validity(state.timing) - state.timing.renewEvery();
+        for (int node = 0; node < engine.nodes(); node++) {
+            nodes.set(node, round != null || claim.remainingOn(node, now) < lately);
+        }
+        return nodes;
+    }
+
+    private void renew(BitSet nodes, Consumer<Renewal> onDecided) {
+        if (state.isOver() || !engine.rules.mayStillRenew(state.remaining(engine.now()))) {
+            onDecided.accept(new Renewal.Lost());
+            return;
+        }
+        Round round = new Round(nodes.cardinality(), onDecided);
+        nodes.stream()
+                .forEach(node -> engine.ask(
+                        node,
+                        claim.renew(witness.proof(node, round.sent), state.token),
+                        reply -> round.onReply(node, reply)));
+    }
+
+    /** Counts an acknowledgement; false if the lease is over. */
+    boolean acknowledge(int node, Tick sent, Tick now, LeaseTiming asked) {
+        if (state.isOver() || !engine.rules.mayStillRenew(state.remaining(now))) {
+            return false;
+        }
+        boolean cancels = state.acknowledge(node, sent, now, asked);
+        if (cancels && timer != null) { // The lease may end earlier now.
+            timer.cancel();
+            timer = engine.after(0, this::onTimer);
+        }
+        if (atRisk && state.remaining(now) > state.timing.riskBudget()) {
+            atRisk = false;
+            owner.onEvent(new LeaseEvent.Recovered(Duration.ofNanos(state.remaining(now))));
+        }
+        return true;
+    }
+
+    /** One round of renewal. */
+    private final class Round {
+        private final Consumer<Renewal> onDecided;
+        private final List<NodeFault> faults = new ArrayList<>(0);
+        private final Tick sent = engine.now();
+        private final LeaseTiming sentWith = claim.timing;
+        private final int asked;
+        private int awaited;
+        private int renewed;
+        private boolean decided;
+
+        Round(int asked, Consumer<Renewal> onDecided) {
+            this.asked = asked;
+            this.awaited = asked;
+            this.onDecided = onDecided;
+        }
+
+        void onReply(int node, Reply reply) {
+            Tick now = engine.now();
+            switch (reply) {
+                case Reply.Done() -> renewed += acknowledge(node, sent, now, sentWith) ? 1 : 0;
+                case Reply.Held held -> {
+                    witness.saw(node, held.record(), held.number(), now);
+                    claim.releaseLeftover(node, held.record());
+                    missed(node, "another holder has the lock");
+                }
+                case Reply.NoVote(var reason) -> missed(node, reason);
+                case Reply.Unreachable(var reason) -> missed(node, reason);
+                case Reply.Stale _ -> missed(node, "overtaken by a later renewal");
+                default -> throw new IllegalStateException("not an answer to a renewal: " + reply);
+            }
+            awaited--;
+            if (state.validFor().isZero()) {
+                decide(new Renewal.Lost());
+            } else if (renewed >= engine.quorum) {
+                boolean hasOtherPeriod = state.timing.renewEvery() != sentWith.renewEvery();
+                state.timing = sentWith; // Not earlier, or the rest of a shorter lease would look like a risk.
+                if (hasOtherPeriod) {
+                    bookRound();
+                }
+                catchingUp = false;
+                decide(new Renewal.Renewed(state.validFor()));
+            } else if (renewed + awaited < engine.quorum) {
+                decide(new Renewal.Missed(state.validFor(), List.copyOf(faults)));
+            }
+        }
+
+        private void missed(int node, String reason) {
+            faults.add(new NodeFault(engine.address(node), reason));
+        }
+
+        private void decide(Renewal outcome) {
+            if (decided) {
+                return;
+            }
+            decided = true;
+            onDecided.accept(outcome);
+            // Report only rounds that could have renewed the lease, and that no release has interrupted.
+            if (asked >= engine.quorum && !state.isReleased()) {
+                owner.onRound(outcome, engine.now().mostSince(sent));
+            }
+        }
+    }
+}
