@@ -19,9 +19,6 @@ final class BarScript {
 
     static final String LIFT = "lift";
 
-    /** Begins the key with the clusters that pause a lock. */
-    static final String PAUSING = "pausing:";
-
     private static final byte[] TEXT = Scripts.resource("bar.lua");
 
     private final NodeSet set;
@@ -70,13 +67,13 @@ final class BarScript {
         CommandArguments command = new CommandArguments(Command.EVAL)
                 .add(TEXT)
                 .add(3 + 2 * Lock.MOST_HOLDERS)
-                .add(set.key("node"))
-                .add(set.key("max"));
+                .add(set.keys().marker())
+                .add(set.keys().max());
         for (int slot = 0; slot < Lock.MOST_HOLDERS; slot++) {
             String name = slot == 0 ? lock : lock + '#' + slot;
-            command.add(set.key("lock:" + name)).add(set.key("wait:" + name));
+            command.add(set.keys().entry(name)).add(set.keys().waiters(name));
         }
-        command.add(set.key(PAUSING + lock)).add(marker).add(successor);
+        command.add(set.keys().pausing(lock)).add(marker).add(successor);
         for (int slot = 0; slot < Lock.MOST_HOLDERS; slot++) {
             command.add(steps.apply(slot));
         }

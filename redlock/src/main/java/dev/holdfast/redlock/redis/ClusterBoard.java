@@ -1,6 +1,6 @@
 package dev.holdfast.redlock.redis;
 
-import static dev.holdfast.redlock.redis.SharedNodes.command;
+import static dev.holdfast.redlock.redis.NodeCalls.command;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.holdfast.redlock.redis.LockCensus.Stored;
@@ -108,14 +108,14 @@ public final class ClusterBoard {
         }
         ClusterReport report = new ClusterReport(identity, set.maxLease(), servers, notes, Duration.ZERO);
         NameClaim before = claim;
-        List<Optional<Answer>> outcomes = new SharedNodes(set)
-                .onEach((_, connection) -> exchange(set, connection, report, before, locks)).stream()
+        List<Optional<Answer>> outcomes =
+                NodeCalls.onEach(set, (_, connection) -> exchange(set, connection, report, before, locks)).stream()
                         .map(outcome -> outcome instanceof Outcome.Done<Answer>(var answer)
                                 ? Optional.of(answer)
                                 : Optional.<Answer>empty())
                         .toList();
         List<Answer> answers = outcomes.stream().flatMap(Optional::stream).toList();
-        int quorum = outcomes.size() / 2 + 1;
+        int quorum = NodeCalls.quorum(set);
         servers = outcomes.stream()
                 .map(outcome -> outcome.map(answer -> answer.server.id).orElse(ClusterReport.NO_SERVER))
                 .toList();
@@ -145,7 +145,7 @@ public final class ClusterBoard {
         List<?> time = (List<?>) connection.call(new CommandArguments(Command.TIME));
         long now = Long.parseLong(Replies.text(time, 0)) * 1000 + Long.parseLong(Replies.text(time, 1)) / 1000;
         CommandArguments all = new CommandArguments(Command.MGET);
-        set.clusters().forEach(cluster -> all.add(set.key("cluster:" + cluster)));
+        set.clusters().forEach(cluster -> all.add(set.keys().report(cluster)));
         List<?> texts = (List<?>) connection.call(all);
         Map<String, ClusterReport> reports = new HashMap<>();
         for (int i = 0; i < texts.size(); i++) {
@@ -154,9 +154,10 @@ public final class ClusterBoard {
         }
         String own = set.clusters().getFirst();
         if (!report.servers().isEmpty() && claim.mayWrite(claimant(set, reports))) {
-            Object stored = connection.call(command(Command.EVAL, COMPARE_AND_SET, "1", set.key("cluster:" + own))
-                    .add(texts.getFirst() instanceof byte[] read ? read : new byte[0])
-                    .add(report.text(now)));
+            Object stored = connection.call(
+                    command(Command.EVAL, COMPARE_AND_SET, "1", set.keys().report(own))
+                            .add(texts.getFirst() instanceof byte[] read ? read : new byte[0])
+                            .add(report.text(now)));
             reports.remove(own);
             ClusterReport.parse(text(List.of(stored), 0), now).ifPresent(found -> reports.put(own, found));
         }
@@ -165,10 +166,11 @@ public final class ClusterBoard {
 
     private static Map<String, Stored> read(NodeSet set, NodeConnection connection, List<String> locks, long now) {
         for (String lock : locks) {
-            connection.write(command(Command.MGET, set.key("lock:" + lock), set.key(BarScript.PAUSING + lock)));
+            connection.write(
+                    command(Command.MGET, set.keys().entry(lock), set.keys().pausing(lock)));
             connection.write(command(
                     Command.ZRANGE,
-                    set.key("wait:" + lock),
+                    set.keys().waiters(lock),
                     Long.toString(now),
                     "+inf",
                     "BYSCORE",

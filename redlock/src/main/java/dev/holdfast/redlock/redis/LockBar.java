@@ -91,7 +91,7 @@ public final class LockBar {
         List<Map<Integer, Watched>> before = watched;
         Set<Integer> spared = heldSlots;
         Tick began = environment.now();
-        List<Outcome<Seen>> outcomes = new SharedNodes(set).onEach((node, connection) -> {
+        List<Outcome<Seen>> outcomes = NodeCalls.onEach(set, (node, connection) -> {
             BarScript script = new BarScript(set, node, connection, lock);
             Map<Integer, Watched> known = node < before.size() ? before.get(node) : Map.of();
             Seen seen = step(script, successor, known, spared, mayDisplace);
@@ -157,7 +157,7 @@ public final class LockBar {
         // before the first proof.
         List<NodeStatus> external = set.external()
                         && !wasBarred
-                        && watched.stream().filter(Map::isEmpty).count() > outcomes.size() / 2
+                        && watched.stream().filter(Map::isEmpty).count() >= NodeCalls.quorum(set)
                 ? NodeSetAdmin.inspect(set)
                 : List.of();
         List<View> voting = new ArrayList<>();
@@ -174,7 +174,7 @@ public final class LockBar {
                 .filter(slot -> voting.stream()
                                 .filter(view -> !view.open().containsKey(slot))
                                 .count()
-                        <= outcomes.size() / 2)
+                        < NodeCalls.quorum(set))
                 .boxed()
                 .toList();
         return new Survey(
@@ -208,10 +208,10 @@ public final class LockBar {
      * @return whether all nodes have confirmed it
      */
     public static boolean lift(NodeSet set, String lock) {
-        return new SharedNodes(set)
-                        .onEach((node, connection) ->
-                                new BarScript(set, node, connection, lock).call("", _ -> BarScript.LIFT))
-                        .stream()
-                        .allMatch(outcome -> outcome instanceof Outcome.Done<View>);
+        return NodeCalls.onEach(
+                        set,
+                        (node, connection) -> new BarScript(set, node, connection, lock).call("", _ -> BarScript.LIFT))
+                .stream()
+                .allMatch(outcome -> outcome instanceof Outcome.Done<View>);
     }
 }

@@ -35,7 +35,7 @@ record NameClaim(String identity, boolean isOwn, String owner, Optional<String> 
      * @param replaces an identity that counts as {@link #NOBODY}
      */
     NameClaim after(List<String> stored, int nodes, String replaces) {
-        int quorum = nodes / 2 + 1;
+        int quorum = NodeCalls.quorum(nodes);
         List<String> claimants =
                 stored.stream().filter(claimant -> counts(claimant, replaces)).toList();
         // All claimants find the same order: the most nodes first, and then the least text.

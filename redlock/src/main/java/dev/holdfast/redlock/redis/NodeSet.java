@@ -149,8 +149,8 @@ public record NodeSet(
         return uid + "/" + node;
     }
 
-    String key(String rest) {
-        return "holdfast:{" + uid + "}:" + rest;
+    NodeKeys keys() {
+        return new NodeKeys(uid);
     }
 
     /** A node's address. */

@@ -9,25 +9,18 @@ import dev.holdfast.redlock.Request;
 import dev.holdfast.redlock.Sights;
 import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.redlock.Tick;
+import dev.holdfast.redlock.redis.SharedNodes.Outcome;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
-import java.util.Optional;
 import java.util.UUID;
-import java.util.concurrent.Callable;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
-import java.util.concurrent.Future;
-import java.util.concurrent.TimeUnit;
-import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 
 /** Creates node sets, loads their functions, and reads their status. Each call blocks for some round trips. */
 public final class NodeSetAdmin {
 
-    /** Each read may take a second, so an answer that arrives byte by byte could take days. */
-    private static final int PATIENCE_SECONDS = 5;
+    private static final Duration INSPECTION_TIMEOUT = Duration.ofSeconds(5);
 
     /** An inspection opens so many connections to an external node, unless they take longer than this. */
     private static final int PROBES = 8;
@@ -88,27 +81,40 @@ public final class NodeSetAdmin {
      * @throws UnusableNodeException if a server is unreachable, or does not support functions
      */
     public static void loadFunctions(NodeSet set) throws UnusableNodeException {
-        for (NodeSet.Endpoint node : set.nodes()) {
-            Optional<NodeConnection> connection = Optional.empty();
-            try {
-                connection = Optional.of(NodeConnection.open(node, set.security()));
-                Functions.load(connection.orElseThrow(), List.of(Functions.CURRENT));
-            } catch (RuntimeException e) {
-                throw new UnusableNodeException("node " + node + " of set " + set.name() + ": " + Failures.describe(e));
-            } finally {
-                connection.ifPresent(NodeConnection::abort);
+        List<Outcome<Boolean>> outcomes = NodeCalls.onEach(set, (_, connection) -> {
+            Functions.load(connection, List.of(Functions.CURRENT));
+            return true;
+        });
+        for (int node = 0; node < outcomes.size(); node++) {
+            if (outcomes.get(node) instanceof Outcome.Failed<Boolean>(var reason)) {
+                throw new UnusableNodeException(
+                        "node " + set.nodes().get(node) + " of set " + set.name() + ": " + reason);
             }
         }
     }
 
     /** Reads the status of all nodes without taking part in the set. Takes up to five seconds if one is silent. */
     public static List<NodeStatus> inspect(NodeSet set) {
-        if (!set.external()) {
-            return onEachNode(
-                    set, node -> inspect(set, node), node -> status(set, node, State.UNREACHABLE, "no answer in time"));
+        if (set.external()) {
+            return inspectExternal(set);
         }
-        List<Sight> seen = onEachNode(
-                set, node -> probe(set, node), _ -> Sight.without(new Reply.Unreachable("no answer in time")));
+        List<Outcome<NodeStatus>> seen = NodeCalls.fanOut(set, INSPECTION_TIMEOUT, node -> inspect(set, node));
+        return IntStream.range(0, seen.size())
+                .mapToObj(node -> switch (seen.get(node)) {
+                    case Outcome.Done(var status) -> status;
+                    case Outcome.Failed(var reason) -> status(set, node, State.UNREACHABLE, reason);
+                })
+                .toList();
+    }
+
+    private static List<NodeStatus> inspectExternal(NodeSet set) {
+        List<Sight> seen =
+                NodeCalls.fanOut(set, INSPECTION_TIMEOUT, node -> new Outcome.Done<>(probe(set, node))).stream()
+                        .map(outcome -> switch (outcome) {
+                            case Outcome.Done(var sight) -> sight;
+                            case Outcome.Failed(var reason) -> Sight.without(new Reply.Unreachable(reason));
+                        })
+                        .toList();
         Sights sights = new Sights(seen);
         return IntStream.range(0, seen.size())
                 .mapToObj(node -> {
@@ -142,37 +148,14 @@ public final class NodeSetAdmin {
         }
     }
 
-    private static <T> List<T> onEachNode(NodeSet set, IntFunction<T> call, IntFunction<T> ifSilent) {
-        List<Callable<T>> calls = IntStream.range(0, set.nodes().size())
-                .<Callable<T>>mapToObj(node -> () -> call.apply(node))
-                .toList();
-        try (ExecutorService threads = Executors.newThreadPerTaskExecutor(
-                Thread.ofVirtual().name("holdfast-admin").factory())) {
-            List<Future<T>> seen = threads.invokeAll(calls, PATIENCE_SECONDS, TimeUnit.SECONDS);
-            return IntStream.range(0, seen.size())
-                    .mapToObj(node -> seen.get(node).state() == Future.State.CANCELLED
-                            ? ifSilent.apply(node)
-                            : seen.get(node).resultNow())
-                    .toList();
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-            throw new IllegalStateException("interrupted while nodes are inspected", e);
-        }
-    }
-
-    private static NodeStatus inspect(NodeSet set, int node) {
+    private static Outcome<NodeStatus> inspect(NodeSet set, int node) {
         Handshake handshake = new Handshake(set, node);
-        Optional<NodeConnection> connection = Optional.empty();
-        try {
-            connection = Optional.of(handshake.open());
-            return handshake.perform(connection.orElseThrow()).isPresent()
-                    ? status(set, node, State.VOTING, handshake.isFull() ? Failures.FULL : "")
-                    : status(set, node, State.QUARANTINED, handshake.objection());
-        } catch (RuntimeException e) {
-            return status(set, node, State.UNREACHABLE, Failures.describe(e));
-        } finally {
-            connection.ifPresent(NodeConnection::abort);
-        }
+        return NodeCalls.on(
+                set,
+                node,
+                (_, connection) -> handshake.perform(connection).isPresent()
+                        ? status(set, node, State.VOTING, handshake.isFull() ? Failures.FULL : "")
+                        : status(set, node, State.QUARANTINED, handshake.objection()));
     }
 
     private static NodeStatus status(NodeSet set, int node, State state, String reason) {

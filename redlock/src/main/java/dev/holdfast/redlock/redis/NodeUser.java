@@ -49,7 +49,7 @@ public record NodeUser(String name, Rights rights, String uid, List<String> pass
     private static final Pattern NAME = Pattern.compile("[A-Za-z0-9:._-]+");
     private static final Pattern HASH = Pattern.compile("[0-9a-f]{64}");
     private static final Pattern PASSWORD = Pattern.compile(" #([0-9a-f]{64})");
-    private static final Pattern KEYS = Pattern.compile(" ~holdfast:\\{([^{} ]+)}:\\*");
+    private static final Pattern KEYS = Pattern.compile(" ~" + NodeKeys.ALL_REGEX);
 
     public NodeUser {
         passwordHashes = List.copyOf(passwordHashes);
@@ -112,9 +112,9 @@ public record NodeUser(String name, Rights rights, String uid, List<String> pass
     /** The rules for {@code ACL SETUSER}, for a user that has none yet. */
     String rules() {
         String passwords = passwordHashes.stream().map(hash -> " #" + hash).collect(Collectors.joining());
+        String keys = new NodeKeys(uid).all();
         return rights == Rights.EVERYTHING
                 ? "on" + passwords + " ~* &* +@all"
-                : "on" + passwords + " ~holdfast:{" + uid + "}:* resetchannels &holdfast:{" + uid + "}:* -@all"
-                        + rights.calls + COMMANDS;
+                : "on" + passwords + " ~" + keys + " resetchannels &" + keys + " -@all" + rights.calls + COMMANDS;
     }
 }

@@ -11,10 +11,7 @@ import dev.holdfast.redlock.Tick;
 import dev.holdfast.redlock.redis.Handshake.Marker;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Collections;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
@@ -72,7 +69,7 @@ final class RedisLockNode implements LockNode {
     private final ArrayDeque<NodeCall> urgent = new ArrayDeque<>(1);
 
     private final ArrayDeque<NodeCall> inFlight = new ArrayDeque<>();
-    private final Map<String, Channel> channels = new HashMap<>();
+    private final Subscriptions subscriptions = new Subscriptions(this::subscribe, this::deliver);
     private @Nullable PolledConnection connection;
     private @Nullable Marker marker;
     /** Why requests fail at once. Null while there is a connection or one is being made. */
@@ -131,10 +128,13 @@ final class RedisLockNode implements LockNode {
 
     @Override
     public Subscription subscribe(String lock, Runnable missed, Consumer<Reply.Observed> observer) {
-        String name = scripts.channel(lock);
-        Observer added = new Observer(missed, observer);
-        tasks.add(() -> join(name, added));
-        return () -> tasks.add(() -> leave(name, added));
+        String name = set.keys().entry(lock);
+        var added = new Subscriptions.Observer(missed, observer);
+        tasks.add(() -> {
+            start();
+            subscriptions.join(name, added);
+        });
+        return () -> tasks.add(() -> subscriptions.leave(name, added));
     }
 
     @Override
@@ -190,7 +190,7 @@ final class RedisLockNode implements LockNode {
             return;
         }
         marker = admitted.orElse(null);
-        channels.keySet().forEach(name -> urgent.add(new NodeCall(Command.SUBSCRIBE, name)));
+        subscriptions.onConnected();
         deliver(changed);
         write();
     }
@@ -210,7 +210,7 @@ final class RedisLockNode implements LockNode {
         inFlight.clear();
         urgent.clear();
         queued.clear();
-        channels.values().forEach(channel -> channel.active = false);
+        subscriptions.onDisconnected();
         if (ended != null) {
             ended.abort();
         }
@@ -371,8 +371,10 @@ final class RedisLockNode implements LockNode {
         } else if (set.external() && call.isOnLocks() && !(answer instanceof JedisDataException)) {
             throw new IllegalArgumentException("a vote without its members: " + answer);
         }
+        List<Request> requests = new ArrayList<>(call.requests.size());
+        call.requests.forEach(pending -> requests.add(pending.request));
         // Parses the whole answer first, because a call with a malformed answer counts as unanswered.
-        List<Reply> replies = replies(call.requests, answers);
+        List<Reply> replies = Replies.ofCall(requests, answers, this::adopt);
         for (int i = 0; i < replies.size(); i++) {
             answer(call.requests.get(i), replies.get(i), voter);
         }
@@ -395,40 +397,6 @@ final class RedisLockNode implements LockNode {
             call.full = true;
             urgent.add(call);
         }
-    }
-
-    private List<Reply> replies(List<Pending> requests, Object answer) {
-        // There is one answer for each request, or one for all of them. The latter is an error, another marker, or the
-        // answer to a request about the node itself.
-        List<?> answers = answer instanceof List<?> each && (each.isEmpty() || !(each.getFirst() instanceof byte[]))
-                ? each
-                : Collections.nCopies(requests.size(), answer);
-        if (answers.size() != requests.size()) {
-            throw new IllegalArgumentException(answers.size() + " answers to " + requests.size() + " requests");
-        }
-        List<Reply> replies = new ArrayList<>(answers.size());
-        for (int i = 0; i < answers.size(); i++) {
-            replies.add(reply(requests.get(i).request, answers.get(i)));
-        }
-        return replies;
-    }
-
-    private Reply reply(Request request, Object answer) {
-        return switch (answer) {
-            case Long _ -> Replies.done(request);
-            case List<?> list -> {
-                String kind = Replies.text(list, 0);
-                if (kind.equals("MARKER")) {
-                    yield adopt(Replies.text(list, 1));
-                }
-                if (kind.equals("ADMITTED")) {
-                    adopt(Replies.text(list, 4));
-                }
-                yield Replies.parse(request, list);
-            }
-            case JedisDataException e -> new Reply.Unreachable(Failures.describe(e));
-            default -> throw new IllegalArgumentException("unexpected answer: " + answer);
-        };
     }
 
     /** Adopts the marker that the node has now, if it belongs to this node and to this server process. */
@@ -477,27 +445,6 @@ final class RedisLockNode implements LockNode {
 
     // Notifications.
 
-    private void join(String name, Observer observer) {
-        start();
-        Channel channel = channels.get(name);
-        if (channel == null) {
-            channel = new Channel();
-            channels.put(name, channel);
-            subscribe(Command.SUBSCRIBE, name);
-        } else if (channel.active) {
-            deliver(observer.missed);
-        }
-        channel.observers.add(observer);
-    }
-
-    private void leave(String name, Observer observer) {
-        Channel channel = channels.get(name);
-        if (channel != null && channel.observers.remove(observer) && channel.observers.isEmpty()) {
-            channels.remove(name);
-            subscribe(Command.UNSUBSCRIBE, name);
-        }
-    }
-
     private void subscribe(Command command, String name) {
         if (connection != null) {
             urgent.add(new NodeCall(command, name));
@@ -507,7 +454,6 @@ final class RedisLockNode implements LockNode {
     private void onMessage(List<?> message) {
         String kind = Replies.text(message, 0);
         String name = Replies.text(message, 1);
-        Channel channel = channels.get(name);
         if (!kind.equals("message")) {
             NodeCall call = inFlight.peek();
             if (call == null || !name.equals(call.channel)) {
@@ -515,24 +461,7 @@ final class RedisLockNode implements LockNode {
             }
             inFlight.remove();
         }
-        if (channel == null || kind.equals("unsubscribe")) {
-            return;
-        }
-        boolean begins = kind.equals("subscribe");
-        channel.active |= begins;
-        // A message is a hint. If it cannot be read, the observers only know that something changed, and poll.
-        Optional<Reply.Observed> change = begins ? Optional.empty() : Replies.change(message);
-        for (Observer observer : channel.observers) {
-            deliver(change.<Runnable>map(seen -> () -> observer.onChange.accept(seen))
-                    .orElse(observer.missed));
-        }
-    }
-
-    private record Observer(Runnable missed, Consumer<Reply.Observed> onChange) {}
-
-    private static final class Channel {
-        private final List<Observer> observers = new ArrayList<>(1);
-        private boolean active;
+        subscriptions.onMessage(kind, name, message);
     }
 
     /** One request, until it is answered. */

@@ -8,14 +8,17 @@ import dev.holdfast.redlock.Members;
 import dev.holdfast.redlock.Members.Member;
 import dev.holdfast.redlock.Reply;
 import dev.holdfast.redlock.Request;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import redis.clients.jedis.exceptions.JedisDataException;
 
 /**
  * Parses the answers of the scripts. An exception of any kind means that no script answers like that. The engine relies
@@ -33,6 +36,45 @@ final class Replies {
     private static final long FIRST_ABSURD_NUMBER = (1L << 52) - 1;
 
     private Replies() {}
+
+    /**
+     * The reply to each request of one call.
+     *
+     * @param onMarker receives the node's marker if the answer shows it, and returns the reply to a request with another one
+     */
+    static List<Reply> ofCall(List<Request> requests, Object answer, Function<String, Reply> onMarker) {
+        // There is one answer for each request, or one for all of them. The latter is an error, another marker, or the
+        // answer to a request about the node itself.
+        List<?> answers = answer instanceof List<?> each && (each.isEmpty() || !(each.getFirst() instanceof byte[]))
+                ? each
+                : Collections.nCopies(requests.size(), answer);
+        if (answers.size() != requests.size()) {
+            throw new IllegalArgumentException(answers.size() + " answers to " + requests.size() + " requests");
+        }
+        List<Reply> replies = new ArrayList<>(answers.size());
+        for (int i = 0; i < answers.size(); i++) {
+            replies.add(reply(requests.get(i), answers.get(i), onMarker));
+        }
+        return replies;
+    }
+
+    private static Reply reply(Request request, Object answer, Function<String, Reply> onMarker) {
+        return switch (answer) {
+            case Long _ -> done(request);
+            case List<?> list -> {
+                String kind = text(list, 0);
+                if (kind.equals("MARKER")) {
+                    yield onMarker.apply(text(list, 1));
+                }
+                if (kind.equals("ADMITTED")) {
+                    onMarker.apply(text(list, 4));
+                }
+                yield parse(request, list);
+            }
+            case JedisDataException e -> new Reply.Unreachable(Failures.describe(e));
+            default -> throw new IllegalArgumentException("unexpected answer: " + answer);
+        };
+    }
 
     /** The short answer. For an acquisition, the node assigned the hint, and the last holder did not vanish. */
     static Reply done(Request request) {

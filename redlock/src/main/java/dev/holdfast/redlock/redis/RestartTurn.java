@@ -1,6 +1,6 @@
 package dev.holdfast.redlock.redis;
 
-import static dev.holdfast.redlock.redis.SharedNodes.command;
+import static dev.holdfast.redlock.redis.NodeCalls.command;
 
 import dev.holdfast.redlock.redis.SharedNodes.Outcome;
 import java.time.Duration;
@@ -34,7 +34,7 @@ public final class RestartTurn {
 
     /** Whether this cluster has the turn now, for {@link #LENGTH} from the beginning of the call. */
     public boolean take() {
-        if (run(TAKE) > set.nodes().size() / 2) {
+        if (run(TAKE) >= NodeCalls.quorum(set)) {
             return true;
         }
         // Otherwise clusters that have a minority each would all wait for the expiry.
@@ -49,16 +49,17 @@ public final class RestartTurn {
 
     /** @return on how many nodes the script has changed the key */
     private long run(String script) {
-        return new SharedNodes(set)
-                        .onEach((_, connection) -> connection.call(command(
+        return NodeCalls.onEach(
+                        set,
+                        (_, connection) -> connection.call(command(
                                 Command.EVAL,
                                 script,
                                 "1",
-                                set.key("restarting"),
+                                set.keys().restarting(),
                                 cluster,
                                 Long.toString(LENGTH.toMillis()))))
-                        .stream()
-                        .filter(new Outcome.Done<Object>(1L)::equals)
-                        .count();
+                .stream()
+                .filter(new Outcome.Done<Object>(1L)::equals)
+                .count();
     }
 }

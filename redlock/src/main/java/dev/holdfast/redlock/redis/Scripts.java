@@ -37,22 +37,15 @@ final class Scripts {
     private final byte[] node;
     private final byte[] max;
     private final byte[] watch;
-    private final String locks;
-    private final String waiters;
+    private final NodeKeys layout;
 
     Scripts(NodeSet set, int node) {
         this.set = set;
+        this.layout = set.keys();
         this.id = set.id(node).getBytes(UTF_8);
-        this.node = set.key("node").getBytes(UTF_8);
-        this.max = set.key("max").getBytes(UTF_8);
-        this.watch = set.key("watch").getBytes(UTF_8);
-        this.locks = set.key("lock:");
-        this.waiters = set.key("wait:");
-    }
-
-    /** The channel of a lock's changes. */
-    String channel(String lock) {
-        return locks + lock;
+        this.node = layout.marker().getBytes(UTF_8);
+        this.max = layout.max().getBytes(UTF_8);
+        this.watch = layout.watch().getBytes(UTF_8);
     }
 
     /** Loads the scripts, so that the node knows them by their SHA-1. Functions are loaded already. */
@@ -193,9 +186,9 @@ final class Scripts {
                 : call(Script.LOCK, whole, keys);
         command.add(node).add(max);
         for (Request.OnLock request : requests) {
-            command.add(locks + request.lock());
+            command.add(layout.entry(request.lock()));
             if (concernsWaiters(request)) {
-                command.add(waiters + request.lock());
+                command.add(layout.waiters(request.lock()));
             }
         }
         command.add(marker.text()).add(marker.floor());

@@ -1,23 +1,17 @@
 package dev.holdfast.redlock.redis;
 
+import static dev.holdfast.redlock.redis.NodeCalls.command;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.redlock.redis.Handshake.Marker;
-import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.Callable;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
-import java.util.concurrent.Future;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
-import java.util.stream.IntStream;
 import redis.clients.jedis.BuilderFactory;
 import redis.clients.jedis.CommandArguments;
 import redis.clients.jedis.Protocol.Command;
@@ -25,7 +19,7 @@ import redis.clients.jedis.resps.AccessControlUser;
 
 /**
  * The operator's work on Redis nodes that many node sets share. Each set has its own uid and its own user. A call
- * connects to all nodes at the same time, and blocks for {@value #PATIENCE_SECONDS} seconds at most. Most calls return
+ * connects to all nodes at the same time, and blocks for {@value NodeCalls#TIMEOUT_SECONDS} seconds at most. Most calls return
  * an {@link Outcome} for each node, in the order of the nodes. Every call but {@link #admit} may be repeated.
  */
 public final class SharedNodes {
@@ -35,8 +29,6 @@ public final class SharedNodes {
      * {@code maxmemory}. Without these limits, one connection can make it reserve 512 MB.
      */
     public static final List<String> SETTINGS = List.of("proto-max-bulk-len 1mb", "client-query-buffer-limit 1mb");
-
-    private static final int PATIENCE_SECONDS = 20;
 
     /** A node sends this many markers, or scans this many keys, in less than a millisecond. */
     private static final int BATCH = 500;
@@ -83,12 +75,13 @@ public final class SharedNodes {
     public Set<String> admit(Collection<String> uids) {
         long floor = new SystemEnvironment().wallMicros();
         Map<String, Integer> votes = new HashMap<>();
-        for (Outcome<Set<String>> outcome : onEach((node, connection) -> admit(uids, node, connection, floor))) {
+        for (Outcome<Set<String>> outcome :
+                NodeCalls.onEach(nodes, (node, connection) -> admit(uids, node, connection, floor))) {
             if (outcome instanceof Outcome.Done(var admitted)) {
                 admitted.forEach(uid -> votes.merge(uid, 1, Integer::sum));
             }
         }
-        int quorum = nodes.nodes().size() / 2 + 1;
+        int quorum = NodeCalls.quorum(nodes);
         return uids.stream().filter(uid -> votes.getOrDefault(uid, 0) >= quorum).collect(Collectors.toSet());
     }
 
@@ -123,7 +116,7 @@ public final class SharedNodes {
                 throw new IllegalArgumentException("the users lack " + own.user() + ", which configures the nodes");
             }
         });
-        return onEach((_, connection) -> {
+        return NodeCalls.onEach(nodes, (_, connection) -> {
             connection.call(command(Command.CONFIG, "SET", "maxclients", Integer.toString(maxClients)));
             int removed = configure(users, connection);
             Functions.load(connection, libraries); // Last, because a full node loads no new ones.
@@ -174,12 +167,13 @@ public final class SharedNodes {
     /** On which of these node sets each node votes now. It may have forgotten the others, or never voted on them. */
     public List<Outcome<Set<String>>> voting(Collection<String> uids) {
         List<String> all = List.copyOf(uids);
-        return onEach((node, connection) -> {
+        return NodeCalls.onEach(nodes, (node, connection) -> {
             String runId = Handshake.parse(connection.info()).getOrDefault("run_id", "");
             Set<String> voting = new HashSet<>();
             for (int from = 0; from < all.size(); from += BATCH) {
                 List<String> some = all.subList(from, Math.min(from + BATCH, all.size()));
-                some.forEach(uid -> connection.write(command(Command.GETRANGE, key(uid, "node"), "0", END_OF_MARKER)));
+                some.forEach(uid ->
+                        connection.write(command(Command.GETRANGE, new NodeKeys(uid).marker(), "0", END_OF_MARKER)));
                 List<?> markers = connection.getMany(some.size());
                 for (int i = 0; i < some.size(); i++) {
                     if (markers.get(i) instanceof byte[] marker
@@ -204,8 +198,10 @@ public final class SharedNodes {
 
     /** How many connections each node has. */
     public List<Outcome<Integer>> connections() {
-        return onEach((_, connection) ->
-                Integer.parseInt(Handshake.parse(connection.info()).getOrDefault("connected_clients", "0")));
+        return NodeCalls.onEach(
+                nodes,
+                (_, connection) ->
+                        Integer.parseInt(Handshake.parse(connection.info()).getOrDefault("connected_clients", "0")));
     }
 
     /**
@@ -214,12 +210,12 @@ public final class SharedNodes {
      * @return how many keys there were
      */
     public List<Outcome<Long>> delete(String uid) {
-        return onEach((_, connection) -> {
+        return NodeCalls.onEach(nodes, (_, connection) -> {
             long deleted = 0;
             String cursor = "0";
             do {
-                List<?> step = (List<?>) connection.call(
-                        command(Command.SCAN, cursor, "MATCH", key(uid, "*"), "COUNT", Integer.toString(BATCH)));
+                List<?> step = (List<?>) connection.call(command(
+                        Command.SCAN, cursor, "MATCH", new NodeKeys(uid).all(), "COUNT", Integer.toString(BATCH)));
                 cursor = Replies.text(step, 0);
                 List<?> keys = (List<?>) step.get(1);
                 if (!keys.isEmpty()) {
@@ -230,57 +226,5 @@ public final class SharedNodes {
             } while (!cursor.equals("0"));
             return deleted;
         });
-    }
-
-    private static String key(String uid, String rest) {
-        return "holdfast:{" + uid + "}:" + rest;
-    }
-
-    static CommandArguments command(Command command, String... arguments) {
-        CommandArguments all = new CommandArguments(command);
-        List.of(arguments).forEach(all::add);
-        return all;
-    }
-
-    /** Work on one node. Any exception means that the node cannot be used now. */
-    @FunctionalInterface
-    interface OnNode<T> {
-        T on(int node, NodeConnection connection);
-    }
-
-    <T> List<Outcome<T>> onEach(OnNode<T> work) {
-        List<Callable<Outcome<T>>> calls = IntStream.range(0, nodes.nodes().size())
-                .<Callable<Outcome<T>>>mapToObj(node -> () -> on(node, work))
-                .toList();
-        try (ExecutorService threads = Executors.newThreadPerTaskExecutor(
-                Thread.ofVirtual().name("holdfast-admin").factory())) {
-            List<Outcome<T>> outcomes = new ArrayList<>();
-            for (Future<Outcome<T>> done : threads.invokeAll(calls, PATIENCE_SECONDS, TimeUnit.SECONDS)) {
-                outcomes.add(
-                        done.state() == Future.State.SUCCESS
-                                ? done.resultNow()
-                                : new Outcome.Failed<>("no answer in time"));
-            }
-            return outcomes;
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-            throw new IllegalStateException("interrupted while nodes are at work", e);
-        }
-    }
-
-    private <T> Outcome<T> on(int node, OnNode<T> work) {
-        NodeConnection connection;
-        try {
-            connection = NodeConnection.open(nodes.nodes().get(node), nodes.security());
-        } catch (RuntimeException e) {
-            return new Outcome.Failed<>(Failures.describe(e));
-        }
-        try {
-            return new Outcome.Done<>(work.on(node, connection));
-        } catch (RuntimeException e) {
-            return new Outcome.Failed<>(Failures.describe(e));
-        } finally {
-            connection.abort();
-        }
     }
 }

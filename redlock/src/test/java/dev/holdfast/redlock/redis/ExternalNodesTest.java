@@ -192,7 +192,7 @@ class ExternalNodesTest {
 
     private static boolean isInUse(ExternalServers servers, int node) throws IOException {
         return servers.server(0)
-                .command("EXISTS " + servers.set().key("used:" + node))
+                .command("EXISTS " + servers.set().keys().all().replace("*", "used:" + node))
                 .equals(":1");
     }
 
@@ -243,11 +243,12 @@ class ExternalNodesTest {
             replicate(replica, master);
             awaitReason(() -> NodeSetAdmin.inspect(servers.set()), 0, "it has replicas");
             replica.command("REPLICAOF NO ONE");
-            replica.command("DEL " + servers.set().key("lock:payments")); // A write that the replica missed.
+            replica.command("DEL " + servers.set().keys().entry("payments")); // A write that the replica missed.
             replicate(master, replica);
             master.command("REPLICAOF NO ONE");
 
-            assertThat(master.command("EXISTS " + servers.set().key("node"))).isEqualTo(":1");
+            assertThat(master.command("EXISTS " + servers.set().keys().marker()))
+                    .isEqualTo(":1");
             Redlock next = servers.client("b");
             assertThat(next.acquire(lock, Duration.ZERO)).isInstanceOf(Acquisition.NoQuorum.class);
             awaitReason(next::nodeStatus, 0, "in quarantine");

@@ -66,7 +66,8 @@ class LockBarTest {
             await().atMost(PATIENCE).until(() -> leads(waiter));
             assertThat(((Leadership.Leading) waiter.leadership()).fencingToken())
                     .isGreaterThan(lease.fencingToken());
-            assertThat(cluster.server(0).command("EXISTS " + cluster.set().key("lock:payments#49")))
+            assertThat(cluster.server(0)
+                            .command("EXISTS " + cluster.set().keys().entry("payments#49")))
                     .contains(":0");
         }
     }
