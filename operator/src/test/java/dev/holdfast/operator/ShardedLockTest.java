@@ -142,6 +142,26 @@ class ShardedLockTest {
         assertThat(status().shards()).isEqualTo(8);
     }
 
+    /** A held lease keeps its length, and its pod may still work after it was deleted by force. */
+    @Test
+    void anotherNumberWaitsForALeaseFromBeforeTheSettingWasShortenedAlsoInAnotherReplica() {
+        namespace.createNodeSet("long", "{maxLeaseDuration: 5m}");
+        namespace.bringUpNodes("long", 3);
+        namespace.createLock(LOCK, "{nodeSet: long, mode: Shards, shards: 16, leaseDuration: 50s}");
+        namespace.awaitLock(LOCK, "Ready", "Ready");
+        pods.create("a", "10.1.1.1", LOCK);
+        namespace.createLock(LOCK, "{nodeSet: long, mode: Shards, shards: 16, leaseDuration: 10s}");
+        await().atMost(SOON).until(() -> "10s".equals(configuration().get("leaseDuration")));
+        loops.close();
+        pods.delete("a");
+        namespace.createLock(LOCK, "{nodeSet: long, mode: Shards, shards: 32, leaseDuration: 10s}");
+
+        loops = Loops.start(server, namespace, loops.nodes);
+
+        namespace.awaitLock(LOCK, "Ready", "ShardCountChanging");
+        assertThat(ready()).contains("when all old leases have expired, in about 50s");
+    }
+
     @Test
     void aLockThatIsAppliedAgainKeepsTheNumberOfItsPodsAndWaitsForAnotherMode() {
         createLock(4);

@@ -4,6 +4,7 @@ import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.crds.RedisNodeSetStatus.Node;
 import dev.holdfast.operator.api.ApplyErrors;
+import dev.holdfast.operator.api.LeaseExpiryWait;
 import dev.holdfast.operator.api.SecretStore.Place;
 import dev.holdfast.operator.nodeset.LockNodes;
 import dev.holdfast.operator.nodeset.LockNodes.Waiting;
@@ -45,8 +46,6 @@ import org.jspecify.annotations.Nullable;
  */
 public final class NamespaceNodeSets {
 
-    /** Waits are this much longer than the lease, because clocks may run up to 5 % wrong. */
-    private static final double DRIFT = 1.06;
     /**
      * How long a missing vote on a logical set delays the replacement of nodes. A namespace can destroy its own set,
      * and that must not block replacements forever.
@@ -73,11 +72,8 @@ public final class NamespaceNodeSets {
 
     private volatile boolean isSettled = true;
 
-    /**
-     * Since when namespaces are gone, or their users have no password, by the uid of the set. An operator that restarts
-     * waits again.
-     */
-    private final Map<String, Long> goneSince = new HashMap<>();
+    /** For the logical sets of deleted namespaces, by their uid. */
+    private final LeaseExpiryWait deleted;
     /** Since when a node that answers has no vote on a logical set, by the uid of the set. */
     private final Map<String, Long> missingSince = new HashMap<>();
 
@@ -92,6 +88,7 @@ public final class NamespaceNodeSets {
         this.nodes = nodes;
         this.patience = patience;
         this.nanoClock = nanoClock;
+        this.deleted = new LeaseExpiryWait(nanoClock);
     }
 
     /**
@@ -271,7 +268,7 @@ public final class NamespaceNodeSets {
             if (place == Place.GONE) {
                 afterwards(set, secrets, user).ifPresent(staying::add);
             } else {
-                goneSince.remove(user.uid());
+                deleted.end(user.uid());
                 staying.add(user);
             }
         }
@@ -282,24 +279,22 @@ public final class NamespaceNodeSets {
     /** What remains of the user of a deleted namespace. */
     private Optional<NodeUser> afterwards(RedisNodeSet set, NodeSetSecrets secrets, NodeUser user) {
         assert changing.isHeldByCurrentThread();
-        long now = nanoClock.getAsLong();
         boolean mayLogIn = !user.passwordHashes().isEmpty();
         if (!mayLogIn && !secrets.areUsersKnown(set)) {
-            goneSince.remove(user.uid()); // Most nodes may still accept the old password.
+            deleted.end(user.uid()); // Most nodes may still accept the old password.
             return Optional.of(user);
         }
-        long since = goneSince.computeIfAbsent(user.uid(), _ -> now);
-        if (now - since <= set.getSpec().maxLeaseDuration().toNanos() * DRIFT) {
+        if (!deleted.isOver(user.uid(), set.getSpec().maxLeaseDuration())) {
             return Optional.of(user);
         }
         if (mayLogIn) {
-            goneSince.remove(user.uid()); // The second wait starts when the nodes refuse the password.
+            deleted.end(user.uid()); // The second wait starts when the nodes refuse the password.
             return Optional.of(new NodeUser(user.name(), user.rights(), user.uid(), List.of()));
         }
         if (!delete(user)) {
             return Optional.of(user);
         }
-        goneSince.remove(user.uid());
+        deleted.end(user.uid());
         return Optional.empty();
     }
 

@@ -46,6 +46,22 @@ final class LockHistory {
         return List.copyOf(history.turns);
     }
 
+    /**
+     * The holders whose lease no earlier status has shown. A sidecar that resumes a lease reports a new time, but the same
+     * token. See {@link #next} for the parameters.
+     */
+    static List<Holder> acquisitions(List<Turn> before, List<Holder> known, List<Holder> holders) {
+        return holders.stream()
+                .filter(now -> known.stream().noneMatch(old -> isOf(now, running(old, ""))))
+                .filter(now -> !isRecorded(now, before))
+                .toList();
+    }
+
+    /** The token 0 stands for an unknown one. */
+    private static boolean isRecorded(Holder holder, List<Turn> turns) {
+        return holder.fencingToken() != 0 && turns.stream().anyMatch(turn -> isOf(holder, turn));
+    }
+
     private void begin(List<Holder> holders) {
         int slots = ends.isSharded() ? LockFile.MOST_SHARDS : DistributedLockSpec.MOST_HOLDERS;
         holders.stream()
@@ -62,7 +78,7 @@ final class LockHistory {
             turns.set(last, running(holder, turns.get(last).since()));
             return;
         }
-        if (holder.fencingToken() != 0 && turns.stream().anyMatch(turn -> isOf(holder, turn))) {
+        if (isRecorded(holder, turns)) {
             return; // An earlier holder's condition is outdated, and shows since its successor is gone.
         }
         Instant since = ends.time(holder.since());

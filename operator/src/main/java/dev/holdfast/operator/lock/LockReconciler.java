@@ -155,7 +155,11 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
         LockNodes found =
                 SharingRules.checkNamed(choice.nodes(lock, set, earlier, configuration), notNamed, configuration);
         Division division = shardMigration.check(
-                lock, configuration, SharingRules.check(lock, found, seen, configuration), earlier);
+                lock,
+                configuration,
+                secret(earlier.lock(), context).flatMap(LockResources::longestLease),
+                SharingRules.check(lock, found, seen, configuration),
+                earlier);
         if (lock.getSpec().mode() == Mode.Shards) {
             return reconcileShards(lock, division, notNamed, context);
         }
@@ -289,10 +293,14 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
 
     /** The configuration that the lock's sidecars read last. */
     private static Optional<String> configuration(String lock, Context<DistributedLock> context) {
+        return secret(lock, context)
+                .map(secret -> SecretStore.value(secret, LockFile.name(lock)))
+                .filter(text -> !text.isEmpty());
+    }
+
+    private static Optional<Secret> secret(String lock, Context<DistributedLock> context) {
         return context.getSecondaryResourcesAsStream(Secret.class)
                 .filter(secret -> secret.getMetadata().getName().equals(PodContract.lockObject(lock)))
-                .map(secret -> SecretStore.value(secret, LockFile.name(lock)))
-                .filter(text -> !text.isEmpty())
                 .findAny();
     }
 
@@ -314,9 +322,7 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
             errors.collect(
                     "Secret",
                     () -> secrets.apply(
-                            lock,
-                            List.of(wanted.configuration(ready.nodes(), division.shards(), isPausedElsewhere)),
-                            context));
+                            lock, List.of(wanted.configuration(ready.nodes(), division, isPausedElsewhere)), context));
         }
         errors.collect(
                 "RoleBinding", () -> roleBindings.apply(lock, wanted.roleBindings(holders.serviceAccounts()), context));

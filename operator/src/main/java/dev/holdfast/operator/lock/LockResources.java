@@ -1,5 +1,6 @@
 package dev.holdfast.operator.lock;
 
+import dev.holdfast.contract.DurationText;
 import dev.holdfast.contract.LockFile;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLock;
@@ -8,6 +9,7 @@ import dev.holdfast.crds.DistributedLockSpec.HolderService;
 import dev.holdfast.operator.api.Json;
 import dev.holdfast.operator.api.Labels;
 import dev.holdfast.operator.api.SecretStore;
+import dev.holdfast.operator.lock.ShardMigration.Division;
 import io.fabric8.kubernetes.api.model.ContainerPort;
 import io.fabric8.kubernetes.api.model.IntOrString;
 import io.fabric8.kubernetes.api.model.Pod;
@@ -26,6 +28,7 @@ import io.fabric8.kubernetes.api.model.discovery.v1.EndpointSliceBuilder;
 import io.fabric8.kubernetes.api.model.rbac.RoleBinding;
 import io.fabric8.kubernetes.api.model.rbac.RoleBindingBuilder;
 import io.fabric8.kubernetes.api.model.rbac.Subject;
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -42,6 +45,9 @@ final class LockResources {
     /** This label marks the Service of the holders, because users choose its name. */
     private static final String COMPONENT = "app.kubernetes.io/component";
 
+    /** An annotation of the Secret; see {@link Division#longestLease}. */
+    private static final String LONGEST_LEASE = "holdfast.dev/longest-lease";
+
     private static final String HOLDER = "holder";
     private static final String SERVICE_NAME = "kubernetes.io/service-name";
 
@@ -55,24 +61,31 @@ final class LockResources {
         this.namespace = lock.getMetadata().getNamespace();
     }
 
-    /**
-     * The Secret with the configuration of the lock's sidecars.
-     *
-     * @param shards the number in force, which may not be that of the spec yet; 0 in other modes
-     */
-    Secret configuration(LockFile.Nodes nodes, int shards, boolean isPausedElsewhere) {
-        LockFile file = spec.file(name, namespace, nodes).withShards(shards);
+    /** The Secret with the configuration of the lock's sidecars. */
+    Secret configuration(LockFile.Nodes nodes, Division division, boolean isPausedElsewhere) {
+        LockFile file = spec.file(name, namespace, nodes).withShards(division.shards());
         return new SecretBuilder()
                 .withNewMetadata()
                 .withName(PodContract.lockObject(name))
                 .withNamespace(namespace)
                 .withLabels(Labels.ofLock(name))
+                .withAnnotations(
+                        division.shards() == 0
+                                ? Map.of()
+                                : Map.of(LONGEST_LEASE, DurationText.format(division.longestLease())))
                 .endMetadata()
                 .withType("Opaque")
                 .addToData(
                         LockFile.name(name),
                         SecretStore.encode(Json.indented((isPausedElsewhere ? file.suspended() : file).toJson())))
                 .build();
+    }
+
+    /** What {@link #configuration} has recorded in this Secret. */
+    static Optional<Duration> longestLease(Secret secret) {
+        return Optional.ofNullable(secret.getMetadata().getAnnotations().get(LONGEST_LEASE))
+                .flatMap(DurationText::ofResource)
+                .filter(lease -> lease.compareTo(DistributedLockSpec.LONGEST_LEASE) <= 0);
     }
 
     /** The Service of the holders. It has no selector, because the operator writes its EndpointSlice. */

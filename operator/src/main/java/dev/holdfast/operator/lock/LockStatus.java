@@ -79,7 +79,8 @@ final class LockStatus {
                         hold.since(),
                         across.cluster().orElse(null)))
                 .toList();
-        List<Holder> acquired = without(holders, known);
+        List<Holder> acquired = LockHistory.acquisitions(
+                before.map(DistributedLockStatus::history).orElse(List.of()), known, holders);
         List<Holder> released = known.stream()
                 .filter(old -> holders.stream().noneMatch(now -> slot(now) == slot(old)))
                 .toList();
@@ -166,16 +167,6 @@ final class LockStatus {
         return Objects.requireNonNullElse(holder.slot(), 0);
     }
 
-    /** The holders with a new acquisition. */
-    private static List<Holder> without(List<Holder> holders, List<Holder> known) {
-        return holders.stream()
-                .filter(now -> known.stream()
-                        .noneMatch(old -> Objects.equals(old.uid(), now.uid())
-                                && old.fencingToken() == now.fencingToken()
-                                && Objects.equals(old.since(), now.since())))
-                .toList();
-    }
-
     private static String names(List<Holder> holders) {
         String named = holders.stream().limit(NAMED).map(Holder::pod).collect(joining(","));
         return holders.size() > NAMED ? named + " and " + (holders.size() - NAMED) + " more" : named;
@@ -233,7 +224,11 @@ final class LockStatus {
 
     private static String unreachable(List<String> addresses) {
         Matcher first = NODE.matcher(addresses.getFirst());
-        String nodes = first.matches()
+        boolean differOnlyByService = first.matches()
+                && addresses.stream().allMatch(NODE.asMatchPredicate())
+                && addresses.stream()
+                        .allMatch(address -> address.endsWith(first.group().substring(first.end(1))));
+        String nodes = differOnlyByService
                 ? "port " + first.group(3) + " of the Services "
                         + addresses.stream()
                                 .map(address -> address.substring(0, address.indexOf('.')))

@@ -6,16 +6,14 @@ import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockSpec;
 import dev.holdfast.operator.api.Json;
+import dev.holdfast.operator.api.LeaseExpiryWait;
 import dev.holdfast.operator.nodeset.LockNodes;
 import dev.holdfast.operator.nodeset.LockNodes.Ready;
 import dev.holdfast.operator.nodeset.LockNodes.Waiting;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.OptionalLong;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.LongSupplier;
 
 /**
@@ -29,18 +27,12 @@ final class NodeSetMigration {
     /** The reason in the lock's status. Another replica reads it there, so no other reason may hide it. */
     static final String REPLACED = "NodeSetReplaced";
 
-    /** Waits are this much longer than the lease, because clocks may run up to 5 % wrong. */
-    static final double DRIFT = 1.06;
-
-    private static final OptionalLong NOT_YET = OptionalLong.empty();
-
-    private final LongSupplier nanoClock;
-    /** Since when locks that must move have no pods, by the uid of the lock. Another replica starts the wait again. */
-    private final Map<String, OptionalLong> moving = new ConcurrentHashMap<>();
+    /** For the locks that must move, by their uid. */
+    private final LeaseExpiryWait moving;
 
     /** @param nanoClock monotonic, in nanoseconds */
     NodeSetMigration(LongSupplier nanoClock) {
-        this.nanoClock = nanoClock;
+        this.moving = new LeaseExpiryWait(nanoClock);
     }
 
     /**
@@ -67,36 +59,32 @@ final class NodeSetMigration {
                                 .equals(Optional.of(ready.nodes().uid())))
                 // The old configuration is gone. A sidecar may use other nodes if its pod names another set or is older
                 // than this set.
-                .orElseGet(() ->
-                        moving.containsKey(uid) || hadToMove(lock) || lockHolders.runsSidecarOfAnother(set, made));
+                .orElseGet(() -> moving.has(uid) || hadToMove(lock) || lockHolders.runsSidecarOfAnother(set, made));
         if (!mustMove) {
-            moving.remove(uid);
+            moving.end(uid);
             return found;
         }
         if (!lockHolders.living().isEmpty()) {
-            moving.put(uid, NOT_YET);
+            moving.postpone(uid);
             return waiting(
                     found,
                     "pods still use the old nodes, of another set or of a deleted set of the same name; scale all pods of the"
                             + " lock (" + lockHolders.living().size() + ") to zero to move it to "
                             + LockStatus.nodeSet(set));
         }
-        long now = nanoClock.getAsLong();
-        OptionalLong since = moving.merge(
-                uid, OptionalLong.of(now), (before, _) -> before.isPresent() ? before : OptionalLong.of(now));
         // The new set does not know the longest lease on the old nodes.
         Duration longest = configuration
                 .map(Json::fieldsOf)
                 .flatMap(LockFile::maxLeaseIn)
                 .orElse(DistributedLockSpec.LONGEST_LEASE);
-        if (now - since.orElse(now) < (long) (longest.toNanos() * DRIFT)) {
+        if (!moving.isOver(uid, longest)) {
             return waiting(
                     found,
                     "the lock moves to " + LockStatus.nodeSet(set) + " when all old leases have expired, in about "
                             + DurationText.format(longest));
         }
         if (!(found instanceof Ready)) {
-            moving.remove(uid);
+            moving.end(uid);
         }
         // Otherwise the wait stays over until the configuration names the new nodes, because writing it may fail.
         return found;

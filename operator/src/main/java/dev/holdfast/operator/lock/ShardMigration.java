@@ -6,9 +6,11 @@ import dev.holdfast.contract.LockMode;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.contract.ShardReport;
 import dev.holdfast.crds.DistributedLock;
+import dev.holdfast.crds.DistributedLockSpec;
 import dev.holdfast.crds.DistributedLockSpec.Mode;
 import dev.holdfast.crds.DistributedLockStatus;
 import dev.holdfast.operator.api.Json;
+import dev.holdfast.operator.api.LeaseExpiryWait;
 import dev.holdfast.operator.nodeset.LockNodes;
 import dev.holdfast.operator.nodeset.LockNodes.Ready;
 import dev.holdfast.operator.nodeset.LockNodes.Waiting;
@@ -20,10 +22,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.LongSupplier;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Keeps a lock's work divided in one way while pods do it. Pods with 16 and with 32 shards would process the same rows, each
@@ -41,15 +41,8 @@ final class ShardMigration {
     /** The number of shards in the other modes. */
     private static final int NONE = 0;
 
-    private final LongSupplier nanoClock;
-    /** By the uid of the lock. Another replica starts the wait again. */
-    private final Map<String, Wait> waits = new ConcurrentHashMap<>();
-
-    /**
-     * @param lease the longest that an old pod may have had
-     * @param since when the last old pod was gone; null while one lives
-     */
-    private record Wait(Duration lease, @Nullable Long since) {}
+    /** By the uid of the lock. */
+    private final LeaseExpiryWait waits;
 
     /**
      * How the lock's pods divide its work now.
@@ -57,8 +50,9 @@ final class ShardMigration {
      * @param nodes not ready if the lock must get no configuration
      * @param shards the number in force; 0 in other modes, and if there is none
      * @param change why the lock is not ready, although its pods work
+     * @param longestLease the longest that a pod with this number may hold, because a held lease keeps its length
      */
-    record Division(LockNodes nodes, int shards, Optional<Waiting> change) {
+    record Division(LockNodes nodes, int shards, Optional<Waiting> change, Duration longestLease) {
 
         /** When to look again, because no event tells that the old leases have expired. */
         Optional<Duration> again() {
@@ -70,46 +64,53 @@ final class ShardMigration {
 
     /** @param nanoClock monotonic, in nanoseconds */
     ShardMigration(LongSupplier nanoClock) {
-        this.nanoClock = nanoClock;
+        this.waits = new LeaseExpiryWait(nanoClock);
     }
 
     /**
      * Decides what the lock's configuration may say.
      *
      * @param configuration what its sidecars read last; empty if there was none, or if it was deleted
+     * @param recorded the {@link Division#longestLease} that was written with that configuration
      */
-    Division check(DistributedLock lock, Optional<String> configuration, LockNodes nodes, LockHolders pods) {
+    Division check(
+            DistributedLock lock,
+            Optional<String> configuration,
+            Optional<Duration> recorded,
+            LockNodes nodes,
+            LockHolders pods) {
         boolean isSharded = lock.getSpec().mode() == Mode.Shards;
         int wanted = Objects.requireNonNullElse(lock.getSpec().shards(), NONE);
+        Duration lease = lock.getSpec().leaseDuration();
         if (isSharded && wanted == NONE) {
             // An older definition drops the field when anyone writes the lock.
             Waiting missing = new Waiting(
                     "ShardCountMissing", "the lock has lost spec.shards, as in a rollback of Holdfast; apply it again");
-            return new Division(unless(nodes, missing), reported(pods).findAny().orElse(NONE), Optional.empty());
+            return new Division(unless(nodes, missing), reported(pods).findAny().orElse(NONE), Optional.empty(), lease);
         }
         Optional<Map<?, ?>> file = configuration.<Map<?, ?>>map(Json::fieldsOf).filter(it -> it.containsKey("mode"));
         Optional<List<Pod>> ofOtherMode = ofOtherMode(lock, file, pods);
         if (ofOtherMode.isPresent()) {
-            // The lease of a deleted lock is unknown.
-            Duration longest = nodes instanceof Ready ready ? ready.nodes().maxLeaseDuration() : Duration.ZERO;
-            Optional<Waiting> waiting = await(
-                            lock, ofOtherMode.get(), lease(lock, file).orElse(longest))
-                    .map(left -> new Waiting(MODE_CHANGING, modeChange(lock, ofOtherMode.get(), left)));
-            return waiting.map(it -> new Division(unless(nodes, it), NONE, Optional.empty()))
-                    .orElseGet(() -> new Division(nodes, wanted, Optional.empty()));
+            Duration allowed = maxLease(file, nodes); // The leases of a deleted lock are unknown.
+            Waiting waiting = new Waiting(MODE_CHANGING, modeChange(lock, ofOtherMode.get(), allowed));
+            return haveExpired(lock, ofOtherMode.get(), allowed)
+                    ? new Division(nodes, wanted, Optional.empty(), lease)
+                    : new Division(unless(nodes, waiting), NONE, Optional.empty(), lease);
         }
         int used = isSharded ? file.flatMap(LockFile::shardsIn).orElseGet(() -> used(lock, wanted, pods)) : NONE;
+        Duration longest = Collections.max(List.of(
+                lease,
+                file.flatMap(LockFile::leaseIn).orElse(lease),
+                recorded.orElseGet(
+                        () -> isSharded && mayHaveOtherLeases(lock, file, pods) ? maxLease(file, nodes) : lease)));
         if (used == wanted) {
-            waits.remove(lock.getMetadata().getUid());
-            return new Division(nodes, wanted, isSharded ? strays(wanted, pods) : Optional.empty());
+            waits.end(lock.getMetadata().getUid());
+            return new Division(nodes, wanted, isSharded ? strays(wanted, pods) : Optional.empty(), longest);
         }
-        return await(
-                        lock,
-                        pods.living(),
-                        lease(lock, file).orElse(lock.getSpec().leaseDuration()))
-                .map(left -> new Waiting(COUNT_CHANGING, countChange(used, wanted, pods.living(), left)))
-                .map(change -> new Division(nodes, used, Optional.of(change)))
-                .orElseGet(() -> new Division(nodes, wanted, Optional.empty()));
+        Waiting change = new Waiting(COUNT_CHANGING, countChange(used, wanted, pods.living(), longest));
+        return haveExpired(lock, pods.living(), longest)
+                ? new Division(nodes, wanted, Optional.empty(), lease)
+                : new Division(nodes, used, Optional.of(change), longest);
     }
 
     /** Other reasons come first, because {@link NodeSetMigration} reads its own in the status. */
@@ -177,23 +178,28 @@ final class ShardMigration {
                 .isBefore(Instant.parse(lock.getMetadata().getCreationTimestamp()));
     }
 
-    private static Optional<Duration> lease(DistributedLock lock, Optional<Map<?, ?>> file) {
-        return file.flatMap(LockFile::leaseIn)
-                .map(old -> Collections.max(List.of(old, lock.getSpec().leaseDuration())));
+    /** For a lock without a record, because an older operator wrote its configuration, or because that was deleted. */
+    private static boolean mayHaveOtherLeases(DistributedLock lock, Optional<Map<?, ?>> file, LockHolders pods) {
+        boolean wasEdited = !Objects.equals(lock.getMetadata().getGeneration(), 1L);
+        return (wasEdited && file.isPresent())
+                || pods.living().stream()
+                        .anyMatch(pod -> LockHolders.hasRunSidecar(pod) && (file.isEmpty() || isOlder(pod, lock)));
     }
 
-    /**
-     * The lease for which the change waits; empty when that is over. It stays over until the configuration has the change,
-     * because writing that may fail.
-     */
-    private Optional<Duration> await(DistributedLock lock, List<Pod> old, Duration lease) {
-        long now = nanoClock.getAsLong();
-        Wait before = waits.getOrDefault(lock.getMetadata().getUid(), new Wait(lease, null));
-        Duration longest = Collections.max(List.of(before.lease, lease));
-        long since = Objects.requireNonNullElse(before.since, now);
-        waits.put(lock.getMetadata().getUid(), new Wait(longest, old.isEmpty() ? since : null));
-        boolean isOver = old.isEmpty() && now - since >= (long) (longest.toNanos() * NodeSetMigration.DRIFT);
-        return isOver ? Optional.empty() : Optional.of(longest);
+    private static Duration maxLease(Optional<Map<?, ?>> file, LockNodes nodes) {
+        return file.flatMap(LockFile::maxLeaseIn)
+                .orElse(
+                        nodes instanceof Ready ready
+                                ? ready.nodes().maxLeaseDuration()
+                                : DistributedLockSpec.LONGEST_LEASE);
+    }
+
+    /** The wait stays over until the configuration has the change, because writing that may fail. */
+    private boolean haveExpired(DistributedLock lock, List<Pod> old, Duration lease) {
+        if (!old.isEmpty()) {
+            waits.postpone(lock.getMetadata().getUid());
+        }
+        return old.isEmpty() && waits.isOver(lock.getMetadata().getUid(), lease);
     }
 
     /** A pod that was created in the moment of a change may still have got the old number. */

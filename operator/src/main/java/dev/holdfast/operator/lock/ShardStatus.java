@@ -19,7 +19,6 @@ import java.net.HttpURLConnection;
 import java.time.Clock;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.stream.IntStream;
@@ -52,12 +51,8 @@ record ShardStatus(KubernetesClient client, EventRecorder events, Clock wallCloc
                         hold.token(),
                         hold.since()))
                 .toList();
-        List<Holder> acquired = owners.stream()
-                .filter(now -> known.stream()
-                        .noneMatch(old -> shard(old) == shard(now)
-                                && old.fencingToken() == now.fencingToken()
-                                && Objects.equals(old.uid(), now.uid())))
-                .toList();
+        List<Holder> acquired = LockHistory.acquisitions(
+                before.map(DistributedLockStatus::history).orElse(List.of()), known, owners);
         long generation = lock.getMetadata().getGeneration();
         Conditions conditions =
                 new Conditions(before.map(DistributedLockStatus::conditions).orElse(List.of()), generation, wallClock);

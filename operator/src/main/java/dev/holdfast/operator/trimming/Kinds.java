@@ -67,7 +67,12 @@ final class Kinds {
     private static final Fields OWN_KEYS = fields().andRest(OWN_KEY.asMatchPredicate());
 
     private static final Fields ANNOTATIONS = OWN_KEYS.with(text(16 * KIB), "holdfast.dev/rotate-credentials")
-            .with(WORD, "holdfast.dev/password-since", "holdfast.dev/trusted-since", "holdfast.dev/moves");
+            .with(
+                    WORD,
+                    "holdfast.dev/password-since",
+                    "holdfast.dev/trusted-since",
+                    "holdfast.dev/moves",
+                    "holdfast.dev/longest-lease");
 
     private static final Fields LABELS = OWN_KEYS.with(
             WORD,

@@ -15,15 +15,18 @@ import io.fabric8.kubernetes.client.KubernetesClient;
 import io.fabric8.kubernetes.client.KubernetesClientException;
 import io.fabric8.kubernetes.client.utils.Serialization;
 import java.time.Clock;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 @ExtendWith(RealApiServer.class)
 @Tag("thorough")
@@ -35,44 +38,27 @@ class LockStatusTest {
         DistributedLock old = create(client);
         client.resource(old).delete();
         DistributedLock later = create(client);
-        LockStatus status = new LockStatus(client, new EventRecorder(client, Clock.systemUTC()), Clock.systemUTC());
 
-        assertThatThrownBy(() -> status.show(
+        assertThatThrownBy(() -> show(
+                        client,
                         old,
                         new LockNodes.Waiting("NodeSetMissing", "none"),
-                        LockHolders.of("late", List.of()),
-                        Suspension.Shown.NOTHING,
-                        AcrossClusters.NOTHING,
-                        Optional.empty()))
+                        LockHolders.of("late", List.of())))
                 .isInstanceOfSatisfying(
                         KubernetesClientException.class,
                         refused -> assertThat(refused.getCode()).isEqualTo(422));
 
         assertThat(client.resource(later).get().getStatus()).isNull();
-        client.resource(later).delete();
     }
 
     @Test
     void anOutdatedCacheDoesNotReplaceANewerStatus(KubernetesClient client) {
         DistributedLock cached = create(client);
         LockHolders none = LockHolders.of("late", List.of());
-        LockStatus status = new LockStatus(client, new EventRecorder(client, Clock.systemUTC()), Clock.systemUTC());
-        assertThat(status.show(
-                        cached,
-                        new LockNodes.Waiting("NodeSetStarting", "newer"),
-                        none,
-                        Suspension.Shown.NOTHING,
-                        AcrossClusters.NOTHING,
-                        Optional.empty()))
+        assertThat(show(client, cached, new LockNodes.Waiting("NodeSetStarting", "newer"), none))
                 .isTrue();
 
-        assertThat(status.show(
-                        cached,
-                        new LockNodes.Waiting("NodeSetMissing", "older"),
-                        none,
-                        Suspension.Shown.NOTHING,
-                        AcrossClusters.NOTHING,
-                        Optional.empty()))
+        assertThat(show(client, cached, new LockNodes.Waiting("NodeSetMissing", "older"), none))
                 .isFalse();
 
         assertThat(client.resource(cached)
@@ -82,7 +68,6 @@ class LockStatusTest {
                         .getFirst()
                         .getMessage())
                 .isEqualTo("newer");
-        client.resource(cached).delete();
     }
 
     /** The operator caches each status, and every reader of the lock gets it. */
@@ -92,18 +77,10 @@ class LockStatusTest {
         DistributedLock lock = create(client);
         List<Pod> pods =
                 IntStream.range(0, 5000).mapToObj(i -> pod(i, i < holders)).toList();
-        LockStatus status = new LockStatus(client, new EventRecorder(client, Clock.systemUTC()), Clock.systemUTC());
 
-        status.show(
-                lock,
-                new LockNodes.Waiting("NodeSetStarting", "starting"),
-                LockHolders.of("late", pods),
-                Suspension.Shown.NOTHING,
-                AcrossClusters.NOTHING,
-                Optional.empty());
+        show(client, lock, new LockNodes.Waiting("NodeSetStarting", "starting"), LockHolders.of("late", pods));
 
         DistributedLockStatus shown = client.resource(lock).get().getStatus();
-        client.resource(lock).delete();
         assertThat(shown.candidates()).isEqualTo(pods.size());
         assertThat(shown.holders()).hasSize(holders);
         assertThat(Serialization.asJson(shown)).hasSizeLessThan(mostBytes);
@@ -122,14 +99,80 @@ class LockStatusTest {
                 .show(
                         lock,
                         nodes,
-                        new ShardMigration.Division(nodes, pods.size(), Optional.empty()),
+                        new ShardMigration.Division(nodes, pods.size(), Optional.empty(), Duration.ZERO),
                         LockHolders.of("late", pods),
                         AcrossClusters.NOTHING);
 
         DistributedLockStatus shown = client.resource(lock).get().getStatus();
-        client.resource(lock).delete();
         assertThat(shown.holders()).hasSize(64);
         assertThat(shown.heldBy()).endsWith("6 (1) and 57 more");
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+            a.ns.svc:6379 b.ns.svc:6379 c.ns.svc:6379 | port 6379 of the Services a, b, c in namespace ns
+            a.ns.svc:6379 b:6379 c:6379               | a.ns.svc:6379, b:6379, c:6379
+            a.ns.svc:6379 b.to.svc:6379 c.ns.svc:6379 | a.ns.svc:6379, b.to.svc:6379, c.ns.svc:6379
+            a.ns.svc:6379 b.ns.svc:6380 c.ns.svc:6379 | a.ns.svc:6379, b.ns.svc:6380, c.ns.svc:6379
+            """)
+    void sidecarsThatAreCutOffAreShownWithAnyAddresses(String addresses, String named, KubernetesClient client) {
+        DistributedLock lock = create(client);
+        Pod pod = pod(0, false);
+        pod.getStatus().getConditions().getFirst().setReason("NoQuorum");
+        var nodes = new LockFile.Nodes(
+                "set",
+                "uid",
+                Duration.ofMinutes(1),
+                false,
+                false,
+                false,
+                List.of(addresses.split(" ")),
+                true,
+                Optional.empty());
+
+        show(client, lock, new LockNodes.Ready(nodes, true, "all vote"), LockHolders.of("late", List.of(pod)));
+
+        assertThat(client.resource(lock)
+                        .get()
+                        .getStatus()
+                        .conditions()
+                        .getFirst()
+                        .getMessage())
+                .endsWith(" or to " + named);
+    }
+
+    /** The operator may or may not see the moment in which the pod has no sidecar. */
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aResumedLeaseIsNoTransition(boolean seesTheRestart, KubernetesClient client) {
+        var lock = client.resource(create(client));
+        LockNodes nodes = new LockNodes.Waiting("NodeSetStarting", "starting");
+        Pod pod = pod(0, true);
+        show(client, lock.get(), nodes, LockHolders.of("late", List.of(pod)));
+        if (seesTheRestart) {
+            show(client, lock.get(), nodes, LockHolders.of("late", List.of()));
+        }
+
+        pod.getStatus().getConditions().getFirst().setLastTransitionTime("2026-01-01T00:10:00Z");
+        show(client, lock.get(), nodes, LockHolders.of("late", List.of(pod)));
+        assertThat(lock.get().getStatus().transitions()).isEqualTo(1);
+
+        pod.getMetadata().getAnnotations().put("fencing-token.holdfast.dev/late", "1798237223000001");
+        show(client, lock.get(), nodes, LockHolders.of("late", List.of(pod)));
+        assertThat(lock.get().getStatus().transitions()).isEqualTo(2);
+    }
+
+    @AfterEach
+    void deleteLock(KubernetesClient client) {
+        client.resources(DistributedLock.class)
+                .inNamespace("default")
+                .withName("late")
+                .delete();
+    }
+
+    private static boolean show(KubernetesClient client, DistributedLock lock, LockNodes nodes, LockHolders pods) {
+        return new LockStatus(client, new EventRecorder(client, Clock.systemUTC()), Clock.systemUTC())
+                .show(lock, nodes, pods, Suspension.Shown.NOTHING, AcrossClusters.NOTHING, Optional.empty());
     }
 
     /** With the longest name that a pod can have. A holder has the slot of its number. */

@@ -34,6 +34,7 @@ class ShardMigrationTest {
     private final AtomicLong nanos = new AtomicLong(Long.MAX_VALUE - 1);
     private ShardMigration migration = new ShardMigration(nanos::get);
     private DistributedLock lock = ShardedPods.lock("{mode: Shards, shards: 32}");
+    private Optional<Duration> recorded = Optional.of(Duration.ofSeconds(20));
     private LockNodes nodes = ready(Optional.empty());
 
     @Test
@@ -52,6 +53,26 @@ class ShardMigrationTest {
         pass(1);
         assertThat(check(shorter)).isEqualTo("32 Ready");
         assertThat(check(shorter)).as("the Secret was refused").isEqualTo("32 Ready");
+        assertThat(recorded).as("for the new number").contains(Duration.ofSeconds(10));
+    }
+
+    /** The lock's lease is 10 s, and its nodes allow 60 s. */
+    @ParameterizedTest
+    @CsvSource({
+        "1, true, " + AFTER_LOCK + ", 10",
+        "2, true, " + AFTER_LOCK + ", 60",
+        "1, true, " + BEFORE_LOCK + ", 60",
+        "1, false, " + AFTER_LOCK + ", 60"
+    })
+    void withoutARecordEveryLeaseCountsThatAPodMayHave(
+            long generation, boolean hasSecret, String created, int seconds) {
+        lock = ShardedPods.lock("{mode: Shards, shards: 16}");
+        lock.getMetadata().setGeneration(generation);
+        recorded = Optional.empty();
+
+        check(hasSecret ? SIXTEEN.replace("20s", "10s") : DELETED, running("a", created, "orders=16"));
+
+        assertThat(recorded).contains(Duration.ofSeconds(seconds));
     }
 
     @Test
@@ -157,8 +178,10 @@ class ShardMigrationTest {
         Division division = migration.check(
                 lock,
                 Optional.of(configuration).filter(text -> !text.isEmpty()),
+                recorded.filter(_ -> !configuration.isEmpty()),
                 nodes,
                 LockHolders.of("orders", List.of(pods)));
+        recorded = Optional.of(division.longestLease());
         String reason = division.nodes() instanceof Waiting waiting
                 ? waiting.reason()
                 : division.change().map(Waiting::reason).orElse("Ready");

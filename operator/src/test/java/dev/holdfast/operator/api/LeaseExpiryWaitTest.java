@@ -1,0 +1,25 @@
+package dev.holdfast.operator.api;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
+import org.junit.jupiter.api.Test;
+
+class LeaseExpiryWaitTest {
+
+    @Test
+    void forgetsOnlyTheWaitsThatNobodyChecks() {
+        AtomicLong nanos = new AtomicLong(Long.MAX_VALUE);
+        LeaseExpiryWait waits = new LeaseExpiryWait(nanos::get);
+        waits.postpone("deleted");
+        waits.postpone("waiting");
+        nanos.addAndGet(Duration.ofHours(2).toNanos());
+        waits.postpone("waiting");
+
+        waits.end("another");
+
+        assertThat(List.of("deleted", "waiting")).filteredOn(waits::has).containsExactly("waiting");
+    }
+}
