@@ -3,6 +3,7 @@ package dev.holdfast.operator.lock;
 import dev.holdfast.contract.Sharing;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockStatus.Holder;
+import dev.holdfast.operator.api.Conditions;
 import dev.holdfast.operator.nodeset.LockNodes;
 import dev.holdfast.operator.nodeset.SharedLock;
 import java.time.Instant;
@@ -25,9 +26,6 @@ record AcrossClusters(
         Optional<ClusterHandover> handover,
         Optional<LockNodes.Waiting> notNamed) {
 
-    static final AcrossClusters NOTHING = new AcrossClusters(
-            Optional.empty(), Optional.empty(), List.of(), Optional.empty(), Optional.empty(), Optional.empty());
-
     /** @param pods without those that a holder {@linkplain #tokenElsewhere elsewhere} has superseded */
     static AcrossClusters of(
             DistributedLock lock,
@@ -42,6 +40,15 @@ record AcrossClusters(
                 cluster.map(_ -> seen.map(it -> Standby.of(lock, pods, it)).orElse(Standby.UNKNOWN)),
                 ClusterHandover.next(lock, cluster.isPresent(), seen),
                 notNamed);
+    }
+
+    boolean isPausedElsewhere() {
+        return !pausing.isEmpty();
+    }
+
+    void addTo(Conditions conditions) {
+        standby.ifPresent(it -> conditions.set(Standby.TYPE, it.isReady(), it.reason(), it.message()));
+        handover.ifPresent(it -> conditions.set(ClusterHandover.TYPE, it.isDone(), it.reason(), it.message()));
     }
 
     /** The token of a holder in another cluster, or 0. A pod of this one with a smaller token holds no more. */

@@ -6,6 +6,7 @@ import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockStatus;
 import dev.holdfast.crds.DistributedLockStatus.Holder;
+import dev.holdfast.crds.DistributedLockStatus.Turn;
 import dev.holdfast.operator.api.Conditions;
 import dev.holdfast.operator.api.EventRecorder;
 import dev.holdfast.operator.api.StatusPatch;
@@ -22,10 +23,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/**
- * Writes a lock's status, which shows whether pods can acquire the lock and which pods hold it. Records an Event for
- * each acquisition and each release.
- */
+/** Writes the status of a lock of any mode, which shows whether pods can acquire the lock and which pods hold it. */
 final class LockStatus {
 
     /**
@@ -34,7 +32,11 @@ final class LockStatus {
      */
     static final Duration CUT_OFF = Duration.ofSeconds(10);
 
-    private static final int NAMED = 5;
+    /** The cache usually shows a new status within this time. A new status starts no reconciliation by itself. */
+    static final Duration CACHE_DELAY = Duration.ofMillis(200);
+
+    private static final DistributedLockStatus NO_STATUS =
+            new DistributedLockStatus(List.of(), null, null, null, 0, 0, 0);
 
     /** The address of a node that the operator runs. */
     private static final Pattern NODE = Pattern.compile("([^.:]+)\\.([^.:]+)\\.svc:(\\d+)");
@@ -59,87 +61,66 @@ final class LockStatus {
      *
      * @return false if the lock has changed since it was read. Then its status stays, because it may be newer
      */
-    boolean show(
-            DistributedLock lock,
-            LockNodes nodes,
-            LockHolders lockHolders,
-            Suspension.Shown pause,
-            AcrossClusters across,
-            Optional<PreferredCondition> preferred) {
-        Optional<DistributedLockStatus> before = Optional.ofNullable(lock.getStatus());
-        List<Holder> known = before.map(LockStatus::holders).orElse(List.of());
-        boolean isOneOfSeveral =
-                lock.getSpec().holders() > 1 || lockHolders.holds().size() > 1;
-        List<Holder> holders = lockHolders.holds().stream()
-                .map(hold -> new Holder(
-                        hold.pod().getMetadata().getName(),
-                        hold.pod().getMetadata().getUid(),
-                        isOneOfSeveral ? hold.slot() : null,
-                        hold.token(),
-                        hold.since(),
-                        across.cluster().orElse(null)))
-                .toList();
-        List<Holder> acquired = LockHistory.acquisitions(
-                before.map(DistributedLockStatus::history).orElse(List.of()), known, holders);
-        List<Holder> released = known.stream()
-                .filter(old -> holders.stream().noneMatch(now -> slot(now) == slot(old)))
-                .toList();
+    boolean write(DistributedLock lock, LockNodes nodes, LockHolders pods, AcrossClusters across, ModeStatus mode) {
+        DistributedLockStatus before = Objects.requireNonNullElse(lock.getStatus(), NO_STATUS);
+        List<Turn> history = Objects.requireNonNullElse(before.history(), List.of());
+        List<Holder> known = holders(before);
+        List<Holder> holders = mode.holders();
+        List<Holder> everywhere = withOtherCluster(holders, across.elsewhere());
+        ModeStatus.Moved moved = new ModeStatus.Moved(
+                LockHistory.acquisitions(history, known, holders),
+                known.stream()
+                        .filter(old -> holders.stream().noneMatch(now -> slot(now) == slot(old)))
+                        .toList());
+
         long generation = lock.getMetadata().getGeneration();
-        Conditions conditions =
-                new Conditions(before.map(DistributedLockStatus::conditions).orElse(List.of()), generation, wallClock);
-        describe(nodes, lockHolders, across.notNamed(), conditions);
-        Optional<Holder> elsewhere = across.elsewhere().flatMap(AcrossClusters::withFullName);
-        List<Holder> everywhere =
-                Stream.concat(holders.stream(), elsewhere.stream()).toList();
-        if (elsewhere.isPresent()) {
-            conditions.set("Held", false, "HeldInAnotherCluster", holds(elsewhere.get()));
-        } else if (holders.isEmpty()) {
-            conditions.set("Held", false, "NotHeld", notHeld(lock, lockHolders, across.pausing()));
-        } else {
-            String slots = holders.size() + " of " + lock.getSpec().holders() + " slots are held";
-            conditions.set("Held", true, "Held", isOneOfSeveral ? slots : holds(holders.getFirst()));
-        }
-        preferred.ifPresent(it -> it.addTo(conditions));
-        across.standby().ifPresent(it -> conditions.set(Standby.TYPE, it.isReady(), it.reason(), it.message()));
-        across.handover().ifPresent(it -> conditions.set(ClusterHandover.TYPE, it.isDone(), it.reason(), it.message()));
-        Stream<Holder> knownElsewhere =
-                before.map(DistributedLockStatus::holder).flatMap(AcrossClusters::withFullName).stream();
-        pause.condition()
-                .ifPresent(it -> conditions.set(SuspendedCondition.TYPE, it.isProven(), it.reason(), it.message()));
+        Conditions conditions = new Conditions(before.conditions(), generation, wallClock);
+        describeNodes(nodes, pods, mode.flaw().or(across::notNamed), mode.advice(), conditions);
+        mode.describeHolders(conditions);
+        across.addTo(conditions);
+        Optional<SuspendedCondition> suspended = mode.pause().condition();
+        suspended.ifPresent(it -> conditions.set(SuspendedCondition.TYPE, it.isProven(), it.reason(), it.message()));
+
         DistributedLockStatus status = new DistributedLockStatus(
                 conditions.list(),
-                holders.isEmpty() ? across.elsewhere().orElse(null) : holders.getFirst(),
+                mode instanceof ShardStatus
+                        ? null
+                        : holders.stream().findFirst().or(across::elsewhere).orElse(null),
                 holders,
-                everywhere.isEmpty() ? null : names(everywhere),
-                lockHolders.candidates(),
-                before.map(DistributedLockStatus::transitions).orElse(0L) + acquired.size(),
+                everywhere.isEmpty() ? null : mode.heldBy(everywhere),
+                pods.candidates(),
+                before.transitions() + moved.acquired().size(),
                 generation,
                 LockHistory.next(
-                        before.map(DistributedLockStatus::history).orElse(List.of()),
-                        Stream.concat(known.stream(), knownElsewhere).toList(),
+                        history,
+                        withOtherCluster(known, Optional.ofNullable(before.holder())),
                         everywhere,
-                        new TurnEnds(lock.getSpec(), lockHolders, wallClock.instant())),
-                pause.isBarred() ? true : null,
+                        new TurnEnds(lock.getSpec(), pods, wallClock.instant())),
+                mode.pause().isBarred() ? true : null,
                 across.cluster().orElse(null),
                 across.standby().map(Standby::clusters).orElse(null),
-                across.handover().map(ClusterHandover::request).orElse(null));
-        if (before.equals(Optional.of(status))) {
+                across.handover().map(ClusterHandover::request).orElse(null),
+                mode.shards() == 0 ? null : mode.shards());
+        if (status.equals(before)) {
             return true;
         }
-        acquired.forEach(
-                holder -> events.normal(lock, "Acquired", Long.toString(holder.fencingToken()), holds(holder)));
-        released.forEach(holder -> events.normal(
-                lock, "Released", Long.toString(holder.fencingToken()), holder.pod() + " no longer holds the lock"));
+        mode.beforeWrite(events, moved);
         try {
             StatusPatch.writeIfUnchanged(client, lock, status);
-            announce(lock, pause.condition());
-            return true;
         } catch (KubernetesClientException e) {
             if (e.getCode() == HttpURLConnection.HTTP_CONFLICT) {
                 return false;
             }
             throw e;
         }
+        mode.afterWrite(events, moved);
+        announce(lock, suspended);
+        return true;
+    }
+
+    private static List<Holder> withOtherCluster(List<Holder> here, Optional<Holder> holder) {
+        return Stream.concat(here.stream(), holder.flatMap(AcrossClusters::withFullName).stream())
+                .toList();
     }
 
     /** @param lock with the status from before the change */
@@ -164,29 +145,7 @@ final class LockStatus {
     }
 
     private static int slot(Holder holder) {
-        return Objects.requireNonNullElse(holder.slot(), 0);
-    }
-
-    private static String names(List<Holder> holders) {
-        String named = holders.stream().limit(NAMED).map(Holder::pod).collect(joining(","));
-        return holders.size() > NAMED ? named + " and " + (holders.size() - NAMED) + " more" : named;
-    }
-
-    private static String holds(Holder holder) {
-        return holder.pod() + " holds " + (holder.slot() == null ? "" : "slot " + holder.slot() + ' ')
-                + "with fencing token " + holder.fencingToken();
-    }
-
-    private static String notHeld(DistributedLock lock, LockHolders pods, List<String> pausing) {
-        if (!pausing.isEmpty()) {
-            return "no pod holds the lock, because it has spec.suspend in cluster " + String.join(" and ", pausing);
-        }
-        if (lock.getSpec().suspends()) {
-            return "no pod holds the lock, because it has spec.suspend";
-        }
-        return pods.candidates() == 0
-                ? "no pod campaigns; " + pods.howToGetCandidates()
-                : "no pod holds the lock; candidates: " + pods.candidates();
+        return LockHistory.slot(holder.slot());
     }
 
     /**
@@ -194,7 +153,12 @@ final class LockStatus {
      *
      * @param flaw why the lock is not ready, although its pods work
      */
-    void describe(LockNodes nodes, LockHolders lockHolders, Optional<LockNodes.Waiting> flaw, Conditions conditions) {
+    private void describeNodes(
+            LockNodes nodes,
+            LockHolders lockHolders,
+            Optional<LockNodes.Waiting> flaw,
+            String advice,
+            Conditions conditions) {
         switch (nodes) {
             case LockNodes.Waiting(var reason, var message) ->
                 conditions.set("Ready", false, reason, message).set("NodeSetReady", false, reason, message);
@@ -208,7 +172,7 @@ final class LockStatus {
                     conditions.set(
                             "Ready", false, flaw.get().reason(), flaw.get().message());
                 } else {
-                    conditions.set("Ready", true, "Ready", summary);
+                    conditions.set("Ready", true, "Ready", summary + advice);
                 }
                 conditions.set("NodeSetReady", true, "QuorumAvailable", summary);
             }

@@ -5,18 +5,11 @@ import static java.util.stream.Collectors.joining;
 import static java.util.stream.Collectors.toList;
 
 import dev.holdfast.crds.DistributedLock;
-import dev.holdfast.crds.DistributedLockStatus;
 import dev.holdfast.crds.DistributedLockStatus.Holder;
 import dev.holdfast.operator.api.Conditions;
 import dev.holdfast.operator.api.EventRecorder;
-import dev.holdfast.operator.api.StatusPatch;
 import dev.holdfast.operator.lock.ShardMigration.Division;
 import dev.holdfast.operator.nodeset.LockNodes;
-import io.fabric8.kubernetes.api.model.Condition;
-import io.fabric8.kubernetes.client.KubernetesClient;
-import io.fabric8.kubernetes.client.KubernetesClientException;
-import java.net.HttpURLConnection;
-import java.time.Clock;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -24,26 +17,17 @@ import java.util.TreeMap;
 import java.util.stream.IntStream;
 
 /**
- * Writes the status of a lock of mode Shards. Records one Event for each pod that has got shards, and one for each pod whose
- * shards have no owner now.
- *
- * @param common says whether a lock of any mode is ready
+ * The status of a lock of mode Shards. It has one Event for each pod that has got shards, and one for each pod whose shards
+ * have no owner now.
  */
-record ShardStatus(KubernetesClient client, EventRecorder events, Clock wallClock, LockStatus common) {
+record ShardStatus(DistributedLock lock, LockHolders pods, Division division) implements ModeStatus {
 
     /** So many of the longest names fit into {@code heldBy}. */
     private static final int NAMED = 7;
 
-    /**
-     * Updates the status if it has changed.
-     *
-     * @param nodes those of the division, or why an object of the lock was refused
-     * @return false if the lock has changed since it was read. Then its status stays, because it may be newer
-     */
-    boolean show(DistributedLock lock, LockNodes nodes, Division division, LockHolders pods, AcrossClusters across) {
-        Optional<DistributedLockStatus> before = Optional.ofNullable(lock.getStatus());
-        List<Holder> known = before.map(DistributedLockStatus::holders).orElse(List.of());
-        List<Holder> owners = pods.holds().stream()
+    @Override
+    public List<Holder> holders() {
+        return pods.holds().stream()
                 .map(hold -> new Holder(
                         hold.pod().getMetadata().getName(),
                         hold.pod().getMetadata().getUid(),
@@ -51,65 +35,38 @@ record ShardStatus(KubernetesClient client, EventRecorder events, Clock wallCloc
                         hold.token(),
                         hold.since()))
                 .toList();
-        List<Holder> acquired = LockHistory.acquisitions(
-                before.map(DistributedLockStatus::history).orElse(List.of()), known, owners);
-        long generation = lock.getMetadata().getGeneration();
-        Conditions conditions =
-                new Conditions(before.map(DistributedLockStatus::conditions).orElse(List.of()), generation, wallClock);
-        common.describe(nodes, pods, division.change().or(across::notNamed), conditions);
-        describeOwners(division.shards(), owners, pods, conditions);
-        across.handover().ifPresent(it -> conditions.set(ClusterHandover.TYPE, it.isDone(), it.reason(), it.message()));
-        DistributedLockStatus status = new DistributedLockStatus(
-                conditions.list().stream()
-                        .map(condition -> withIdlePods(condition, division.shards(), pods.candidates()))
-                        .toList(),
-                null,
-                owners,
-                owners.isEmpty() ? null : heldBy(owners),
-                pods.candidates(),
-                before.map(DistributedLockStatus::transitions).orElse(0L) + acquired.size(),
-                generation,
-                LockHistory.next(
-                        before.map(DistributedLockStatus::history).orElse(List.of()),
-                        known,
-                        owners,
-                        new TurnEnds(lock.getSpec(), pods, wallClock.instant())),
-                null,
-                null,
-                null,
-                across.handover().map(ClusterHandover::request).orElse(null),
-                division.shards() == 0 ? null : division.shards());
-        if (before.equals(Optional.of(status))) {
-            return true;
-        }
-        try {
-            StatusPatch.writeIfUnchanged(client, lock, status);
-        } catch (KubernetesClientException e) {
-            if (e.getCode() == HttpURLConnection.HTTP_CONFLICT) {
-                return false;
-            }
-            throw e;
-        }
-        // Only now, because an outdated status would put other shards into the same Event.
-        announce(lock, "Acquired", " acquired ", acquired);
-        announce(
-                lock,
-                "Released",
-                " no longer holds ",
-                known.stream().filter(old -> !isOwned(shard(old), owners)).toList());
-        return true;
     }
 
-    private void announce(DistributedLock lock, String reason, String verb, List<Holder> changed) {
+    @Override
+    public int shards() {
+        return division.shards();
+    }
+
+    @Override
+    public Optional<LockNodes.Waiting> flaw() {
+        return division.change();
+    }
+
+    /** An outdated status would put other shards into the same Event. */
+    @Override
+    public void afterWrite(EventRecorder events, Moved moved) {
+        announce(events, "Acquired", " acquired ", moved.acquired());
+        announce(events, "Released", " no longer holds ", moved.released());
+    }
+
+    private void announce(EventRecorder events, String reason, String verb, List<Holder> changed) {
         byPod(changed)
                 .forEach((pod, its) -> events.normal(
                         lock,
                         reason,
                         shard(its.getFirst()) + "-" + its.getFirst().fencingToken(),
-                        pod + verb + shards(its.stream().map(ShardStatus::shard).toList())));
+                        pod + verb + named(its.stream().map(ShardStatus::shard).toList())));
     }
 
-    private static void describeOwners(int count, List<Holder> owners, LockHolders pods, Conditions conditions) {
+    @Override
+    public void describeHolders(Conditions conditions) {
+        int count = shards();
+        List<Holder> owners = holders();
         List<Integer> free = IntStream.range(0, count)
                 .filter(shard -> !isOwned(shard, owners))
                 .boxed()
@@ -118,7 +75,7 @@ record ShardStatus(KubernetesClient client, EventRecorder events, Clock wallCloc
             conditions.set("Held", true, "Held", "all " + count + " shards have an owner");
             return;
         }
-        String message = "no pod owns " + (owners.isEmpty() ? "any shard" : shards(free) + " of " + count);
+        String message = "no pod owns " + (owners.isEmpty() ? "any shard" : named(free) + " of " + count);
         int candidates = pods.candidates();
         if (candidates == 0) {
             message += "; " + pods.howToGetCandidates();
@@ -128,21 +85,17 @@ record ShardStatus(KubernetesClient client, EventRecorder events, Clock wallCloc
         conditions.set("Held", false, "ShardsWithoutOwner", message);
     }
 
-    private static Condition withIdlePods(Condition condition, int count, int candidates) {
-        boolean isReady =
-                condition.getType().equals("Ready") && condition.getStatus().equals("True");
-        return isReady && candidates > count
-                ? condition
-                        .edit()
-                        .withMessage(condition.getMessage() + "; " + candidates + " pods share " + count
-                                + " shards, so at least " + (candidates - count)
-                                + " of them get none; raise spec.shards, or"
-                                + " run fewer pods")
-                        .build()
-                : condition;
+    @Override
+    public String advice() {
+        int idle = pods.candidates() - shards();
+        return idle <= 0
+                ? ""
+                : "; " + pods.candidates() + " pods share " + shards() + " shards, so at least " + idle
+                        + " of them get none; raise spec.shards, or run fewer pods";
     }
 
-    private static String heldBy(List<Holder> owners) {
+    @Override
+    public String heldBy(List<Holder> owners) {
         return some(byPod(owners).entrySet().stream()
                 .map(pod -> pod.getKey() + " (" + pod.getValue().size() + ')')
                 .toList());
@@ -154,7 +107,7 @@ record ShardStatus(KubernetesClient client, EventRecorder events, Clock wallCloc
         return names.size() > NAMED ? named + " and " + (names.size() - NAMED) + " more" : named;
     }
 
-    private static String shards(List<Integer> numbers) {
+    private static String named(List<Integer> numbers) {
         return numbers.stream()
                 .map(String::valueOf)
                 .collect(joining(", ", numbers.size() == 1 ? "shard " : "shards ", ""));

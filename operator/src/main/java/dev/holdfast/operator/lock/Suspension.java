@@ -166,7 +166,7 @@ final class Suspension {
             return LONGEST_REST;
         }
         if (finding.isEmpty()) {
-            return LockReconciler.CACHE_DELAY;
+            return LockStatus.CACHE_DELAY;
         }
         // A quarantine lasts longer than maxLeaseDuration.
         Duration rest = Collections.min(List.of(ready.nodes().maxLeaseDuration().dividedBy(3), LONGEST_REST));
@@ -205,7 +205,7 @@ final class Suspension {
         }
         boolean isDone = bars.lift(set.get(), ready.nodes(), pods.lock());
         lifts.put(uid(lock), new Lift(now + LIFT_AGAIN.toNanos(), isDone));
-        return Optional.of(isDone && isBarred(lock) ? LockReconciler.CACHE_DELAY : LIFT_AGAIN);
+        return Optional.of(isDone && isBarred(lock) ? LockStatus.CACHE_DELAY : LIFT_AGAIN);
     }
 
     private static boolean keeps(String pod, LockHolders pods) {

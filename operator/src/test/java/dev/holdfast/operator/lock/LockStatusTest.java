@@ -92,16 +92,11 @@ class LockStatusTest {
         List<Pod> pods = IntStream.range(0, LockFile.MOST_SHARDS)
                 .mapToObj(i -> pod(i, true))
                 .toList();
-        EventRecorder events = new EventRecorder(client, Clock.systemUTC());
         LockNodes nodes = new LockNodes.Waiting("NodeSetStarting", "starting");
 
-        new ShardStatus(client, events, Clock.systemUTC(), new LockStatus(client, events, Clock.systemUTC()))
-                .show(
-                        lock,
-                        nodes,
-                        new ShardMigration.Division(nodes, pods.size(), Optional.empty(), Duration.ZERO),
-                        LockHolders.of("late", pods),
-                        AcrossClusters.NOTHING);
+        LockHolders owners = LockHolders.of("late", pods);
+        var division = new ShardMigration.Division(nodes, pods.size(), Optional.empty(), Duration.ZERO);
+        status(client).write(lock, nodes, owners, oneCluster(lock, owners), new ShardStatus(lock, owners, division));
 
         DistributedLockStatus shown = client.resource(lock).get().getStatus();
         assertThat(shown.holders()).hasSize(64);
@@ -171,8 +166,22 @@ class LockStatusTest {
     }
 
     private static boolean show(KubernetesClient client, DistributedLock lock, LockNodes nodes, LockHolders pods) {
-        return new LockStatus(client, new EventRecorder(client, Clock.systemUTC()), Clock.systemUTC())
-                .show(lock, nodes, pods, Suspension.Shown.NOTHING, AcrossClusters.NOTHING, Optional.empty());
+        AcrossClusters across = oneCluster(lock, pods);
+        return status(client)
+                .write(
+                        lock,
+                        nodes,
+                        pods,
+                        across,
+                        new HolderStatus(lock, pods, across, Suspension.Shown.NOTHING, Optional.empty()));
+    }
+
+    private static AcrossClusters oneCluster(DistributedLock lock, LockHolders pods) {
+        return AcrossClusters.of(lock, Optional.empty(), Optional.empty(), pods, Optional.empty());
+    }
+
+    private static LockStatus status(KubernetesClient client) {
+        return new LockStatus(client, new EventRecorder(client, Clock.systemUTC()), Clock.systemUTC());
     }
 
     /** With the longest name that a pod can have. A holder has the slot of its number. */

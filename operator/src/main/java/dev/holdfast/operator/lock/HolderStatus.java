@@ -1,0 +1,91 @@
+package dev.holdfast.operator.lock;
+
+import static java.util.stream.Collectors.joining;
+
+import dev.holdfast.crds.DistributedLock;
+import dev.holdfast.crds.DistributedLockStatus.Holder;
+import dev.holdfast.operator.api.Conditions;
+import dev.holdfast.operator.api.EventRecorder;
+import java.util.List;
+import java.util.Optional;
+
+/** The status of a lock without shards. Each acquisition and each release has an Event. */
+record HolderStatus(
+        DistributedLock lock,
+        LockHolders pods,
+        AcrossClusters across,
+        Suspension.Shown pause,
+        Optional<PreferredCondition> preferred)
+        implements ModeStatus {
+
+    private static final int NAMED = 5;
+
+    @Override
+    public List<Holder> holders() {
+        return pods.holds().stream()
+                .map(hold -> new Holder(
+                        hold.pod().getMetadata().getName(),
+                        hold.pod().getMetadata().getUid(),
+                        hasSlots() ? hold.slot() : null,
+                        hold.token(),
+                        hold.since(),
+                        across.cluster().orElse(null)))
+                .toList();
+    }
+
+    private boolean hasSlots() {
+        return lock.getSpec().holders() > 1 || pods.holds().size() > 1;
+    }
+
+    @Override
+    public String heldBy(List<Holder> everywhere) {
+        String named = everywhere.stream().limit(NAMED).map(Holder::pod).collect(joining(","));
+        return everywhere.size() > NAMED ? named + " and " + (everywhere.size() - NAMED) + " more" : named;
+    }
+
+    @Override
+    public void describeHolders(Conditions conditions) {
+        Optional<Holder> elsewhere = across.elsewhere().flatMap(AcrossClusters::withFullName);
+        if (elsewhere.isPresent()) {
+            conditions.set("Held", false, "HeldInAnotherCluster", holds(elsewhere.get()));
+        } else if (pods.holds().isEmpty()) {
+            conditions.set("Held", false, "NotHeld", whyNotHeld());
+        } else {
+            String slots = pods.holds().size() + " of " + lock.getSpec().holders() + " slots are held";
+            conditions.set(
+                    "Held", true, "Held", hasSlots() ? slots : holds(holders().getFirst()));
+        }
+        preferred.ifPresent(it -> it.addTo(conditions));
+    }
+
+    @Override
+    public void beforeWrite(EventRecorder events, Moved moved) {
+        moved.acquired()
+                .forEach(
+                        holder -> events.normal(lock, "Acquired", Long.toString(holder.fencingToken()), holds(holder)));
+        moved.released()
+                .forEach(holder -> events.normal(
+                        lock,
+                        "Released",
+                        Long.toString(holder.fencingToken()),
+                        holder.pod() + " no longer holds the lock"));
+    }
+
+    private static String holds(Holder holder) {
+        return holder.pod() + " holds " + (holder.slot() == null ? "" : "slot " + holder.slot() + ' ')
+                + "with fencing token " + holder.fencingToken();
+    }
+
+    private String whyNotHeld() {
+        if (across.isPausedElsewhere()) {
+            return "no pod holds the lock, because it has spec.suspend in cluster "
+                    + String.join(" and ", across.pausing());
+        }
+        if (lock.getSpec().suspends()) {
+            return "no pod holds the lock, because it has spec.suspend";
+        }
+        return pods.candidates() == 0
+                ? "no pod campaigns; " + pods.howToGetCandidates()
+                : "no pod holds the lock; candidates: " + pods.candidates();
+    }
+}

@@ -1,0 +1,122 @@
+package dev.holdfast.operator.lock;
+
+import dev.holdfast.contract.PodContract;
+import dev.holdfast.crds.DistributedLock;
+import dev.holdfast.crds.RedisNodeSet;
+import dev.holdfast.operator.api.TidyEventSource;
+import dev.holdfast.operator.nodeset.NodeSetNames;
+import dev.holdfast.operator.nodeset.NodeSetReconciler;
+import dev.holdfast.operator.nodeset.SharedSets;
+import io.fabric8.kubernetes.api.model.Pod;
+import io.fabric8.kubernetes.client.KubernetesClient;
+import io.javaoperatorsdk.operator.api.config.informer.InformerEventSourceConfiguration;
+import io.javaoperatorsdk.operator.api.reconciler.EventSourceContext;
+import io.javaoperatorsdk.operator.api.reconciler.ResourceCache;
+import io.javaoperatorsdk.operator.processing.event.ResourceID;
+import io.javaoperatorsdk.operator.processing.event.source.EventSource;
+import io.javaoperatorsdk.operator.processing.event.source.inbound.SimpleInboundEventSource;
+import io.javaoperatorsdk.operator.processing.event.source.informer.InformerEventSource;
+import java.time.Clock;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.function.LongSupplier;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** The changes of pods, machines, node sets and other clusters that start a lock's reconciliation, and their caches. Thread-safe. */
+final class LockEventSources {
+
+    final CordonedMachines cordoned;
+    private final NodeSetReconciler.Settings nodeSets;
+    private final NodeSetChoice choice;
+    private final SharedSets sharedSets;
+
+    /** Null before event sources are prepared. */
+    private volatile @Nullable InformerEventSource<Pod, DistributedLock> injectedPods;
+
+    private volatile @Nullable InformerEventSource<RedisNodeSet, DistributedLock> knownSets;
+
+    LockEventSources(
+            KubernetesClient client,
+            Clock wallClock,
+            LongSupplier nanoClock,
+            NodeSetReconciler.Settings nodeSets,
+            NodeSetChoice choice,
+            SharedSets sharedSets) {
+        this.cordoned = new CordonedMachines(client, wallClock, nanoClock, this::locksOnMachine);
+        this.nodeSets = nodeSets;
+        this.choice = choice;
+        this.sharedSets = sharedSets;
+    }
+
+    List<EventSource<?, DistributedLock>> prepare(EventSourceContext<DistributedLock> context) {
+        InformerEventSource<Pod, DistributedLock> pods = new TidyEventSource<>(
+                InformerEventSourceConfiguration.from(Pod.class, DistributedLock.class)
+                        .withLabelSelector(PodContract.INJECT_LABEL + "=true")
+                        .withInformerListLimit(NodeSetReconciler.PAGE_SIZE)
+                        .withSecondaryToPrimaryMapper(LockEventSources::locksOf)
+                        .build(),
+                context);
+        injectedPods = pods;
+        var informer = context.getControllerConfiguration().getInformerConfig();
+        Set<String> namespaces =
+                informer.watchAllNamespaces() ? informer.getNamespaces() : nodeSets.watched(informer.getNamespaces());
+        InformerEventSource<RedisNodeSet, DistributedLock> sets = new TidyEventSource<>(
+                InformerEventSourceConfiguration.from(RedisNodeSet.class, DistributedLock.class)
+                        .withNamespaces(namespaces)
+                        .withInformerListLimit(NodeSetReconciler.PAGE_SIZE)
+                        .withSecondaryToPrimaryMapper(set -> locksOn(set, context))
+                        .withPrimaryToSecondaryMapper((DistributedLock lock) -> Set.of(choice.nodeSetOf(lock)))
+                        .build(),
+                context);
+        knownSets = sets;
+        SimpleInboundEventSource<DistributedLock> otherClusters = new SimpleInboundEventSource<>("other-clusters");
+        sharedSets.serve(new LockNotes(
+                namespace -> context.getPrimaryCache().list(namespace, _ -> true),
+                namespace -> pods.list(namespace, _ -> true),
+                otherClusters::propagateEvent));
+
+        return List.of(pods, cordoned, sets, otherClusters);
+    }
+
+    /** Call it only after {@link #prepare}. */
+    ResourceCache<RedisNodeSet> nodeSets() {
+        return Objects.requireNonNull(knownSets);
+    }
+
+    /** The cached pods that name a lock; none while the cache is not filled. */
+    List<Pod> podsOf(String namespace, String lock) {
+        InformerEventSource<Pod, DistributedLock> cache = injectedPods;
+        return cache == null || !cache.isRunning()
+                ? List.of()
+                : cache.list(namespace, pod -> LockHolders.locksOf(pod).contains(lock))
+                        .toList();
+    }
+
+    private Stream<ResourceID> locksOnMachine(String machine) {
+        InformerEventSource<Pod, DistributedLock> cache = injectedPods;
+        return cache == null || !cache.isRunning()
+                ? Stream.empty()
+                : cache.list(pod -> machine.equals(pod.getSpec().getNodeName())).flatMap(pod -> locksOf(pod).stream());
+    }
+
+    private static Set<ResourceID> locksOf(Pod pod) {
+        return LockHolders.locksOf(pod).stream()
+                .map(lock -> new ResourceID(lock, pod.getMetadata().getNamespace()))
+                .collect(Collectors.toSet());
+    }
+
+    private Set<ResourceID> locksOn(RedisNodeSet set, EventSourceContext<DistributedLock> context) {
+        boolean isShared = !NodeSetNames.clusters(set).isEmpty();
+        return context.getPrimaryCache()
+                .list(lock -> choice.nodeSetOf(lock).equals(ResourceID.fromResource(set))
+                        || (isShared
+                                && lock.getMetadata()
+                                        .getNamespace()
+                                        .equals(set.getMetadata().getNamespace())))
+                .map(ResourceID::fromResource)
+                .collect(Collectors.toSet());
+    }
+}

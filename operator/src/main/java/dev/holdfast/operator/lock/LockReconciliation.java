@@ -1,0 +1,225 @@
+package dev.holdfast.operator.lock;
+
+import dev.holdfast.contract.LockFile;
+import dev.holdfast.contract.PodContract;
+import dev.holdfast.contract.ResignRequest;
+import dev.holdfast.crds.DistributedLock;
+import dev.holdfast.crds.DistributedLockSpec.Mode;
+import dev.holdfast.crds.RedisNodeSet;
+import dev.holdfast.operator.api.ApplyErrors;
+import dev.holdfast.operator.api.SecretStore;
+import dev.holdfast.operator.lock.ShardMigration.Division;
+import dev.holdfast.operator.nodeset.LockNodes;
+import dev.holdfast.operator.nodeset.LockNodes.Waiting;
+import dev.holdfast.operator.nodeset.NodeBars.Finding;
+import dev.holdfast.operator.nodeset.SharedLock;
+import dev.holdfast.operator.nodeset.SharedSets;
+import io.fabric8.kubernetes.api.model.Pod;
+import io.fabric8.kubernetes.api.model.Secret;
+import io.javaoperatorsdk.operator.api.reconciler.Context;
+import io.javaoperatorsdk.operator.api.reconciler.ResourceCache;
+import java.time.Clock;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+
+/**
+ * One reconciliation of one lock. {@link #run} lists its steps. Their order keeps three rules:
+ *
+ * <ul>
+ *   <li>The status records a pause before the nodes refuse the lock, so that another replica knows what to lift.
+ *   <li>Pods are read again after the calls to Redis, which may take seconds. An older holder would undo a {@link HolderSweep}.
+ *   <li>The status stops saying that the lock is suspended before the nodes grant it again.
+ * </ul>
+ */
+final class LockReconciliation {
+
+    /**
+     * Reconcile again after this time if no event will follow. Examples are a refused object, a lock that waits to
+     * move, and nodes that start.
+     */
+    private static final Duration POLL_INTERVAL = Duration.ofSeconds(10);
+
+    /** What the reconciliations of all locks share. */
+    record Tools(
+            Clock wallClock,
+            NodeSetChoice choice,
+            SharedSets sharedSets,
+            ShardMigration shardMigration,
+            Suspension suspension,
+            LockObjects objects,
+            Handover handover,
+            PodNudges nudges,
+            LockStatus status,
+            WaitingPods waiting) {}
+
+    private final Tools tools;
+    private final DistributedLock lock;
+    private final String name;
+    private final Context<DistributedLock> context;
+    private final Optional<RedisNodeSet> set;
+    private final Optional<Secret> secret;
+
+    /** What the lock's sidecars read last. */
+    private final Optional<String> configuration;
+
+    /** What other clusters do with the lock. */
+    private final Optional<SharedLock> shared;
+
+    private final ApplyErrors errors = new ApplyErrors();
+
+    /** Each step adds when it needs another reconciliation. */
+    private final List<Duration> requeues = new ArrayList<>();
+
+    LockReconciliation(Tools tools, DistributedLock lock, Context<DistributedLock> context) {
+        this.tools = tools;
+        this.lock = lock;
+        this.name = lock.getMetadata().getName();
+        this.context = context;
+        this.set = context.getSecondaryResource(RedisNodeSet.class);
+        this.secret = context.getSecondaryResourcesAsStream(Secret.class)
+                .filter(it -> it.getMetadata().getName().equals(PodContract.lockObject(name)))
+                .findAny();
+        this.configuration =
+                secret.map(it -> SecretStore.value(it, LockFile.name(name))).filter(text -> !text.isEmpty());
+        this.shared = set.flatMap(it -> tools.sharedSets.find(it, name));
+    }
+
+    /** Returns when to reconcile again; empty to wait for an event. */
+    Optional<Duration> run(ResourceCache<RedisNodeSet> knownSets) {
+        Optional<Waiting> notNamed = tools.choice.notNamed(lock, configuration.isEmpty(), knownSets);
+        LockHolders earlier = LockHolders.of(name, readPods());
+        Division division = chooseNodes(earlier, notNamed);
+        LockNodes nodes = division.nodes();
+        if (lock.getSpec().mode() == Mode.Shards) {
+            // The sidecars move shards by themselves. Such a lock has no Service, no pause and no other cluster.
+            LockHolders owners = ShardClaims.of(lock, division.shards(), readPods());
+            AcrossClusters across = AcrossClusters.of(lock, Optional.empty(), Optional.empty(), owners, notNamed);
+            configure(division, owners, across);
+            writeStatus(nodes, owners, across, new ShardStatus(lock, owners, division));
+        } else {
+            Optional<Finding> pause = pause(nodes, earlier);
+            LockHolders holders = LockHolders.of(name, readPods()).supersededBy(AcrossClusters.tokenElsewhere(shared));
+            AcrossClusters across = AcrossClusters.of(lock, tools.choice.clusterIn(set), shared, holders, notNamed);
+            configure(division, holders, across);
+            expose(holders, across);
+            Optional<PreferredCondition> preferred = handOver(holders, across, pause);
+            nudgeSidecars(nodes, holders, across);
+            Suspension.Shown shown = tools.suspension.shown(lock, nodes, pause, holders);
+            boolean isWritten =
+                    writeStatus(nodes, holders, across, new HolderStatus(lock, holders, across, shown, preferred));
+            tellWaitingPods(holders);
+            resume(nodes, holders, pause, isWritten);
+        }
+        return requeues.stream().min(Comparator.naturalOrder());
+    }
+
+    private Set<Pod> readPods() {
+        return context.getSecondaryResources(Pod.class);
+    }
+
+    /** Decides which nodes and which number of shards the sidecars may use now. */
+    private Division chooseNodes(LockHolders pods, Optional<Waiting> notNamed) {
+        LockNodes nodes = tools.choice.nodes(lock, set, pods, configuration);
+        nodes = SharingRules.checkNamed(nodes, notNamed, configuration);
+        nodes = SharingRules.check(lock, nodes, shared, configuration);
+        Division division = tools.shardMigration.check(
+                lock, configuration, secret.flatMap(LockResources::longestLease), nodes, pods);
+        division.again().ifPresent(requeues::add);
+        return division;
+    }
+
+    /** Makes the nodes refuse a suspended lock. */
+    private Optional<Finding> pause(LockNodes nodes, LockHolders pods) {
+        return tools.suspension.bar(lock, set, nodes, pods);
+    }
+
+    private void configure(Division division, LockHolders holders, AcrossClusters across) {
+        tools.objects.apply(lock, division, holders, across.isPausedElsewhere(), errors, context);
+        tools.objects.withdrawClaims(holders, errors);
+    }
+
+    private void expose(LockHolders holders, AcrossClusters across) {
+        if (across.elsewhere().isEmpty() && holders.isChangingHands(lock, tools.wallClock.instant())) {
+            requeues.add(LockHolders.HANDOVER);
+        } else {
+            tools.objects.expose(lock, holders, errors, context);
+        }
+    }
+
+    private Optional<PreferredCondition> handOver(LockHolders holders, AcrossClusters across, Optional<Finding> pause) {
+        Succession succession = tools.handover.plan(lock, holders, errors);
+        errors.applyOrThrow("Pod", () -> requestHandover(succession));
+        pause.ifPresent(it -> errors.applyOrThrow("Pod", () -> tools.suspension.askHolders(lock, it, holders)));
+        tools.handover.untilNextStep(succession).ifPresent(requeues::add);
+        // A request is carried out only when the status has recorded it.
+        if (across.handover().filter(it -> it.isNewFor(lock)).isPresent()) {
+            requeues.add(LockStatus.CACHE_DELAY);
+        }
+        return PreferredCondition.of(succession);
+    }
+
+    /** What people ask for comes before what the operator would choose. */
+    private void requestHandover(Succession succession) {
+        LockHolders holders = succession.pods();
+        Optional<ResignRequest> asked =
+                shared.filter(_ -> !lock.getSpec().suspends()).flatMap(it -> ClusterHandover.toHolder(lock, it));
+        if (asked.isEmpty()) {
+            tools.handover.request(lock, succession);
+            return;
+        }
+        holders.holds().stream()
+                .filter(hold -> hold.token() == asked.get().token())
+                .forEach(hold -> tools.suspension.ask(holders.lock(), hold.pod(), asked.get()));
+    }
+
+    private void nudgeSidecars(LockNodes nodes, LockHolders holders, AcrossClusters across) {
+        if (nodes instanceof LockNodes.Ready) {
+            errors.applyOrThrow(
+                    "Pod",
+                    () -> tools.nudges
+                            .send(lock, holders, across.isPausedElsewhere())
+                            .ifPresent(requeues::add));
+        }
+    }
+
+    /** Returns false if the lock has changed since it was read. */
+    private boolean writeStatus(LockNodes nodes, LockHolders holders, AcrossClusters across, ModeStatus mode) {
+        LockNodes shown = errors.isEmpty() ? nodes : withRefusals(nodes);
+        boolean isWritten = tools.status.write(lock, shown, holders, across, mode);
+        if (!isWritten) {
+            requeues.add(LockStatus.CACHE_DELAY);
+        }
+        if (!(shown instanceof LockNodes.Ready ready && ready.quorum())
+                || holders.withoutQuorumSince().isPresent()) {
+            requeues.add(POLL_INTERVAL);
+        }
+        return isWritten;
+    }
+
+    /** Keeps the reasons that another replica reads in the status. */
+    private LockNodes withRefusals(LockNodes nodes) {
+        return nodes instanceof Waiting(var reason, var message)
+                        && (reason.equals(NodeSetMigration.REPLACED) || reason.equals(ShardMigration.MODE_CHANGING))
+                ? new Waiting(reason, message + "; " + errors.text())
+                : new Waiting("ObjectRefused", errors.text());
+    }
+
+    private void tellWaitingPods(LockHolders holders) {
+        if (!tools.waiting.tell(lock, holders)) {
+            requeues.add(POLL_INTERVAL);
+        }
+    }
+
+    /** Lets the nodes grant the lock again, unless it is still suspended. */
+    private void resume(LockNodes nodes, LockHolders holders, Optional<Finding> pause, boolean isStatusWritten) {
+        if (lock.getSpec().suspends()) {
+            requeues.add(Suspension.untilNextStep(nodes, pause, holders));
+        } else if (isStatusWritten) {
+            tools.suspension.lift(lock, set, nodes, holders, shared).ifPresent(requeues::add);
+        }
+    }
+}
