@@ -2,17 +2,13 @@ package dev.holdfast.sidecar;
 
 import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.SavedLeases;
-import dev.holdfast.redlock.election.Election;
-import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.sidecar.config.SidecarConfig;
 import dev.holdfast.sidecar.metrics.SidecarMetrics;
-import dev.holdfast.sidecar.mutex.Mutex;
 import java.nio.file.Path;
 import java.time.Clock;
-import java.util.HashSet;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.slf4j.Logger;
@@ -69,45 +65,32 @@ final class SavedState {
     /**
      * Resumes what the last process left, and forgets the rest. Call it before the API listens, or the first answers
      * would say that nothing is held. It waits for no node.
-     *
-     * @return the names of the locks that this pod leads
      */
-    Set<String> resume(List<Election> elections, List<Mutex> mutexes, List<Shards> sharded, SidecarMetrics metrics) {
+    void resume(List<ServedLock> locks, SidecarMetrics metrics) {
         int found = 0;
         for (Redlock engine : engines) {
             found += engine.saved().size();
         }
-        Set<String> led = new HashSet<>();
         if (found > 0) {
-            for (Election election : elections) {
-                if (election.resume().join()) {
-                    led.add(election.lock());
-                    metrics.resumed(election.lock(), 1);
-                }
-            }
+            List<String> led = new ArrayList<>();
             long keys = 0;
-            for (Mutex mutex : mutexes) {
-                long resumed =
-                        mutex.resume().stream().filter(CompletableFuture::join).count();
-                metrics.resumed(mutex.lock(), resumed);
-                keys += resumed;
-            }
             long shards = 0;
-            for (Shards lock : sharded) {
-                long resumed = lock.elections().stream()
-                        .map(Election::resume)
-                        .filter(CompletableFuture::join)
-                        .count();
-                metrics.resumed(lock.lock(), resumed);
-                shards += resumed;
+            for (ServedLock lock : locks) {
+                long resumed = lock.resume();
+                metrics.resumed(lock.name(), resumed);
+                switch (lock) {
+                    case ServedLeader _ when resumed > 0 -> led.add(lock.name());
+                    case ServedLeader _ -> {}
+                    case ServedMutex _ -> keys += resumed;
+                    case ServedShards _ -> shards += resumed;
+                }
             }
             log(led, keys, shards, found - led.size() - keys - shards);
         }
         engines.forEach(Redlock::dropSaved);
-        return led;
     }
 
-    private static void log(Set<String> led, long keys, long shards, long lapsed) {
+    private static void log(List<String> led, long keys, long shards, long lapsed) {
         if (!led.isEmpty() || keys > 0 || shards > 0) {
             log.atInfo()
                     .addKeyValue("locks", String.join(",", led))

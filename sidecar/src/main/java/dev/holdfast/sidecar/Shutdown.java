@@ -6,7 +6,6 @@ import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.Tick;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Leadership;
-import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.sidecar.kubernetes.Containers;
 import dev.holdfast.sidecar.kubernetes.OwnPod;
 import dev.holdfast.sidecar.kubernetes.PodConditions;
@@ -19,7 +18,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
-import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -29,10 +27,8 @@ import org.slf4j.LoggerFactory;
  */
 record Shutdown(
         Environment environment,
-        List<Election> elections,
-        List<Shards> sharded,
+        ServedLocks locks,
         Leases leases,
-        Collection<Redlock> engines,
         Optional<PodConditions> conditions,
         PodEnd end,
         SavedState state,
@@ -61,8 +57,9 @@ record Shutdown(
      * @param hasAskedForRestart whether this process has failed its liveness probe on purpose
      */
     void run(Tick signal, boolean hasAskedForRestart) {
+        locks.only(ServedLeader.class).forEach(ServedLeader::stopProbe);
         boolean holds =
-                allElections().anyMatch(Shutdown::leads) || !leases.held().isEmpty();
+                locks.elections().anyMatch(Shutdown::leads) || !leases.held().isEmpty();
         if (holds
                 && conditions.isPresent()
                 && isTrueInTime(end.isOnlySidecarReplaced(hasAskedForRestart), signal)
@@ -74,11 +71,6 @@ record Shutdown(
                 state.delete();
             }
         }
-    }
-
-    /** Those of the locks of mode Leader, and that of each shard. */
-    private Stream<Election> allElections() {
-        return Stream.concat(elections.stream(), sharded.stream().flatMap(shards -> shards.elections().stream()));
     }
 
     private static boolean leads(Election election) {
@@ -97,9 +89,9 @@ record Shutdown(
     private void leaveToNextProcess() {
         // What this process acquired in its last moment would be without a sidecar, while other pods could work.
         leases.refuseAll();
-        sharded.forEach(Shards::takeNoMore);
+        locks.all().forEach(ServedLock::takeNoMore);
         List<Election> following =
-                allElections().filter(election -> !leads(election)).toList();
+                locks.elections().filter(election -> !leads(election)).toList();
         following.forEach(Election::stop);
         following.forEach(election -> election.await(QUEUE_PATIENCE));
         state.renew();
@@ -113,10 +105,7 @@ record Shutdown(
      */
     private void handOver(Tick signal) {
         CompletableFuture<Void> killed = new CompletableFuture<>();
-        // First, so that each shard has its heir's name when it is released.
-        CompletableFuture<Void> gone =
-                CompletableFuture.allOf(sharded.stream().map(Shards::stop).toArray(CompletableFuture[]::new));
-        allElections().forEach(election -> election.stop(killed));
+        CompletableFuture<Void> gone = locks.stop(election -> election.stop(killed));
         CompletableFuture<Void> keysEnded = leases.stop();
         CompletableFuture<Boolean> hasEnded =
                 conditions.map(PodConditions::stop).orElseGet(() -> CompletableFuture.completedFuture(false));
@@ -133,11 +122,12 @@ record Shutdown(
                 }
             });
             conditions.ifPresent(pod -> readAgain(pod, FIRST_PAUSE));
-            allElections().forEach(election -> election.await(LeaseTiming.LONGEST));
+            locks.elections().forEach(election -> election.await(LeaseTiming.LONGEST));
             keysEnded.join();
             gone.completeOnTimeout(null, ROSTER_PATIENCE.toMillis(), TimeUnit.MILLISECONDS)
                     .join();
         }
+        Collection<Redlock> engines = locks.engines().values();
         // Also releases a lock that the nodes granted just as the signal arrived. Otherwise the next holder would wait
         // for that lease to expire.
         CompletableFuture.allOf(engines.stream().map(Redlock::drain).toArray(CompletableFuture[]::new))
@@ -148,11 +138,10 @@ record Shutdown(
 
     private void releaseAll() {
         leases.close();
-        // Each close blocks until the lock is released, so they run in parallel.
+        // Each release blocks, so they run in parallel.
         try (ExecutorService closing = Executors.newThreadPerTaskExecutor(
                 Thread.ofVirtual().name("release").factory())) {
-            elections.forEach(election -> closing.execute(election::close));
-            sharded.forEach(shards -> closing.execute(shards::close));
+            locks.all().forEach(lock -> closing.execute(lock::release));
         }
     }
 

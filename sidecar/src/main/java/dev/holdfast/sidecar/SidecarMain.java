@@ -34,13 +34,11 @@ import io.vertx.core.transport.Transport;
 import java.security.Security;
 import java.time.Clock;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -80,9 +78,7 @@ public final class SidecarMain {
 
     private final QuorumWait quorumWait = new QuorumWait(environment);
     private final Map<String, Redlock> nodeSets = new HashMap<>();
-    private final List<Election> elections = new ArrayList<>();
-    private final List<Mutex> mutexes = new ArrayList<>();
-    private final List<Shards> sharded = new ArrayList<>();
+    private final ServedLocks locks;
     private final Leases leases;
     private final SavedState state;
 
@@ -95,7 +91,6 @@ public final class SidecarMain {
     private final PodEnd end;
     private final Optional<UnstartedHolder> unstarted;
     private final Runnable onSignOfLife;
-    private final LockSettings settings;
     private final ConfigWatch watch;
 
     private SidecarMain(SidecarConfig config, Optional<Transport> transport) {
@@ -106,13 +101,8 @@ public final class SidecarMain {
         this.state = new SavedState(config, Clock.systemUTC());
         this.conditions = conditions(config.cluster());
         this.leases = new Leases(environment, Clock.systemUTC(), metrics::ended);
-        for (LockConfig lock : config.locks()) {
-            switch (lock.mode()) {
-                case Leader -> elections.add(election(lock));
-                case Mutex -> mutexes.add(mutex(lock));
-                case Shards -> sharded.add(shards(lock));
-            }
-        }
+        this.locks = new ServedLocks(config.locks().stream().map(this::open).toList(), Map.copyOf(nodeSets));
+        List<Election> elections = locks.leaders();
         conditions.ifPresent(kept -> {
             metrics.addPodConditionFailures(kept::failures);
             kept.watchApplication(() -> !leases.held().isEmpty(), this::onRunning);
@@ -123,9 +113,9 @@ public final class SidecarMain {
                 .filter(_ -> startsWhenHeld() && conditions.isPresent())
                 .map(note -> new UnstartedHolder(environment, pod, new UnstartedHolder.Elections(elections), note));
         // With WhenHeld, Kubernetes restarts containers without asking again, so the pod keeps its locks.
-        this.onSignOfLife = startsWhenHeld() || elections.isEmpty() ? () -> {} : candidacy(pod)::onSignOfLife;
-        this.settings = new LockSettings(elections, mutexes, sharded, nodeSets, config.start(), onSignOfLife);
-        this.watch = new ConfigWatch(config, settings::change, settings::resign, settings::onLabels);
+        this.onSignOfLife =
+                startsWhenHeld() || elections.isEmpty() ? () -> {} : candidacy(pod, elections)::onSignOfLife;
+        this.watch = new ConfigWatch(config, locks::change, locks::handOver, locks::onLabels);
     }
 
     public static void main(String[] arguments) throws InterruptedException {
@@ -194,6 +184,14 @@ public final class SidecarMain {
         };
     }
 
+    private ServedLock open(LockConfig lock) {
+        return switch (lock.mode()) {
+            case Leader -> new ServedLeader(election(lock), lock, startsWhenHeld(), () -> onSignOfLife.run());
+            case Mutex -> new ServedMutex(mutex(lock));
+            case Shards -> new ServedShards(shards(lock));
+        };
+    }
+
     private Election election(LockConfig lock) {
         Election election = new Election(nodes(lock.nodeSet()), lock.lock());
         conditions.ifPresent(kept -> kept.keep(election));
@@ -202,7 +200,7 @@ public final class SidecarMain {
         return election;
     }
 
-    private Candidacy candidacy(OwnPod pod) {
+    private Candidacy candidacy(OwnPod pod, List<Election> elections) {
         Candidacy candidacy = new Candidacy(
                 environment,
                 pod,
@@ -242,7 +240,7 @@ public final class SidecarMain {
     }
 
     private void serve() throws InterruptedException {
-        Set<String> resumed = state.resume(elections, mutexes, sharded, metrics);
+        state.resume(locks.all(), metrics);
         ApiServer api = apiServer().onCall(onSignOfLife);
         HealthServer health = guarded(healthServer()).onEnding(end::onHook).serveHere(api);
         // The API comes first, because the first server adopts the early socket.
@@ -265,9 +263,7 @@ public final class SidecarMain {
         }
         serving.complete(null);
         watch.readFirstLabels();
-        settings.begin(config.locks(), resumed);
-        elections.forEach(Election::start);
-        sharded.forEach(Shards::start);
+        locks.start(config.start());
         // Last, because TLS takes the event loop's time from the first callers.
         conditions.ifPresent(PodConditions::start);
         watch.start();
@@ -277,7 +273,13 @@ public final class SidecarMain {
     private ApiServer apiServer() {
         return config.isCopy()
                 ? ApiServer.withoutLocks(vertx, config.pod(), leases, COPY)
-                : new ApiServer(vertx, config.pod(), elections, mutexes, sharded, leases);
+                : new ApiServer(
+                        vertx,
+                        config.pod(),
+                        locks.leaders(),
+                        locks.only(ServedMutex.class).map(ServedMutex::mutex).toList(),
+                        locks.only(ServedShards.class).map(ServedShards::shards).toList(),
+                        leases);
     }
 
     private HealthServer healthServer() {
@@ -287,12 +289,12 @@ public final class SidecarMain {
         }
         return config.isCopy()
                 ? HealthServer.neverStarting(vertx, COPY, metrics::scrape)
-                : new HealthServer(vertx, elections, metrics::scrape);
+                : new HealthServer(vertx, locks.leaders(), metrics::scrape);
     }
 
     private HealthServer guarded(HealthServer server) {
         unstarted.ifPresent(holder -> server.failWhile(holder::whyRestart, holder::whyNotStart));
-        return WorkGuard.of(System.getenv(), elections).map(server::guard).orElse(server);
+        return WorkGuard.of(System.getenv(), locks.leaders()).map(server::guard).orElse(server);
     }
 
     private boolean startsWhenHeld() {
@@ -309,13 +311,11 @@ public final class SidecarMain {
     /** The kubelet will kill the application after this time. */
     private void onEndKnown(Duration left) {
         nodeSets.values().forEach(nodes -> nodes.promiseNoMoreThan(left));
-        sharded.forEach(Shards::takeNoMore);
+        locks.all().forEach(ServedLock::takeNoMore);
         // Otherwise a kubelet that hangs would leave the locks with an application that was told to stop.
         if (!startsWhenHeld()) {
             environment.after(left.plus(KUBELET_PATIENCE).toNanos(), () -> {
-                sharded.forEach(Shards::stop);
-                sharded.forEach(shards -> shards.elections().forEach(Election::stop));
-                elections.forEach(Election::stop);
+                locks.stop(Election::stop);
                 leases.stop();
             });
         }
@@ -324,17 +324,7 @@ public final class SidecarMain {
     private void stop() {
         Tick signal = environment.now();
         watch.close();
-        settings.close();
-        new Shutdown(
-                        environment,
-                        elections,
-                        sharded,
-                        leases,
-                        nodeSets.values(),
-                        conditions,
-                        end,
-                        state,
-                        startsWhenHeld())
+        new Shutdown(environment, locks, leases, conditions, end, state, startsWhenHeld())
                 .run(
                         signal,
                         unstarted.filter(UnstartedHolder::hasAskedForRestart).isPresent());

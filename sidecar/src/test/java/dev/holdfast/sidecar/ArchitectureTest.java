@@ -78,6 +78,15 @@ class ArchitectureTest {
             .dependOnClassesThat()
             .resideInAnyPackage("io.vertx.core.http..", "io.vertx.ext..");
 
+    /** These may break with any upgrade of Vert.x. Add no more. */
+    @ArchTest
+    static final ArchRule FEW_CLASSES_USE_INTERNALS_OF_VERTX = noClasses()
+            .that()
+            .haveNameNotMatching(".*\\.(NettyChannels|Connection|EarlySocket)(\\$.*)?")
+            .should()
+            .dependOnClassesThat()
+            .resideInAnyPackage("io.vertx..impl..");
+
     @ArchTest
     static final ArchRule NO_CYCLES =
             slices().matching("dev.holdfast.sidecar.(*)..").should().beFreeOfCycles();

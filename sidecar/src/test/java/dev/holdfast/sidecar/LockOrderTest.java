@@ -26,7 +26,7 @@ class LockOrderTest {
         List<Election> elections = List.of(
                 // On purpose not in the order of their names.
                 new Election(redlock, Lock.named("reports", LEASE)), new Election(redlock, accounts));
-        LockSettings.takeInOrder(elections);
+        ServedLocks.takeInOrder(elections);
         elections.forEach(Election::start);
         return elections;
     }

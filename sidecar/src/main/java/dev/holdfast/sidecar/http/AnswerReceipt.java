@@ -9,7 +9,6 @@ import io.netty.channel.nio.AbstractNioChannel;
 import io.netty.channel.socket.ChannelInputShutdownEvent;
 import io.netty.channel.socket.DuplexChannel;
 import io.vertx.core.Context;
-import io.vertx.core.http.impl.HttpServerConnection;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.channels.SelectionKey;
@@ -54,12 +53,10 @@ final class AnswerReceipt extends ChannelDuplexHandler {
      */
     static void expect(Call call, Runnable onUnread) {
         assert Context.isOnEventLoopThread();
-        if (call.request().connection() instanceof HttpServerConnection connection) {
-            Channel channel = connection.channelHandlerContext().channel();
-            // Otherwise Netty would close the channel when the caller ends its own direction.
-            channel.config().setOption(ChannelOption.ALLOW_HALF_CLOSURE, true);
-            channel.pipeline().addFirst(new AnswerReceipt(call.endsConnection(), onUnread));
-        }
+        Channel channel = NettyChannels.of(call.request().connection());
+        // Otherwise Netty would close the channel when the caller ends its own direction.
+        channel.config().setOption(ChannelOption.ALLOW_HALF_CLOSURE, true);
+        channel.pipeline().addFirst(new AnswerReceipt(call.endsConnection(), onUnread));
     }
 
     /** If the caller sends another request, it has read the last answer. */

@@ -15,7 +15,6 @@ import io.vertx.core.Context;
 import io.vertx.core.http.Http1ServerConfig;
 import io.vertx.core.http.HttpConnection;
 import io.vertx.core.http.HttpHeaders;
-import io.vertx.core.http.impl.HttpServerConnection;
 import io.vertx.core.http.impl.http1.VertxHttpRequestDecoder;
 import java.util.List;
 import java.util.function.Consumer;
@@ -61,7 +60,7 @@ final class Connection extends ByteToMessageDecoder {
 
     private Connection(HttpConnection http, Consumer<Connection> onChange) {
         this.http = http;
-        this.channel = ((HttpServerConnection) http).channelHandlerContext().channel();
+        this.channel = NettyChannels.of(http);
         this.onChange = onChange;
     }
 
@@ -161,7 +160,7 @@ final class Connection extends ByteToMessageDecoder {
             call.refuse(why);
             channel.flush();
         }
-        ((HttpServerConnection) http).channelHandlerContext().close();
+        NettyChannels.closeNow(http);
     }
 
     /** Frees an unfinished request now. Netty keeps a closed connection until it has read from all others. */

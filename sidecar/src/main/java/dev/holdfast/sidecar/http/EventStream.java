@@ -4,8 +4,6 @@ import io.vertx.core.Context;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpServerResponse;
-import io.vertx.core.http.HttpVersion;
-import io.vertx.core.http.impl.HttpServerConnection;
 import io.vertx.core.json.JsonObject;
 import java.time.Duration;
 import java.util.Optional;
@@ -162,13 +160,7 @@ final class EventStream {
 
     private void giveUp() {
         stop();
-        // Vert.x would close the connection only after the reader has read all queued data.
-        if (call.request().connection() instanceof HttpServerConnection connection
-                && call.request().version() != HttpVersion.HTTP_2) {
-            connection.channelHandlerContext().close();
-        } else {
-            response.reset();
-        }
+        NettyChannels.closeNow(call.request().connection());
     }
 
     private void stop() {
