@@ -9,6 +9,7 @@ import com.fasterxml.jackson.databind.module.SimpleModule;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.databind.ser.std.ToStringSerializer;
+import dev.holdfast.contract.CandidateReport;
 import dev.holdfast.contract.ConditionReasons;
 import dev.holdfast.contract.DurationText;
 import dev.holdfast.contract.HoldReport;
@@ -27,6 +28,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.stream.Collectors;
 
 /**
@@ -221,30 +223,33 @@ final class LocalObjects {
         } else if (answer.fencingToken() != null) {
             var hold = new HoldReport(answer.fencingToken(), Objects.requireNonNullElse(answer.slot(), 0));
             condition(conditions, type, true, ConditionReasons.HELD, hold.message(lock.name()));
-        } else if (answer.state().equals("Stopping")) {
-            condition(conditions, type, false, ConditionReasons.NOT_HELD, "stopping");
-        } else if (!answer.state().equals("Following") && !answer.state().equals("Serving")) {
-            int nodes = cluster.sizeOf(lock.nodeSet());
-            var message =
-                    "no quorum: " + answer.nodesReachable() + " of " + nodes + " nodes, " + (nodes / 2 + 1) + " needed";
-            condition(conditions, type, false, ConditionReasons.NO_QUORUM, message);
-        } else if (answer.of() > 0 && owners(lock).hasNoneToSpare()) {
-            condition(conditions, type, false, ConditionReasons.CAMPAIGNING, "has none of " + answer.of() + " shards");
-        } else if (answer.of() > 0) {
-            // The API does not say whether a pod takes part. One that does gets shards within seconds.
-            var message =
-                    "its application does not ask for shards, or has only just begun; it takes part after GET /v1/locks/"
-                            + lock.name();
-            condition(conditions, type, false, ConditionReasons.NOT_HELD, message);
-        } else if (lock.spec().suspends()) {
-            condition(conditions, type, false, ConditionReasons.SUSPENDED, "the lock is suspended");
-        } else if (isUnhealthy(lock, now)) {
-            var message = "its application is not healthy or does not run, so it does not campaign; no pod holds it";
-            condition(conditions, type, false, ConditionReasons.NOT_HELD, message);
         } else {
-            var message = answer.holder() == null ? "no pod holds it" : "follows pod " + answer.holder();
-            condition(conditions, type, false, ConditionReasons.CAMPAIGNING, message);
+            var report = whyNotHeld(lock, answer, now);
+            condition(conditions, type, false, report.reason(), report.message());
         }
+    }
+
+    private CandidateReport whyNotHeld(DeclaredLock lock, LockAnswer answer, Instant now) {
+        if (answer.state().equals("Stopping")) {
+            return CandidateReport.stopping();
+        }
+        if (!answer.state().equals("Following") && !answer.state().equals("Serving")) {
+            int nodes = cluster.sizeOf(lock.nodeSet());
+            return CandidateReport.noQuorum(answer.nodesReachable(), nodes, nodes / 2 + 1);
+        }
+        if (answer.of() > 0) {
+            // The API does not say whether a pod takes part. One that does gets shards within seconds.
+            return owners(lock).hasNoneToSpare()
+                    ? CandidateReport.withoutShard(answer.of())
+                    : CandidateReport.notAsking(lock.name());
+        }
+        if (lock.spec().suspends()) {
+            return CandidateReport.suspended();
+        }
+        var holder = Optional.ofNullable(answer.holder());
+        return isUnhealthy(lock, now)
+                ? CandidateReport.unhealthy().watching(holder)
+                : CandidateReport.campaigning(holder);
     }
 
     /**

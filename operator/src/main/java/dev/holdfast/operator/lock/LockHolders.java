@@ -160,7 +160,8 @@ record LockHolders(String lock, List<Hold> holds, List<Pod> claims, List<Pod> li
                 .toList();
         boolean isWithout = said.stream()
                 .allMatch(condition -> condition
-                        .filter(it -> "NoQuorum".equals(it.getReason()) && it.getLastTransitionTime() != null)
+                        .filter(it ->
+                                ConditionReasons.NO_QUORUM.equals(it.getReason()) && it.getLastTransitionTime() != null)
                         .isPresent());
         return isWithout
                 ? said.stream()

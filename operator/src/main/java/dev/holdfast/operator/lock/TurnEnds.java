@@ -1,5 +1,6 @@
 package dev.holdfast.operator.lock;
 
+import dev.holdfast.contract.CandidateReport.Cause;
 import dev.holdfast.contract.ConditionReasons;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLockSpec;
@@ -106,29 +107,29 @@ record TurnEnds(DistributedLockSpec spec, LockHolders pods, Instant now) {
             return MOVED;
         }
         Optional<PodCondition> report = report(pod);
-        String message = report.map(PodCondition::getMessage).orElse("");
-        if (message.equals("stopping")) {
+        Cause cause =
+                report.flatMap(it -> Cause.of(it.getReason(), it.getMessage())).orElse(null);
+        if (cause == Cause.STOPPING) {
             return requested(pod, turn).orElse(new Ending("Released", "its pod or its sidecar ended"));
         }
         if (LockHolders.isOver(pod)
                 || LockHolders.hasSidecarEndedSince(reportedSince, pod)
-                || message.startsWith("starting")) {
+                || cause == Cause.STARTING) {
             return CRASHED;
         }
-        if (report.filter(it -> ConditionReasons.NO_QUORUM.equals(it.getReason()))
-                .isPresent()) {
+        if (cause == Cause.NO_QUORUM) {
             return new Ending("LostQuorum", "too few nodes renewed its lease");
         }
-        return requested(pod, turn).orElseGet(() -> report.isEmpty() ? SILENT : unrequested(turn, message, until));
+        return requested(pod, turn).orElseGet(() -> report.isEmpty() ? SILENT : unrequested(turn, cause, until));
     }
 
-    /** The sidecar has reported the end. Its message has no fixed words, so another text only gives a vaguer end. */
-    private Ending unrequested(Turn turn, String message, Instant until) {
+    /** The sidecar has reported the end. An unknown cause only gives a vaguer end. */
+    private Ending unrequested(Turn turn, @Nullable Cause cause, Instant until) {
         Duration maxHold = spec.maxHold();
-        if (message.contains("not healthy")) {
+        if (cause == Cause.UNHEALTHY) {
             return new Ending("Unhealthy", "its application was not healthy or did not run");
         }
-        if (message.contains("earlier lock")) {
+        if (cause == Cause.LACKS_EARLIER_LOCK) {
             return new Ending("Released", "it no longer held an earlier lock");
         }
         if (!isSharded() && LockHistory.slot(turn.slot()) >= spec.holders()) {

@@ -245,8 +245,8 @@ final class Kinds {
     private static Fields podStatus() {
         Fields condition = fields().with(text(80), "type")
                 .with(start(32), "status", "reason", "lastTransitionTime")
-                // The operator reads only the message of a holder, which is shorter.
-                .with(text(160), "message");
+                // A HoldReport is shorter, and a CandidateReport has the causes that matter here at its start.
+                .with(start(160), "message");
         Shape conditions = items(PodContract.MOST_LOCKS + 4, condition)
                 .where((it, _) -> isOwn(it.path("type"))
                         || Set.of("Ready", "ContainersReady")

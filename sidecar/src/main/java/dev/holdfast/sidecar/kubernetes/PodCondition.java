@@ -1,5 +1,6 @@
 package dev.holdfast.sidecar.kubernetes;
 
+import dev.holdfast.contract.CandidateReport;
 import dev.holdfast.contract.ConditionReasons;
 import dev.holdfast.contract.HoldReport;
 import dev.holdfast.contract.PodContract;
@@ -16,7 +17,6 @@ import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -45,24 +45,17 @@ record PodCondition(
         return switch (election.leadership()) {
             // This pod leaves the lock's endpoint at once. The election releases the lock when the last promise
             // expires.
-            case Leadership.Leading _ when !election.mayLead() -> notHeld(lock, "hands over: " + whyNot(election));
+            case Leadership.Leading _
+            when !election.mayLead() -> of(lock, whyNot(election).handingOver());
             case Leadership.Leading leading -> held(lock, leading.slot(), leading.fencingToken());
             // Whatever else keeps it from the lock, because the operator must learn when the pause has ended here.
             case Leadership.Following _, Leadership.NoQuorum _, Leadership.Starting _
-            when election.isSuspended() ->
-                new PodCondition(
-                        lock,
-                        false,
-                        ConditionReasons.SUSPENDED,
-                        "the lock is suspended, so it does not campaign",
-                        0,
-                        0);
-            case Leadership.Following following
-            when election.mayLead() -> campaigning(lock, following(following.holder()));
-            case Leadership.Following following ->
-                notHeld(lock, whyNot(election) + ", so it does not campaign; " + following(following.holder()));
-            case Leadership.NoQuorum _ -> withoutQuorum(lock, noQuorum(election));
-            case Leadership.Starting _ -> starting(lock);
+            when election.isSuspended() -> of(lock, CandidateReport.suspended());
+            case Leadership.Following(var holder)
+            when election.mayLead() -> of(lock, CandidateReport.campaigning(holder.map(Holder::pod)));
+            case Leadership.Following(var holder) -> of(lock, whyNot(election).watching(holder.map(Holder::pod)));
+            case Leadership.NoQuorum _ -> of(lock, noQuorum(election));
+            case Leadership.Starting _ -> of(lock, CandidateReport.starting());
             case Leadership.Stopping _ -> stopping(lock);
         };
     }
@@ -82,30 +75,25 @@ record PodCondition(
             return held(lock, report);
         }
         // All shards are on the same nodes, so the first one speaks for them.
-        PodCondition without = switch (elections.getFirst().leadership()) {
-            case Leadership.NoQuorum _ -> withoutQuorum(lock, noQuorum(elections.getFirst()));
-            case Leadership.Starting _ -> starting(lock);
-            case Leadership.Stopping _ -> stopping(lock);
+        CandidateReport without = switch (elections.getFirst().leadership()) {
+            case Leadership.NoQuorum _ -> noQuorum(elections.getFirst());
+            case Leadership.Starting _ -> CandidateReport.starting();
+            case Leadership.Stopping _ -> CandidateReport.stopping();
             case Leadership.Following _, Leadership.Leading _ ->
                 withoutShard(lock, shards.participation(), report.of());
         };
-        return without.withNoneOf(report.of());
+        return of(lock, without).withNoneOf(report.of());
     }
 
-    private static PodCondition withoutShard(String lock, Participation participation, int of) {
+    static PodCondition of(String lock, CandidateReport report) {
+        return new PodCondition(lock, false, report.reason(), report.message(), 0, 0);
+    }
+
+    private static CandidateReport withoutShard(String lock, Participation participation, int of) {
         return switch (participation) {
-            case Participation.Absent _ ->
-                notHeld(
-                        lock,
-                        "its application does not ask for shards, or has resigned; it takes part after GET /v1/locks/"
-                                + lock);
-            case Participation.Joining _, Participation.Enlisted _ ->
-                campaigning(lock, "takes part, and has none of " + of + " shards");
-            case Participation.OtherCount(String pod, int other) ->
-                notHeld(
-                        lock,
-                        "pod " + pod + " has " + other + " shards and this pod has " + of
-                                + ", so it takes none until all pods with " + other + " have ended");
+            case Participation.Absent _ -> CandidateReport.notAsking(lock);
+            case Participation.Joining _, Participation.Enlisted _ -> CandidateReport.withoutShard(of);
+            case Participation.OtherCount(String pod, int other) -> CandidateReport.otherShardCount(pod, other, of);
         };
     }
 
@@ -118,41 +106,21 @@ record PodCondition(
         return new PodCondition(lock, true, ConditionReasons.HELD, message, fencingToken, slot);
     }
 
-    static PodCondition campaigning(String lock, String message) {
-        return new PodCondition(lock, false, ConditionReasons.CAMPAIGNING, message, 0, 0);
-    }
-
     static PodCondition stopping(String lock) {
-        return notHeld(lock, "stopping");
+        return of(lock, CandidateReport.stopping());
     }
 
-    private static PodCondition starting(String lock) {
-        return withoutQuorum(lock, "starting: no quorum of nodes has answered yet");
-    }
-
-    private static PodCondition notHeld(String lock, String message) {
-        return new PodCondition(lock, false, ConditionReasons.NOT_HELD, message, 0, 0);
-    }
-
-    private static PodCondition withoutQuorum(String lock, String message) {
-        return new PodCondition(lock, false, ConditionReasons.NO_QUORUM, message, 0, 0);
-    }
-
-    private static String whyNot(Election election) {
+    private static CandidateReport whyNot(Election election) {
         return election.unmet().contains(Election.Condition.IN_ORDER)
-                ? "it does not hold an earlier lock"
-                : "its application is not healthy or does not run";
+                ? CandidateReport.lacksEarlierLock()
+                : CandidateReport.unhealthy();
     }
 
-    private static String following(Optional<Holder> holder) {
-        return holder.map(one -> "follows pod " + one.pod()).orElse("no pod holds it");
-    }
-
-    private static String noQuorum(Election election) {
+    private static CandidateReport noQuorum(Election election) {
         long voting = election.nodes().stream()
                 .filter(node -> node.state() == NodeStatus.State.VOTING)
                 .count();
-        return "no quorum: " + voting + " of " + election.nodes().size() + " nodes, " + election.quorum() + " needed";
+        return CandidateReport.noQuorum(voting, election.nodes().size(), election.quorum());
     }
 
     /** What replaces this condition when the process stops. It removes the same annotation. */

@@ -3,6 +3,7 @@ package dev.holdfast.sidecar.kubernetes;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.contract.CandidateReport;
 import dev.holdfast.contract.ShardReport;
 import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.redlock.redis.CutProxy;
@@ -21,6 +22,7 @@ import java.time.Clock;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -40,14 +42,16 @@ import org.junit.jupiter.params.provider.CsvSource;
 @Tag("thorough")
 class PodConditionsOnApiServerTest {
 
-    private static final PodCondition FOLLOWS = PodCondition.campaigning("payments", "follows pod b");
+    private static final PodCondition FOLLOWS =
+            PodCondition.of("payments", CandidateReport.campaigning(Optional.of("b")));
 
     private final Vertx vertx = Vertx.vertx();
     private final SystemEnvironment system = new SystemEnvironment();
     private CutProxy line;
     private TestPod pod;
     private PodConditions conditions;
-    private volatile PodCondition condition = PodCondition.campaigning("payments", "no pod holds it");
+    private volatile PodCondition condition =
+            PodCondition.of("payments", CandidateReport.campaigning(Optional.empty()));
 
     @BeforeEach
     void prepare() throws IOException {

@@ -2,6 +2,7 @@ package dev.holdfast.sidecar.kubernetes;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.holdfast.contract.CandidateReport;
 import dev.holdfast.contract.ShardReport;
 import dev.holdfast.contract.ShardReport.OwnedShard;
 import dev.holdfast.sidecar.FakeTime;
@@ -21,8 +22,10 @@ import org.junit.jupiter.api.Test;
 /** Which conditions are sent, and when. Uses a fake API server and a fake clock. */
 class PodConditionsTest {
 
-    private static final PodCondition NO_HOLDER = PodCondition.campaigning("payments", "no pod holds it");
-    private static final PodCondition FOLLOWS = PodCondition.campaigning("payments", "follows pod b");
+    private static final PodCondition NO_HOLDER =
+            PodCondition.of("payments", CandidateReport.campaigning(Optional.empty()));
+    private static final PodCondition FOLLOWS =
+            PodCondition.of("payments", CandidateReport.campaigning(Optional.of("b")));
     private static final PodCondition STOPPING = PodCondition.stopping("payments");
     private static final PodView VIEW = PodView.of(new JsonObject(), Optional.empty());
     private static final Answer PATCHED = patched(new Application(false, false, false));
@@ -143,7 +146,7 @@ class PodConditionsTest {
 
     @Test
     void oneRequestContainsAllChangedLocks() {
-        conditions.keep("reports", () -> PodCondition.campaigning("reports", "no pod holds it"));
+        conditions.keep("reports", () -> PodCondition.of("reports", CandidateReport.campaigning(Optional.empty())));
         start();
         assertThat(pod.onlyPatch().conditions()).extracting(PodCondition::lock).containsExactly("payments", "reports");
         pod.answer(PATCHED);

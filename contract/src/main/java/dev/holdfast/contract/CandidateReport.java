@@ -1,0 +1,113 @@
+package dev.holdfast.contract;
+
+import java.util.Optional;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What a sidecar writes into its pod's condition while it does not hold the lock. The operator, the plugin and its page
+ * find the cause by some words of the message, also in other versions, so those words never change.
+ */
+public record CandidateReport(Cause cause, String message) {
+
+    /** Why a pod does not hold a lock. */
+    public enum Cause {
+        CAMPAIGNING(ConditionReasons.CAMPAIGNING, ""),
+        SUSPENDED(ConditionReasons.SUSPENDED, ""),
+        STARTING(ConditionReasons.NO_QUORUM, "^starting"),
+        NO_QUORUM(ConditionReasons.NO_QUORUM, ""),
+        STOPPING(ConditionReasons.NOT_HELD, "^stopping$"),
+        UNHEALTHY(ConditionReasons.NOT_HELD, "not healthy"),
+        LACKS_EARLIER_LOCK(ConditionReasons.NOT_HELD, "an earlier lock"),
+        NOT_ASKING(ConditionReasons.NOT_HELD, "not ask"),
+        OTHER_SHARD_COUNT(ConditionReasons.NOT_HELD, "shards and this pod has");
+
+        private final String reason;
+        private final Pattern words;
+
+        Cause(String reason, String words) {
+            this.reason = reason;
+            this.words = Pattern.compile(words);
+        }
+
+        /** Reads a pod's condition. Empty for a holder, and for a report that this version does not know. */
+        public static Optional<Cause> of(@Nullable String reason, @Nullable String message) {
+            return Stream.of(values())
+                    .filter(cause -> cause.matches(reason, message))
+                    .findFirst();
+        }
+
+        /** Words count whatever the reason is, because sidecars of format 0 write only {@code NotHeld}. */
+        private boolean matches(@Nullable String reported, @Nullable String message) {
+            return words.pattern().isEmpty()
+                    ? reason.equals(reported)
+                    : message != null && words.matcher(message).find();
+        }
+    }
+
+    /** One of {@link ConditionReasons}. */
+    public String reason() {
+        return cause.reason;
+    }
+
+    /** @param holder the pod that holds the lock */
+    public static CandidateReport campaigning(Optional<String> holder) {
+        return new CandidateReport(
+                Cause.CAMPAIGNING, holder.map(pod -> "follows pod " + pod).orElse("no pod holds it"));
+    }
+
+    public static CandidateReport withoutShard(int shards) {
+        return new CandidateReport(Cause.CAMPAIGNING, "takes part, and has none of " + shards + " shards");
+    }
+
+    public static CandidateReport suspended() {
+        return new CandidateReport(Cause.SUSPENDED, "the lock is suspended, so it does not campaign");
+    }
+
+    public static CandidateReport starting() {
+        return new CandidateReport(Cause.STARTING, "starting: no quorum of nodes has answered yet");
+    }
+
+    public static CandidateReport noQuorum(long voting, int nodes, int needed) {
+        return new CandidateReport(
+                Cause.NO_QUORUM, "no quorum: " + voting + " of " + nodes + " nodes, " + needed + " needed");
+    }
+
+    public static CandidateReport stopping() {
+        return new CandidateReport(Cause.STOPPING, "stopping");
+    }
+
+    /** Complete it with {@link #handingOver} or {@link #watching}. */
+    public static CandidateReport unhealthy() {
+        return new CandidateReport(Cause.UNHEALTHY, "its application is not healthy or does not run");
+    }
+
+    /** Complete it with {@link #handingOver} or {@link #watching}. */
+    public static CandidateReport lacksEarlierLock() {
+        return new CandidateReport(Cause.LACKS_EARLIER_LOCK, "it does not hold an earlier lock");
+    }
+
+    public static CandidateReport notAsking(String lock) {
+        return new CandidateReport(
+                Cause.NOT_ASKING,
+                "its application does not ask for shards, or has resigned; it takes part after GET /v1/locks/" + lock);
+    }
+
+    public static CandidateReport otherShardCount(String pod, int its, int own) {
+        return new CandidateReport(
+                Cause.OTHER_SHARD_COUNT,
+                "pod " + pod + " has " + its + " shards and this pod has " + own
+                        + ", so it takes none until all pods with " + its + " have ended");
+    }
+
+    /** The same cause, of a pod that still waits for its last promise. */
+    public CandidateReport handingOver() {
+        return new CandidateReport(cause, "hands over: " + message);
+    }
+
+    /** The same cause, of a pod that only watches the holder. */
+    public CandidateReport watching(Optional<String> holder) {
+        return new CandidateReport(cause, message + ", so it does not campaign; " + campaigning(holder).message);
+    }
+}

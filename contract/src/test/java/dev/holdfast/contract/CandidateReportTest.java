@@ -1,0 +1,78 @@
+package dev.holdfast.contract;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.holdfast.contract.CandidateReport.Cause;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import java.util.Random;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import org.junit.jupiter.api.Test;
+
+class CandidateReportTest {
+
+    /** Users choose the names of pods and locks, so a name may be one of the words that show a cause. */
+    @Test
+    void eachCauseIsReadBackWhateverTheNamesAre() {
+        List<String> parts = List.of("starting", "stopping", "not", "ask", "healthy", "-", ".", "0");
+        Random random = new Random(1);
+        for (int i = 0; i < 500; i++) {
+            String name = random.ints(random.nextInt(1, 4), 0, parts.size())
+                    .mapToObj(parts::get)
+                    .collect(Collectors.joining());
+            Optional<String> holder = Optional.of(name).filter(_ -> random.nextBoolean());
+            List<CandidateReport> reports = List.of(
+                    CandidateReport.campaigning(holder),
+                    CandidateReport.withoutShard(16),
+                    CandidateReport.suspended(),
+                    CandidateReport.starting(),
+                    CandidateReport.noQuorum(1, 3, 2),
+                    CandidateReport.stopping(),
+                    CandidateReport.unhealthy().handingOver(),
+                    CandidateReport.unhealthy().watching(holder),
+                    CandidateReport.lacksEarlierLock().handingOver(),
+                    CandidateReport.lacksEarlierLock().watching(holder),
+                    CandidateReport.notAsking(name),
+                    CandidateReport.otherShardCount(name, 16, 32));
+
+            assertThat(reports)
+                    .allSatisfy(report -> assertThat(Cause.of(report.reason(), report.message()))
+                            .contains(report.cause()))
+                    .map(CandidateReport::cause)
+                    .contains(Cause.values());
+        }
+    }
+
+    @Test
+    void reportsOfFormat0KeepTheirCauses() {
+        assertThat(Cause.of("NotHeld", "starting: no quorum of nodes has answered yet"))
+                .contains(Cause.STARTING);
+        assertThat(Cause.of("NotHeld", "its application is not healthy, so it does not campaign"))
+                .contains(Cause.UNHEALTHY);
+    }
+
+    @Test
+    void anUnknownReportHasNoCause() {
+        assertThat(Cause.of(null, null)).isEmpty();
+        assertThat(Cause.of("NotHeld", "it rests")).isEmpty();
+    }
+
+    /** The rules in Go and in JavaScript are tested with those examples, which have the texts of released sidecars. */
+    @Test
+    void eachCauseHasAnExampleForThePluginAndItsPage() throws IOException {
+        Pattern condition =
+                Pattern.compile("\"type\": \"holdfast.dev/[^}]*\"reason\": \"(\\w+)\", \"message\": \"([^\"]*)\"");
+
+        assertThat(condition
+                        .matcher(Files.readString(Path.of("../clients/kubectl/testdata/examples.json")))
+                        .results()
+                        .flatMap(found -> Cause.of(found.group(1), found.group(2)).stream())
+                        .distinct())
+                .as("add a pod to examples.json, and a rule in Go and in JavaScript")
+                .contains(Cause.values());
+    }
+}
