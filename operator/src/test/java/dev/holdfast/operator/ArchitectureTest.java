@@ -113,7 +113,7 @@ class ArchitectureTest {
 
     @ArchTest
     static final ArchRule NO_CYCLES =
-            slices().matching("dev.holdfast.operator.(*)..").should().beFreeOfCycles();
+            slices().matching("dev.holdfast.operator.(**)").should().beFreeOfCycles();
 
     @ArchTest
     static final ArchRule STATIC_FIELDS_ARE_FINAL =

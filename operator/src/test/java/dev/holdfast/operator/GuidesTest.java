@@ -90,7 +90,7 @@ class GuidesTest {
     private static String reconcilers() throws IOException {
         StringBuilder code = new StringBuilder();
         for (String folder : List.of("lock", "nodeset", "access")) {
-            try (Stream<Path> files = Files.list(OPERATOR.resolve(folder))) {
+            try (Stream<Path> files = Files.walk(OPERATOR.resolve(folder)).filter(Files::isRegularFile)) {
                 for (Path file : files.toList()) {
                     if (!MANIFESTS.contains(file.getFileName().toString())) {
                         code.append(Files.readString(file));

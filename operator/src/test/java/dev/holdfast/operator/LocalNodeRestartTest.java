@@ -6,10 +6,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.certificates.OpensslAuthority;
 import dev.holdfast.operator.nodeset.ConfiguredRedis;
 import dev.holdfast.operator.nodeset.NodeClient.Credentials;
-import dev.holdfast.operator.nodeset.NodeSetNames;
 import dev.holdfast.operator.nodeset.NodeSetReconciler;
 import dev.holdfast.operator.nodeset.RedisNodeClient;
 import dev.holdfast.redlock.Lock;

@@ -6,6 +6,9 @@ import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockStatus.Holder;
 import dev.holdfast.operator.api.Conditions;
 import dev.holdfast.operator.api.EventRecorder;
+import dev.holdfast.operator.lock.clusters.AcrossClusters;
+import dev.holdfast.operator.lock.handover.PreferredCondition;
+import dev.holdfast.operator.lock.pods.LockHolders;
 import java.util.List;
 import java.util.Optional;
 

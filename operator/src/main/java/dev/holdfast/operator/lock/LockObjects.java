@@ -5,6 +5,8 @@ import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.api.ApplyErrors;
 import dev.holdfast.operator.api.ManagedResources;
 import dev.holdfast.operator.lock.ShardMigration.Division;
+import dev.holdfast.operator.lock.pods.LockHolders;
+import dev.holdfast.operator.lock.pods.PodPatches;
 import dev.holdfast.operator.nodeset.LockNodes;
 import dev.holdfast.operator.nodeset.OwnNodeSet;
 import io.fabric8.kubernetes.api.model.Pod;

@@ -9,6 +9,14 @@ import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.api.ApplyErrors;
 import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.operator.lock.ShardMigration.Division;
+import dev.holdfast.operator.lock.clusters.AcrossClusters;
+import dev.holdfast.operator.lock.clusters.ClusterHandover;
+import dev.holdfast.operator.lock.clusters.SharingRules;
+import dev.holdfast.operator.lock.handover.Handover;
+import dev.holdfast.operator.lock.handover.PreferredCondition;
+import dev.holdfast.operator.lock.handover.Succession;
+import dev.holdfast.operator.lock.pods.LockHolders;
+import dev.holdfast.operator.lock.pods.ShardClaims;
 import dev.holdfast.operator.nodeset.LockNodes;
 import dev.holdfast.operator.nodeset.LockNodes.Waiting;
 import dev.holdfast.operator.nodeset.NodeBars.Finding;
@@ -203,7 +211,7 @@ final class LockReconciliation {
     /** Keeps the reasons that another replica reads in the status. */
     private LockNodes withRefusals(LockNodes nodes) {
         return nodes instanceof Waiting(var reason, var message)
-                        && (reason.equals(NodeSetMigration.REPLACED) || reason.equals(ShardMigration.MODE_CHANGING))
+                        && (reason.equals(Waiting.NODE_SET_REPLACED) || reason.equals(ShardMigration.MODE_CHANGING))
                 ? new Waiting(reason, message + "; " + errors.text())
                 : new Waiting("ObjectRefused", errors.text());
     }

@@ -2,7 +2,6 @@ package dev.holdfast.operator.lock;
 
 import static java.util.stream.Collectors.joining;
 
-import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockStatus;
 import dev.holdfast.crds.DistributedLockStatus.Holder;
@@ -10,6 +9,10 @@ import dev.holdfast.crds.DistributedLockStatus.Turn;
 import dev.holdfast.operator.api.Conditions;
 import dev.holdfast.operator.api.EventRecorder;
 import dev.holdfast.operator.api.StatusPatch;
+import dev.holdfast.operator.lock.clusters.AcrossClusters;
+import dev.holdfast.operator.lock.clusters.ClusterHandover;
+import dev.holdfast.operator.lock.clusters.Standby;
+import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.nodeset.LockNodes;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import io.fabric8.kubernetes.client.KubernetesClientException;
@@ -49,11 +52,6 @@ final class LockStatus {
         this.client = client;
         this.events = events;
         this.wallClock = wallClock;
-    }
-
-    /** The name of a node set in messages. */
-    static String nodeSet(String name) {
-        return name.equals(PodContract.CLUSTER_NODE_SET) ? "the cluster's Redis" : "RedisNodeSet \"" + name + '"';
     }
 
     /**

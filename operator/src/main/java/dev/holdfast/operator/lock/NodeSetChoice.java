@@ -4,9 +4,12 @@ import dev.holdfast.contract.DurationText;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.RedisNodeSet;
+import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.api.UnknownValues;
+import dev.holdfast.operator.lock.clusters.LockNotes;
+import dev.holdfast.operator.lock.clusters.SharingRules;
+import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.nodeset.LockNodes;
-import dev.holdfast.operator.nodeset.NodeSetNames;
 import dev.holdfast.operator.nodeset.NodeSetReconciler;
 import dev.holdfast.operator.nodeset.OwnNodeSet;
 import dev.holdfast.operator.nodeset.SharedSets;
@@ -68,7 +71,7 @@ final class NodeSetChoice {
         boolean isOnCluster = lock.getSpec().nodeSet() == null;
         String name = nodeSetOf(lock).getName();
         if (set.isEmpty() && OwnNodeSet.isWantedBy(lock)) {
-            return new LockNodes.Waiting("NodeSetStarting", "the operator creates " + LockStatus.nodeSet(name));
+            return new LockNodes.Waiting("NodeSetStarting", "the operator creates " + NodeSetNames.inMessages(name));
         }
         if (set.isEmpty()) {
             return new LockNodes.Waiting("NodeSetMissing", isOnCluster ? WITHOUT_CLUSTER : withoutNodeSet(name));
@@ -79,7 +82,7 @@ final class NodeSetChoice {
             return new LockNodes.Waiting(
                     "LeaseTooLong",
                     "leaseDuration " + DurationText.format(lease) + " is above maxLeaseDuration "
-                            + DurationText.format(longest) + " of " + LockStatus.nodeSet(name)
+                            + DurationText.format(longest) + " of " + NodeSetNames.inMessages(name)
                             + "; shorten it, or delete the lock and apply it again with another node set");
         }
         return isOnCluster

@@ -7,6 +7,8 @@ import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockSpec;
 import dev.holdfast.operator.api.Json;
 import dev.holdfast.operator.api.LeaseExpiryWait;
+import dev.holdfast.operator.api.NodeSetNames;
+import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.nodeset.LockNodes;
 import dev.holdfast.operator.nodeset.LockNodes.Ready;
 import dev.holdfast.operator.nodeset.LockNodes.Waiting;
@@ -23,9 +25,6 @@ import java.util.function.LongSupplier;
  * all their leases have expired. Thread-safe.
  */
 final class NodeSetMigration {
-
-    /** The reason in the lock's status. Another replica reads it there, so no other reason may hide it. */
-    static final String REPLACED = "NodeSetReplaced";
 
     /** For the locks that must move, by their uid. */
     private final LeaseExpiryWait moving;
@@ -70,7 +69,7 @@ final class NodeSetMigration {
                     found,
                     "pods still use the old nodes, of another set or of a deleted set of the same name; scale all pods of the"
                             + " lock (" + lockHolders.living().size() + ") to zero to move it to "
-                            + LockStatus.nodeSet(set));
+                            + NodeSetNames.inMessages(set));
         }
         // The new set does not know the longest lease on the old nodes.
         Duration longest = configuration
@@ -80,7 +79,7 @@ final class NodeSetMigration {
         if (!moving.isOver(uid, longest)) {
             return waiting(
                     found,
-                    "the lock moves to " + LockStatus.nodeSet(set) + " when all old leases have expired, in about "
+                    "the lock moves to " + NodeSetNames.inMessages(set) + " when all old leases have expired, in about "
                             + DurationText.format(longest));
         }
         if (!(found instanceof Ready)) {
@@ -92,12 +91,12 @@ final class NodeSetMigration {
 
     /** Has the same reason while the new nodes are not ready, but says what they wait for. */
     private static Waiting waiting(LockNodes found, String message) {
-        return new Waiting(REPLACED, found instanceof Waiting nodes ? nodes.message() : message);
+        return new Waiting(Waiting.NODE_SET_REPLACED, found instanceof Waiting nodes ? nodes.message() : message);
     }
 
     private static boolean hadToMove(DistributedLock lock) {
         return lock.getStatus() != null
                 && lock.getStatus().conditions().stream()
-                        .anyMatch(condition -> condition.getReason().equals(REPLACED));
+                        .anyMatch(condition -> condition.getReason().equals(Waiting.NODE_SET_REPLACED));
     }
 }

@@ -2,6 +2,8 @@ package dev.holdfast.operator.lock;
 
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLock;
+import dev.holdfast.operator.lock.pods.LockHolders;
+import dev.holdfast.operator.lock.pods.PodPatches;
 import io.fabric8.kubernetes.api.model.Pod;
 import java.time.Clock;
 import java.time.Duration;

@@ -3,6 +3,7 @@ package dev.holdfast.operator.nodeset;
 import dev.holdfast.crds.RedisNodeSetStatus.Node;
 import dev.holdfast.crds.RedisNodeSetStatus.State;
 import dev.holdfast.operator.api.Conditions;
+import dev.holdfast.operator.api.NodeSetNames;
 import java.util.List;
 
 /** The condition {@code LocalNodeReady}: whether the node that this cluster runs answers at its address. */

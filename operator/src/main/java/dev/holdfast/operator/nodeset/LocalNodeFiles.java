@@ -1,6 +1,7 @@
 package dev.holdfast.operator.nodeset;
 
 import dev.holdfast.contract.SidecarFiles;
+import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.operator.certificates.ProvidedAuthority;
 import dev.holdfast.operator.certificates.ProvidedAuthority.UnusableAuthorityException;

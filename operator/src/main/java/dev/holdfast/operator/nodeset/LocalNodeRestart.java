@@ -3,6 +3,7 @@ package dev.holdfast.operator.nodeset;
 import dev.holdfast.crds.RedisNodeSetStatus.Node;
 import dev.holdfast.crds.RedisNodeSetStatus.State;
 import dev.holdfast.operator.api.ApplyErrors;
+import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.nodeset.LocalNodes.Applied;
 import dev.holdfast.operator.nodeset.NodeClient.Credentials;
 import dev.holdfast.operator.nodeset.NodeReplacement.ReplacementPlan;

@@ -4,6 +4,7 @@ import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.crds.RedisNodeSetStatus.Node;
 import dev.holdfast.operator.api.ApplyErrors;
 import dev.holdfast.operator.api.ManagedResources;
+import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.operator.nodeset.LocalNodeFiles.UnusableCredentialsException;
 import dev.holdfast.operator.nodeset.NodeReplacement.ReplacementPlan;

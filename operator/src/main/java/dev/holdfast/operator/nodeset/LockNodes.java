@@ -3,6 +3,7 @@ package dev.holdfast.operator.nodeset;
 import dev.holdfast.contract.LockFile;
 import dev.holdfast.contract.Sharing;
 import dev.holdfast.crds.RedisNodeSet;
+import dev.holdfast.operator.api.NodeSetNames;
 import java.util.List;
 import java.util.Optional;
 
@@ -18,7 +19,11 @@ public sealed interface LockNodes {
     record Ready(LockFile.Nodes nodes, boolean quorum, String summary) implements LockNodes {}
 
     /** Sidecars cannot use any nodes yet. A condition shows the reason and the message. */
-    record Waiting(String reason, String message) implements LockNodes {}
+    record Waiting(String reason, String message) implements LockNodes {
+
+        /** Pods still use other nodes. Another replica reads this reason in the status, so no other reason may hide it. */
+        public static final String NODE_SET_REPLACED = "NodeSetReplaced";
+    }
 
     /**
      * The nodes of a node set in the lock's own namespace.

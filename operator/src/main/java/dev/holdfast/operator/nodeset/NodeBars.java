@@ -4,6 +4,7 @@ import dev.holdfast.contract.LockFile;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.contract.Sharing;
 import dev.holdfast.crds.RedisNodeSet;
+import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.redlock.Environment;
 import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.redlock.redis.LockBar;

@@ -2,6 +2,7 @@ package dev.holdfast.operator.nodeset;
 
 import dev.holdfast.contract.SidecarFiles;
 import dev.holdfast.crds.RedisNodeSet;
+import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.redlock.redis.NodeUser;
 import dev.holdfast.redlock.redis.NodeUser.Rights;

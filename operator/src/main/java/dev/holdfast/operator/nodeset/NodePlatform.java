@@ -1,6 +1,7 @@
 package dev.holdfast.operator.nodeset;
 
 import dev.holdfast.operator.api.Trimmed;
+import dev.holdfast.operator.nodeset.placement.SpreadRule;
 import io.fabric8.kubernetes.api.model.Container;
 import io.fabric8.kubernetes.api.model.PodTemplateSpec;
 import io.fabric8.kubernetes.api.model.apps.StatefulSet;

@@ -8,6 +8,8 @@ import dev.holdfast.crds.RedisNodeSetStatus.State;
 import dev.holdfast.operator.api.ApplyErrors;
 import dev.holdfast.operator.api.EventRecorder;
 import dev.holdfast.operator.api.Json;
+import dev.holdfast.operator.api.NodeSetNames;
+import dev.holdfast.operator.nodeset.placement.NodeSpread;
 import io.fabric8.kubernetes.api.model.DeleteOptionsBuilder;
 import io.fabric8.kubernetes.api.model.ObjectMeta;
 import io.fabric8.kubernetes.api.model.Pod;
@@ -30,7 +32,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** Replaces the pod of a node after its template has changed. It evicts the pod, so the disruption budget applies. */
-final class NodeReplacement {
+final class NodeReplacement implements NodeSpread.Evictor {
 
     /** The label of a pod that shows from which template of its StatefulSet it was created. */
     private static final String REVISION = "controller-revision-hash";
@@ -79,7 +81,8 @@ final class NodeReplacement {
     }
 
     /** Whether a node's pod is being deleted. It may still answer, but soon has no vote. */
-    boolean isUnderWay(List<StatefulSet> nodes) {
+    @Override
+    public boolean isUnderWay(List<StatefulSet> nodes) {
         return nodes.stream()
                 .flatMap(node -> Stream.ofNullable(pod(node.getMetadata()).get()))
                 .anyMatch(pod -> pod.getMetadata().getDeletionTimestamp() != null);
@@ -150,7 +153,8 @@ final class NodeReplacement {
     }
 
     /** Evicts this pod, and never a later one of its name. Returns false if the disruption budget refuses. */
-    boolean evict(Pod pod) {
+    @Override
+    public boolean evict(Pod pod) {
         return client.pods()
                 .inNamespace(pod.getMetadata().getNamespace())
                 .withName(pod.getMetadata().getName())

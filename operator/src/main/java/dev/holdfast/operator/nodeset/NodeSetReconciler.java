@@ -10,6 +10,7 @@ import dev.holdfast.operator.api.ApplyErrors;
 import dev.holdfast.operator.api.EventRecorder;
 import dev.holdfast.operator.api.Labels;
 import dev.holdfast.operator.api.ManagedResources;
+import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.operator.api.SpecChanged;
 import dev.holdfast.operator.api.StatusPatch;
@@ -17,7 +18,11 @@ import dev.holdfast.operator.api.TidyEventSource;
 import dev.holdfast.operator.api.UnknownValues;
 import dev.holdfast.operator.nodeset.NodeBootstrap.Progress;
 import dev.holdfast.operator.nodeset.NodeReplacement.ReplacementPlan;
-import dev.holdfast.operator.nodeset.NodeSpread.Survey;
+import dev.holdfast.operator.nodeset.placement.CrowdedSets;
+import dev.holdfast.operator.nodeset.placement.NodeSpread;
+import dev.holdfast.operator.nodeset.placement.NodeSpread.Survey;
+import dev.holdfast.operator.nodeset.placement.Placement;
+import dev.holdfast.operator.nodeset.placement.SpreadCondition;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.Secret;
 import io.fabric8.kubernetes.api.model.Service;
@@ -308,7 +313,7 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
             return NodeSetStatus.refused(set, tenants.usage(), errors);
         }
         NodeFiles files = kept.get();
-        Survey survey = spread.survey(set, nodesOf(set, context), context.getSecondaryResources(Pod.class));
+        Survey survey = survey(set, context);
         apply(set, tenants, new NodeSetResources(set, files), survey, context, errors);
         // Read the StatefulSets before the nodes are inspected. Otherwise a pod that is replaced in between would seem
         // to vote.
@@ -343,6 +348,14 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
                 placed,
                 Optional.empty(),
                 Optional.empty());
+    }
+
+    private Survey survey(RedisNodeSet set, Context<RedisNodeSet> context) {
+        List<StatefulSet> present = nodesOf(set, context);
+        boolean areReady = present.stream().filter(NodeReplacement::isReady).count()
+                == set.getSpec().nodes();
+        return spread.survey(
+                set, present, context.getSecondaryResources(Pod.class), NodeBootstrap.isAdmitted(set), areReady);
     }
 
     /** The StatefulSets of a set's nodes, in order. */

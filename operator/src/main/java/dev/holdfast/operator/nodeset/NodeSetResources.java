@@ -8,6 +8,8 @@ import dev.holdfast.crds.RedisNodeSetSpec.Scheduling;
 import dev.holdfast.crds.RedisNodeSetSpec.Storage;
 import dev.holdfast.crds.RedisNodeSetSpec.Tls;
 import dev.holdfast.operator.api.Labels;
+import dev.holdfast.operator.api.NodeSetNames;
+import dev.holdfast.operator.nodeset.placement.SpreadRule;
 import dev.holdfast.redlock.redis.NodeUser;
 import io.fabric8.kubernetes.api.model.Container;
 import io.fabric8.kubernetes.api.model.KeyToPath;

@@ -2,6 +2,7 @@ package dev.holdfast.operator.nodeset;
 
 import dev.holdfast.crds.RedisNodeSetSpec;
 import dev.holdfast.crds.RedisNodeSetSpec.Tls;
+import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.redlock.redis.SharedNodes;
 import io.fabric8.kubernetes.api.model.Quantity;
 import java.math.BigDecimal;

@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.crds.RedisNodeSetStatus.Node;
 import dev.holdfast.crds.RedisNodeSetStatus.State;
+import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.nodeset.NodeClient.Credentials;
 import dev.holdfast.redlock.NodeStatus;
 import dev.holdfast.redlock.redis.NodeSet;

@@ -2,6 +2,7 @@ package dev.holdfast.operator.nodeset;
 
 import dev.holdfast.contract.Sharing;
 import dev.holdfast.crds.RedisNodeSet;
+import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.redis.ClusterBoard;
 import dev.holdfast.redlock.redis.ClusterBoard.Name;

@@ -8,6 +8,8 @@ import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockStatus;
 import dev.holdfast.operator.RealApiServer;
 import dev.holdfast.operator.api.EventRecorder;
+import dev.holdfast.operator.lock.clusters.AcrossClusters;
+import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.nodeset.LockNodes;
 import io.fabric8.kubernetes.api.model.ObjectMetaBuilder;
 import io.fabric8.kubernetes.api.model.Pod;

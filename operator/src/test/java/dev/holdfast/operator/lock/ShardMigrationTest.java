@@ -13,6 +13,8 @@ import dev.holdfast.contract.Sharing;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockStatus;
 import dev.holdfast.operator.lock.ShardMigration.Division;
+import dev.holdfast.operator.lock.clusters.SharingRules;
+import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.nodeset.LockNodes;
 import dev.holdfast.operator.nodeset.LockNodes.Ready;
 import dev.holdfast.operator.nodeset.LockNodes.Waiting;
@@ -155,7 +157,7 @@ class ShardMigrationTest {
 
     @Test
     void aMoveToOtherNodesKeepsItsReason() {
-        nodes = new Waiting(NodeSetMigration.REPLACED, "");
+        nodes = new Waiting(Waiting.NODE_SET_REPLACED, "");
 
         assertThat(check(DELETED, running("a", BEFORE_LOCK, ""))).isEqualTo("0 NodeSetReplaced");
     }

@@ -7,18 +7,18 @@ import dev.holdfast.operator.Released;
 import dev.holdfast.operator.api.Labels;
 import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.operator.nodeset.NodeBootstrap.Progress;
+import dev.holdfast.operator.nodeset.placement.Placements;
+import dev.holdfast.operator.nodeset.placement.SpreadRule;
 import io.fabric8.kubernetes.api.model.PodSpec;
 import io.fabric8.kubernetes.api.model.PodTemplateSpec;
 import io.fabric8.kubernetes.api.model.Secret;
 import io.fabric8.kubernetes.api.model.apps.StatefulSet;
 import io.fabric8.kubernetes.client.utils.Serialization;
 import java.time.Clock;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Function;
-import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -29,18 +29,6 @@ class NodeTemplateTest {
 
     private static List<StatefulSet> build(RedisNodeSet set, Function<String, SpreadRule> rule) {
         return new NodeSetResources(set, NodeFiles.read(Optional.empty())).statefulSets(false, List.of(), rule);
-    }
-
-    /** @param machines a letter for each node, or '-' if it has no machine */
-    private static Placement placement(String machines) {
-        List<String> nodes = IntStream.range(0, machines.length())
-                .mapToObj(slot -> "holdfast-data-" + slot)
-                .toList();
-        Map<String, String> machineOf = new HashMap<>();
-        IntStream.range(0, machines.length())
-                .filter(slot -> machines.charAt(slot) != '-')
-                .forEach(slot -> machineOf.put(nodes.get(slot), machines.substring(slot, slot + 1)));
-        return new Placement(nodes, machineOf);
     }
 
     @ParameterizedTest
@@ -81,27 +69,14 @@ class NodeTemplateTest {
             set.setStatus(NodeSetStatus.of(set, Progress.fresh()).status(Clock.systemUTC()));
         }
 
-        assertThat(SpreadRule.choose(set, "holdfast-data-0", present, placement(machines), isToMove))
+        assertThat(SpreadRule.choose(
+                        set,
+                        NodeBootstrap.isAdmitted(set),
+                        "holdfast-data-0",
+                        present,
+                        Placements.of(machines),
+                        isToMove))
                 .isEqualTo(expected);
-    }
-
-    @ParameterizedTest
-    @CsvSource({
-        "aab, c, 1 0", // to a free machine
-        "aab, b, ''", // b would be as full as a was
-        "aaaab, b, 3 2 1 0",
-        "aabbb, c, 4 3 2 1 0",
-        "abc, d, ''",
-    })
-    void aNodeMovesOnlyToAMachineWithFewerNeighbours(String machines, String target, String slots) {
-        assertThat(String.join(" ", placement(machines).betterOffOn(target)).replace("holdfast-data-", ""))
-                .isEqualTo(slots);
-    }
-
-    @ParameterizedTest
-    @CsvSource({"abc, false", "aab, true", "a-a, true", "aabbc, false", "aaabc, true", "a, false"})
-    void aMajorityIsMoreThanHalfOfAllNodes(String machines, boolean isOnOne) {
-        assertThat(placement(machines).hasMajorityOnOneMachine()).isEqualTo(isOnOne);
     }
 
     /** A restart would cost it its leases. */

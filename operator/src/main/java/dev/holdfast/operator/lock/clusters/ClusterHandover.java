@@ -1,0 +1,155 @@
+package dev.holdfast.operator.lock.clusters;
+
+import dev.holdfast.contract.PodContract;
+import dev.holdfast.contract.ResignRequest;
+import dev.holdfast.contract.Sharing;
+import dev.holdfast.crds.DistributedLock;
+import dev.holdfast.crds.DistributedLockSpec.Mode;
+import dev.holdfast.crds.DistributedLockStatus;
+import dev.holdfast.crds.DistributedLockStatus.HandOverRequest;
+import dev.holdfast.operator.api.Conditions;
+import dev.holdfast.operator.lock.clusters.LockNote.MoveTo;
+import dev.holdfast.operator.nodeset.SharedLock;
+import dev.holdfast.operator.nodeset.SharedLock.Renewed;
+import io.fabric8.kubernetes.api.model.Condition;
+import java.util.Optional;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * How far the request in a lock's annotation {@code holdfast.dev/hand-over} has come. The operator that sees the
+ * annotation ties it to the present holder's token, in the status and in its {@link LockNote}. The holder's own operator
+ * then asks the pod. So a request works from any cluster, and only once, even if the annotation stays in Git.
+ */
+public record ClusterHandover(HandOverRequest request, String reason, String message) {
+
+    static final String TYPE = "HandedOver";
+
+    private static final String REQUESTED = "HandOverRequested";
+    private static final String FAILED = "HandOverFailed";
+    private static final String AGAIN = "; to ask again, change the annotation, for example by a word after the name";
+
+    /** In characters. */
+    private static final int LONGEST = 300;
+
+    boolean isDone() {
+        return reason.equals(TYPE);
+    }
+
+    /** Whether the holder must be asked, and the lock's status does not say so yet. */
+    public boolean isNewFor(DistributedLock lock) {
+        return reason.equals(REQUESTED) && !shown(lock).equals(Optional.of(this));
+    }
+
+    /**
+     * The next state; empty without the annotation.
+     *
+     * @param isShared whether clusters share the lock's set
+     */
+    static Optional<ClusterHandover> next(DistributedLock lock, boolean isShared, Optional<SharedLock> seen) {
+        String text = lock.getMetadata()
+                .getAnnotations()
+                .getOrDefault(PodContract.HAND_OVER_ANNOTATION, "")
+                .strip();
+        if (text.isEmpty()) {
+            return Optional.empty();
+        }
+        String asked =
+                text.substring(0, text.offsetByCodePoints(0, Math.min(text.codePointCount(0, text.length()), LONGEST)));
+        Optional<ClusterHandover> before =
+                shown(lock).filter(it -> it.request.request().equals(asked));
+        if (before.filter(it -> it.isDone() || it.reason.equals(FAILED)).isPresent()) {
+            return before;
+        }
+        if (!isShared || lock.getSpec().mode() != Mode.Leader) {
+            return Optional.of(of(
+                    asked,
+                    null,
+                    "NotAcrossClusters",
+                    "only a lock of mode Leader on a set with"
+                            + " external.clusters can move to a cluster; remove the annotation"));
+        }
+        Optional<Long> token = before.map(it -> it.request.fencingToken());
+        return seen.flatMap(it -> step(asked, token, it))
+                .or(() -> before.filter(_ -> token.isPresent()))
+                .or(() -> Optional.of(of(asked, null, "NotHeld", "the request waits until the nodes show a holder")));
+    }
+
+    private static Optional<ClusterHandover> step(String asked, Optional<Long> token, SharedLock seen) {
+        String cluster = target(asked);
+        if (!seen.sharing().clusters().contains(cluster)) {
+            return Optional.of(of(
+                    asked,
+                    null,
+                    "UnknownCluster",
+                    "the set has no cluster " + cluster + "; write one of "
+                            + String.join(", ", seen.sharing().clusters())));
+        }
+        return seen.lease().map(lease -> {
+            if (lease.cluster().equals(cluster)) {
+                return of(asked, token.orElse(null), TYPE, "the lock came to cluster " + cluster + AGAIN);
+            }
+            if (token.filter(earlier -> earlier < lease.token()).isPresent()) {
+                return of(
+                        asked,
+                        token.get(),
+                        FAILED,
+                        "no pod of cluster " + cluster + " took the lock, but " + lease.holder() + " did" + AGAIN);
+            }
+            return token.isEmpty() && Standby.waiting(seen, cluster) == 0
+                    ? of(
+                            asked,
+                            null,
+                            Standby.MISSING,
+                            "the request waits until cluster " + cluster + " has a candidate")
+                    : requested(asked, lease);
+        });
+    }
+
+    private static ClusterHandover requested(String asked, Renewed lease) {
+        return of(
+                asked,
+                lease.token(),
+                REQUESTED,
+                "the operator of cluster " + lease.cluster() + " asks " + Sharing.podOf(lease.holder())
+                        + " to hand over, unless its containers would run on without the lock");
+    }
+
+    private static ClusterHandover of(String asked, @Nullable Long token, String reason, String message) {
+        return new ClusterHandover(new HandOverRequest(asked, token), reason, message);
+    }
+
+    private static String target(String asked) {
+        return asked.split("\\s", 2)[0];
+    }
+
+    private static Optional<ClusterHandover> shown(DistributedLock lock) {
+        Optional<DistributedLockStatus> status = Optional.ofNullable(lock.getStatus());
+        Optional<Condition> condition = status.flatMap(it -> Conditions.find(it.conditions(), TYPE));
+        return status.map(DistributedLockStatus::handOver)
+                .flatMap(request -> condition.map(it -> new ClusterHandover(request, it.getReason(), it.getMessage())));
+    }
+
+    /** The request that the lock's status has recorded, until it is over. */
+    static Optional<MoveTo> pending(DistributedLock lock) {
+        return shown(lock)
+                .filter(it -> it.reason.equals(REQUESTED))
+                .flatMap(it -> Optional.ofNullable(it.request.fencingToken())
+                        .map(token -> new MoveTo(token, target(it.request.request()))));
+    }
+
+    /** What the holder must be asked, because a cluster pauses the lock or wants it moved. Its token says who that is. */
+    public static Optional<ResignRequest> toHolder(DistributedLock lock, SharedLock seen) {
+        if (!seen.pausingElsewhere().isEmpty()) {
+            return seen.lease().map(lease -> new ResignRequest(lease.token(), PodContract.SUSPENDING_SUCCESSOR));
+        }
+        Stream<MoveTo> others = seen.sharing().others().stream()
+                .map(cluster -> LockNote.parse(seen.notes().getOrDefault(cluster, "")))
+                .flatMap(note -> note instanceof LockNote.Inside inside ? inside.request().stream() : Stream.empty());
+        return seen.lease()
+                .flatMap(lease -> Stream.concat(pending(lock).stream(), others)
+                        .filter(request -> request.token() == lease.token())
+                        .findFirst())
+                .map(request -> new ResignRequest(request.token(), Sharing.holder("", request.cluster())));
+    }
+}

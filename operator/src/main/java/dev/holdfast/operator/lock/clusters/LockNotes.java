@@ -1,0 +1,95 @@
+package dev.holdfast.operator.lock.clusters;
+
+import dev.holdfast.crds.DistributedLock;
+import dev.holdfast.crds.RedisNodeSet;
+import dev.holdfast.operator.api.Conditions;
+import dev.holdfast.operator.lock.pods.LockHolders;
+import dev.holdfast.operator.nodeset.LockNodes.Waiting;
+import dev.holdfast.operator.nodeset.SharedSets;
+import io.fabric8.kubernetes.api.model.Pod;
+import io.javaoperatorsdk.operator.processing.event.ResourceID;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * Writes this cluster's {@link LockNote}s. It reads the cache from which locks are reconciled, so it knows each lock that
+ * has a configuration.
+ *
+ * @param locks those of a namespace
+ * @param pods the injected ones of a namespace
+ */
+public record LockNotes(
+        Function<String, Stream<DistributedLock>> locks,
+        Function<String, Stream<Pod>> pods,
+        Consumer<ResourceID> onChange)
+        implements SharedSets.LocalLocks {
+
+    @Override
+    public Set<String> on(RedisNodeSet set) {
+        return locks.apply(set.getMetadata().getNamespace())
+                .filter(lock ->
+                        set.getMetadata().getName().equals(lock.getSpec().nodeSet()))
+                .map(lock -> lock.getMetadata().getName())
+                .collect(Collectors.toUnmodifiableSet());
+    }
+
+    @Override
+    public Map<String, String> notes(RedisNodeSet set) {
+        String name = set.getMetadata().getName();
+        Map<String, List<Pod>> podsByLock = new HashMap<>();
+        pods.apply(set.getMetadata().getNamespace())
+                .forEach(pod -> LockHolders.locksOf(pod).stream()
+                        // Users can write any text into the annotation.
+                        .filter(lock -> lock.matches("[-a-z0-9]{1,63}"))
+                        .forEach(lock -> podsByLock
+                                .computeIfAbsent(lock, _ -> new ArrayList<>())
+                                .add(pod)));
+        Map<String, LockNote> notes = new HashMap<>();
+        // Pods go on when their lock is deleted.
+        podsByLock.forEach((lock, its) -> notes.put(
+                lock,
+                LockHolders.of(lock, its).livingOnAnother(name).findAny().isPresent()
+                        ? new LockNote.Outside()
+                        : new LockNote.None()));
+        locks.apply(set.getMetadata().getNamespace()).forEach(lock -> {
+            String own = lock.getMetadata().getName();
+            notes.put(own, note(lock, name, LockHolders.of(own, podsByLock.getOrDefault(own, List.of()))));
+        });
+        return notes.entrySet().stream()
+                .filter(note -> !(note.getValue() instanceof LockNote.None))
+                .collect(Collectors.toUnmodifiableMap(
+                        Map.Entry::getKey, note -> note.getValue().text()));
+    }
+
+    private static LockNote note(DistributedLock lock, String set, LockHolders pods) {
+        String reason = Optional.ofNullable(lock.getStatus())
+                .flatMap(status -> Conditions.find(status.conditions(), "NodeSetReady"))
+                .map(condition -> condition.getReason())
+                .orElse("");
+        if (reason.equals(SharingRules.NOT_NAMED)) {
+            // The lock has no configuration, so only the pods of an earlier lock can run.
+            return pods.livingOnAnother(set).anyMatch(LockHolders::hasRunSidecar)
+                    ? new LockNote.Outside()
+                    : new LockNote.None();
+        }
+        boolean isOutside = !set.equals(lock.getSpec().nodeSet())
+                || reason.equals(Waiting.NODE_SET_REPLACED)
+                || pods.livingOnAnother(set).findAny().isPresent();
+        return isOutside
+                ? new LockNote.Outside()
+                : new LockNote.Inside(pods.candidates(), ClusterHandover.pending(lock));
+    }
+
+    @Override
+    public void changed(ResourceID lock) {
+        onChange.accept(lock);
+    }
+}

@@ -1,0 +1,150 @@
+package dev.holdfast.operator.lock.handover;
+
+import dev.holdfast.contract.PodContract;
+import dev.holdfast.contract.ResignRequest;
+import dev.holdfast.crds.DistributedLock;
+import dev.holdfast.operator.api.ApplyErrors;
+import dev.holdfast.operator.api.EventRecorder;
+import dev.holdfast.operator.lock.handover.Succession.Transfer;
+import dev.holdfast.operator.lock.pods.LockHolders;
+import dev.holdfast.operator.lock.pods.LockHolders.Hold;
+import dev.holdfast.operator.lock.pods.PodPatches;
+import io.fabric8.kubernetes.api.model.Pod;
+import io.fabric8.kubernetes.client.KubernetesClient;
+import java.time.Clock;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Comparator;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Function;
+import java.util.stream.Stream;
+
+/**
+ * Moves a lock away from a cordoned machine, to the newest revision, and back to a preferred pod. {@link Succession}
+ * decides, and this class writes the requests to the pods.
+ */
+public final class Handover {
+
+    private final KubernetesClient client;
+    private final PodPatches patches;
+    private final EventRecorder events;
+    private final Function<Pod, Cordon> cordons;
+    private final Clock wallClock;
+
+    public Handover(
+            KubernetesClient client,
+            PodPatches patches,
+            EventRecorder events,
+            Function<Pod, Cordon> cordons,
+            Clock wallClock) {
+        this.client = client;
+        this.patches = patches;
+        this.events = events;
+        this.cordons = cordons;
+        this.wallClock = wallClock;
+    }
+
+    /**
+     * Writes nothing. Blocks for round trips if the pods have several templates and the lock may have to move.
+     *
+     * @param errors gets a refusal to show the pods' owners, so that the lock still gets its status
+     */
+    public Succession plan(DistributedLock lock, LockHolders pods, ApplyErrors errors) {
+        return Succession.of(lock.getSpec(), pods, cordons, () -> revisions(pods, errors), wallClock.instant());
+    }
+
+    private Revisions revisions(LockHolders pods, ApplyErrors errors) {
+        return errors.attempt("Pod", () -> Revisions.read(client, pods.living()))
+                .orElse(Revisions.UNREADABLE);
+    }
+
+    /** Requests the hand-overs that are due. Blocks for round trips. */
+    public void request(DistributedLock lock, Succession succession) {
+        review(lock, succession);
+        succession.transfers().forEach(transfer -> request(lock, succession, transfer));
+    }
+
+    /** When to plan again although no pod changes. */
+    public Optional<Duration> untilNextStep(Succession succession) {
+        Stream<Instant> proven = succession.pods().holds().stream()
+                .filter(hold -> isOnTrial(succession, hold))
+                .map(hold -> succession.heldSince(hold).plus(Succession.SETTLING));
+        Optional<Instant> message = PreferredCondition.of(succession).flatMap(PreferredCondition::changes);
+        return Stream.concat(proven, Stream.of(succession.nextDue(), message).flatMap(Optional::stream))
+                .filter(succession.now()::isBefore)
+                .min(Comparator.naturalOrder())
+                .map(time -> Duration.between(succession.now(), time));
+    }
+
+    private void request(DistributedLock lock, Succession succession, Transfer transfer) {
+        String name = succession.pods().lock();
+        Hold hold = transfer.hold();
+        Pod successor = transfer.successor().pod();
+        ResignRequest request =
+                new ResignRequest(hold.token(), transfer.successor().name());
+        if (succession.request(hold).equals(Optional.of(request))) {
+            return;
+        }
+        // The successor first, so that no attempt goes uncounted.
+        if (transfer.cause() != HandoverCause.ROLLOUT) {
+            Nomination named = Nomination.next(Nomination.of(name, successor), hold.token(), succession.now());
+            if (!patches.annotate(successor, Nomination.annotation(name), named.text())) {
+                return;
+            }
+        }
+        Map<String, String> annotations = Map.of(
+                PodContract.resignAnnotation(name),
+                request.text(),
+                PodContract.rolloutAnnotation(name),
+                transfer.cause().note(hold.token()));
+        if (patches.annotate(hold.pod(), annotations)) {
+            events.normal(
+                    lock,
+                    "HandOverRequested",
+                    Long.toString(hold.token()),
+                    hold.pod().getMetadata().getName() + ' ' + transfer.cause().ofHolder()
+                            + "; the operator requests a hand-over to " + request.successor());
+        }
+    }
+
+    /** Forgets the attempts of a pod that has kept the lock, and announces those that have failed. */
+    private void review(DistributedLock lock, Succession succession) {
+        LockHolders pods = succession.pods();
+        String annotation = Nomination.annotation(pods.lock());
+        for (Hold hold : pods.holds()) {
+            if (isOnTrial(succession, hold)
+                    && !succession.heldSince(hold).plus(Succession.SETTLING).isAfter(succession.now())) {
+                patches.removeAnnotation(hold.pod(), annotation);
+            }
+        }
+        if (pods.holds().size() < lock.getSpec().holders()) {
+            return; // A named pod may be about to acquire the lock.
+        }
+        for (RankedPod pod : succession.ranked()) {
+            Nomination.of(pods.lock(), pod.pod())
+                    .filter(named -> !named.isAnnounced() && hasFailed(pod.pod(), named, pods))
+                    .ifPresent(named -> {
+                        events.warning(
+                                lock,
+                                PreferredCondition.NOT_ACQUIRED,
+                                Long.toString(named.token()),
+                                named.failure(pod.name()));
+                        patches.annotate(
+                                pod.pod(), annotation, named.announced().text());
+                    });
+        }
+    }
+
+    /** Whether the holder was named, and got the lock after that. */
+    private static boolean isOnTrial(Succession succession, Hold hold) {
+        return Nomination.of(succession.pods().lock(), hold.pod()).isPresent();
+    }
+
+    private static boolean hasFailed(Pod pod, Nomination named, LockHolders pods) {
+        return pod.getMetadata().getDeletionTimestamp() == null
+                && pods.holds().stream()
+                        .noneMatch(hold ->
+                                hold.token() == named.token() || hold.pod().equals(pod));
+    }
+}

@@ -1,0 +1,75 @@
+package dev.holdfast.operator.lock.handover;
+
+import io.fabric8.kubernetes.api.model.Pod;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Optional;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/**
+ * That the operator has named a pod as successor, for its rank or because of a cordon. Each attempt interrupts the work,
+ * so a pod that does not take and keep the lock waits longer each time. The pod carries this as an annotation. So a
+ * restarted operator knows it, and a new pod of the same name starts afresh.
+ *
+ * @param token of the lease that was to be handed over
+ * @param attempt from 1 on
+ * @param isAnnounced whether an Event has said that the attempt failed
+ */
+record Nomination(long token, int attempt, Instant at, boolean isAnnounced) {
+
+    private static final Duration LONGEST_PAUSE = Duration.ofDays(1);
+    private static final int MOST_COUNTED = 9999;
+    private static final Pattern TEXT = Pattern.compile("(\\d{1,16}) ([1-9]\\d{0,3}) (\\d{1,11})( failed)?");
+
+    static String annotation(String lock) {
+        return "named.holdfast.dev/" + lock;
+    }
+
+    /** Empty also if the pod was asked to hand over a later lease, because then it had taken the lock and kept it. */
+    static Optional<Nomination> of(String lock, Pod pod) {
+        Matcher found = TEXT.matcher(pod.getMetadata().getAnnotations().getOrDefault(annotation(lock), ""));
+        if (!found.matches()) {
+            return Optional.empty();
+        }
+        long token = Long.parseLong(found.group(1));
+        return HandoverCause.lastRequest(lock, pod)
+                        .filter(request -> request.token() > token)
+                        .isPresent()
+                ? Optional.empty()
+                : Optional.of(new Nomination(
+                        token,
+                        Integer.parseInt(found.group(2)),
+                        Instant.ofEpochSecond(Long.parseLong(found.group(3))),
+                        found.group(4) != null));
+    }
+
+    /** A request for the same lease is the same attempt; the operator may have failed to write it. */
+    static Nomination next(Optional<Nomination> last, long token, Instant now) {
+        int attempt = last.map(it -> it.token == token ? it.attempt : Math.min(it.attempt + 1, MOST_COUNTED))
+                .orElse(1);
+        return new Nomination(token, attempt, now, false);
+    }
+
+    Nomination announced() {
+        return new Nomination(token, attempt, at, true);
+    }
+
+    /** When the pod may be named again. */
+    Instant again() {
+        Duration pause = Succession.SETTLING.multipliedBy(1L << Math.min(attempt - 1, 16));
+        return at.plus(pause.compareTo(LONGEST_PAUSE) < 0 ? pause : LONGEST_PAUSE);
+    }
+
+    /** For an Event or a condition. */
+    String failure(String pod) {
+        return pod + " was named as successor at " + at + " (attempt " + attempt
+                + "), but did not acquire the lock or lost it soon; the operator does not name it again before "
+                + again() + "; read the log of its sidecar, or delete the pod";
+    }
+
+    /** The value of the annotation. */
+    String text() {
+        return token + " " + attempt + ' ' + at.getEpochSecond() + (isAnnounced ? " failed" : "");
+    }
+}

@@ -1,0 +1,127 @@
+package dev.holdfast.operator.lock.handover;
+
+import dev.holdfast.contract.PodContract;
+import dev.holdfast.contract.Start;
+import dev.holdfast.operator.lock.pods.LockHolders;
+import io.fabric8.kubernetes.api.model.ContainerState;
+import io.fabric8.kubernetes.api.model.ContainerStateRunning;
+import io.fabric8.kubernetes.api.model.ContainerStatus;
+import io.fabric8.kubernetes.api.model.Pod;
+import io.fabric8.kubernetes.api.model.PodCondition;
+import java.time.Instant;
+import java.util.Comparator;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/**
+ * A pod of a lock, with all that decides whether it should hold the lock.
+ *
+ * @param workload see {@link Revisions#workload}
+ * @param rank by the lock's {@code prefer}; 0 is the best
+ */
+record RankedPod(Pod pod, Cordon cordon, boolean isOutdated, String workload, int rank) {
+
+    /** The one order of pods that can work, the best first. Each hand-over goes up in it, so no lock goes in a circle. */
+    static final Comparator<RankedPod> ORDER = Comparator.comparing(RankedPod::isCordoned)
+            .thenComparing(RankedPod::isOutdated)
+            .thenComparingInt(RankedPod::rank)
+            .thenComparing(RankedPod::name);
+
+    String name() {
+        return pod.getMetadata().getName();
+    }
+
+    boolean isCordoned() {
+        return cordon.isSet();
+    }
+
+    /** Why it cannot take the lock and work now, as the end of a sentence. Empty if it can. */
+    Optional<String> obstacle(LockHolders pods) {
+        if (pod.getMetadata().getDeletionTimestamp() != null) {
+            return Optional.of("it is being deleted");
+        }
+        if (!waitsToStart() && containersReady().isEmpty()) {
+            return Optional.of("its containers are not ready");
+        }
+        if (isOnLostMachine()) {
+            return Optional.of("its machine does not answer");
+        }
+        return pods.isCampaigning(pod)
+                ? Optional.empty()
+                : Optional.of("its sidecar does not campaign; see the pod's condition "
+                        + PodContract.conditionType(pods.lock()));
+    }
+
+    /**
+     * Since when it could have worked. The condition {@code Ready} would not do, because a readiness gate keeps it false.
+     * With {@code WhenHeld}, the application cannot be ready before its pod holds the lock, so the sidecar's start counts.
+     */
+    Instant readySince() {
+        Optional<String> time = waitsToStart()
+                ? Stream.ofNullable(pod.getStatus())
+                        .flatMap(status -> status.getInitContainerStatuses().stream())
+                        .filter(container -> container.getName().equals(PodContract.SIDECAR))
+                        .findAny()
+                        .map(ContainerStatus::getState)
+                        .map(ContainerState::getRunning)
+                        .map(ContainerStateRunning::getStartedAt)
+                : containersReady().map(PodCondition::getLastTransitionTime);
+        return timeOrCreation(time);
+    }
+
+    /** The API server requires no times in a status. */
+    Instant timeOrCreation(Optional<String> time) {
+        return time.or(() -> Optional.ofNullable(pod.getMetadata().getCreationTimestamp()))
+                .map(Instant::parse)
+                .orElse(Instant.EPOCH);
+    }
+
+    /**
+     * Why it would do harm to take the lock from this pod while it lives on, as the end of a sentence. A rollout does so
+     * all the same, because it ends the pod next.
+     */
+    Optional<String> bond() {
+        boolean stops = PodContract.STOP_ON_LOSS.equals(annotation(PodContract.ON_LOST_ANNOTATION));
+        if (waitsToStart() && !stops) {
+            return Optional.of("its containers would run on without the lock; set holdfast.dev/on-lost: Stop beside"
+                    + " holdfast.dev/start: WhenHeld, or delete the pod");
+        }
+        boolean isOfJob = Revisions.controller(pod)
+                .filter(owner -> "batch/v1".equals(owner.getApiVersion()))
+                .isPresent();
+        return stops && isOfJob
+                ? Optional.of("its Job would fail, because it has holdfast.dev/on-lost: Stop")
+                : Optional.empty();
+    }
+
+    private boolean waitsToStart() {
+        return Start.WhenHeld.name().equals(annotation(PodContract.START_ANNOTATION));
+    }
+
+    /**
+     * On a lost machine, all that the kubelet and the sidecar have written stays. Kubernetes only sets {@code Ready} to
+     * false, and unlike a kubelet it gives no reason.
+     */
+    private boolean isOnLostMachine() {
+        return condition("Ready", "False")
+                .filter(ready ->
+                        Objects.requireNonNullElse(ready.getReason(), "").isEmpty())
+                .isPresent();
+    }
+
+    private Optional<PodCondition> containersReady() {
+        return condition("ContainersReady", "True");
+    }
+
+    private Optional<PodCondition> condition(String type, String value) {
+        return Stream.ofNullable(pod.getStatus())
+                .flatMap(status -> status.getConditions().stream())
+                .filter(condition -> type.equals(condition.getType()) && value.equals(condition.getStatus()))
+                .findAny();
+    }
+
+    private String annotation(String name) {
+        return pod.getMetadata().getAnnotations().getOrDefault(name, "");
+    }
+}

@@ -1,0 +1,119 @@
+package dev.holdfast.operator.lock.handover;
+
+import io.fabric8.kubernetes.api.model.HasMetadata;
+import io.fabric8.kubernetes.api.model.OwnerReference;
+import io.fabric8.kubernetes.api.model.Pod;
+import io.fabric8.kubernetes.api.model.apps.ReplicaSet;
+import io.fabric8.kubernetes.api.model.apps.StatefulSet;
+import io.fabric8.kubernetes.client.KubernetesClient;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+
+/**
+ * Which pods of a lock a rollout is about to replace. Only Deployments and StatefulSets have revisions.
+ *
+ * @param byPod by the pod's name
+ * @param areKnown false if the API server did not show the pods' owners
+ */
+record Revisions(Map<String, PodRevision> byPod, boolean areKnown) {
+
+    /** No pod is outdated. */
+    static final Revisions NONE = new Revisions(Map.of(), true);
+
+    /** Every pod may be outdated, so only a cordon moves the lock. */
+    static final Revisions UNREADABLE = new Revisions(Map.of(), false);
+
+    private static final String REVISION = "deployment.kubernetes.io/revision";
+    private static final String REVISION_HASH = "controller-revision-hash";
+
+    /**
+     * The template of a pod.
+     *
+     * @param workload the uid of its Deployment or StatefulSet
+     * @param number greater for a newer template
+     */
+    record PodRevision(String workload, long number) {}
+
+    /**
+     * Reads the owners from the API server each time, so that the operator need not watch all workloads. Makes no call if
+     * all pods have the same template.
+     */
+    static Revisions read(KubernetesClient client, List<Pod> pods) {
+        if (pods.stream().map(Revisions::template).distinct().count() < 2) {
+            return NONE;
+        }
+        Map<OwnerReference, Optional<HasMetadata>> owners = new HashMap<>();
+        Map<String, PodRevision> byPod = new HashMap<>();
+        for (Pod pod : pods) {
+            controller(pod)
+                    .flatMap(reference -> owners.computeIfAbsent(reference, _ -> find(client, reference, pod)))
+                    .flatMap(owner -> revision(pod, owner))
+                    .ifPresent(revision -> byPod.put(pod.getMetadata().getName(), revision));
+        }
+        return new Revisions(byPod, true);
+    }
+
+    /** Whether another pod of its workload has a newer revision. */
+    boolean isOutdated(String pod) {
+        PodRevision own = byPod.get(pod);
+        if (own == null) {
+            return !areKnown;
+        }
+        return byPod.values().stream()
+                .anyMatch(other -> other.workload.equals(own.workload) && other.number > own.number);
+    }
+
+    /** Empty text for a pod without revisions. */
+    String workload(String pod) {
+        PodRevision own = byPod.get(pod);
+        return own == null ? "" : own.workload;
+    }
+
+    private static Optional<HasMetadata> find(KubernetesClient client, OwnerReference reference, Pod pod) {
+        return switch (reference.getKind()) {
+            case "ReplicaSet" -> find(client, ReplicaSet.class, reference, pod);
+            case "StatefulSet" -> find(client, StatefulSet.class, reference, pod);
+            default -> Optional.empty();
+        };
+    }
+
+    /** Compares the uid, because another object may have the owner's name now. */
+    private static Optional<HasMetadata> find(
+            KubernetesClient client, Class<? extends HasMetadata> type, OwnerReference reference, Pod pod) {
+        HasMetadata found = client.resources(type)
+                .inNamespace(pod.getMetadata().getNamespace())
+                .withName(reference.getName())
+                .get();
+        return Optional.ofNullable(found)
+                .filter(owner -> owner.getMetadata().getUid().equals(reference.getUid()));
+    }
+
+    private static Optional<PodRevision> revision(Pod pod, HasMetadata owner) {
+        if (owner instanceof StatefulSet set) {
+            boolean isNewest = set.getStatus() != null
+                    && revisionHash(pod).equals(set.getStatus().getUpdateRevision());
+            return Optional.of(new PodRevision(set.getMetadata().getUid(), isNewest ? 1 : 0));
+        }
+        String number = owner.getMetadata().getAnnotations().getOrDefault(REVISION, "");
+        return controller(owner)
+                .filter(_ -> number.matches("\\d{1,18}"))
+                .map(deployment -> new PodRevision(deployment.getUid(), Long.parseLong(number)));
+    }
+
+    /** It is the same for all pods of a ReplicaSet, or of one revision of a StatefulSet. */
+    private static List<String> template(Pod pod) {
+        return List.of(controller(pod).map(OwnerReference::getUid).orElse(""), revisionHash(pod));
+    }
+
+    private static String revisionHash(Pod pod) {
+        return pod.getMetadata().getLabels().getOrDefault(REVISION_HASH, "");
+    }
+
+    static Optional<OwnerReference> controller(HasMetadata resource) {
+        return resource.getMetadata().getOwnerReferences().stream()
+                .filter(owner -> Boolean.TRUE.equals(owner.getController()))
+                .findAny();
+    }
+}

@@ -1,0 +1,330 @@
+package dev.holdfast.operator.lock.pods;
+
+import static java.util.stream.Collectors.toCollection;
+import static java.util.stream.Collectors.toSet;
+
+import dev.holdfast.contract.ConditionReasons;
+import dev.holdfast.contract.HoldReport;
+import dev.holdfast.contract.PodContract;
+import dev.holdfast.crds.DistributedLock;
+import dev.holdfast.crds.DistributedLockStatus;
+import io.fabric8.kubernetes.api.model.ContainerState;
+import io.fabric8.kubernetes.api.model.ContainerStatus;
+import io.fabric8.kubernetes.api.model.Pod;
+import io.fabric8.kubernetes.api.model.PodCondition;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.SortedSet;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The pods that hold a lock and the pods that campaign for it, according to the pods' conditions. The sidecars decide,
+ * and the operator only shows the result. If several pods claim the same slot, the pod with the greatest token acquired
+ * it last.
+ *
+ * @param holds the pods that hold, by slot
+ * @param claims pods whose condition wrongly says that they hold; they are superseded, or their sidecar is gone
+ * @param living the lock's pods that have not ended
+ * @param all also those that have ended
+ */
+public record LockHolders(String lock, List<Hold> holds, List<Pod> claims, List<Pod> living, Collection<Pod> all) {
+
+    /**
+     * How long the operator waits for the next holder after a release. The real wait is one to two seconds, because
+     * conditions have whole seconds.
+     */
+    public static final Duration HANDOVER = Duration.ofSeconds(2);
+
+    /**
+     * A pod whose condition says that it holds, and its fencing token.
+     *
+     * @param slot which of several holders it is
+     * @param since when it acquired the lock; null if the condition has no time, because the API server requires none
+     */
+    public record Hold(
+            Pod pod, int slot, long token, @Nullable String since) {}
+
+    public static LockHolders of(String lock, Collection<Pod> pods) {
+        Map<Integer, Hold> bySlot = new TreeMap<>();
+        List<Pod> claims = new ArrayList<>();
+        pods.stream()
+                .flatMap(pod -> hold(lock, pod).stream())
+                .sorted(Comparator.comparingLong(Hold::token).reversed())
+                .forEach(hold -> {
+                    if (isGone(hold) || bySlot.putIfAbsent(hold.slot, hold) != null) {
+                        claims.add(hold.pod);
+                    }
+                });
+        return new LockHolders(
+                lock,
+                List.copyOf(bySlot.values()),
+                claims,
+                pods.stream().filter(pod -> !isOver(pod)).toList(),
+                pods);
+    }
+
+    /** The same pods, after a pod of another cluster has acquired the lock with this token. */
+    public LockHolders supersededBy(long token) {
+        Stream<Pod> superseded =
+                holds.stream().filter(hold -> hold.token < token).map(Hold::pod);
+        return new LockHolders(
+                lock,
+                holds.stream().filter(hold -> hold.token >= token).toList(),
+                Stream.concat(claims.stream(), superseded).toList(),
+                living,
+                all);
+    }
+
+    /** The pod of this name, even if it has ended. */
+    public Optional<Pod> pod(String name) {
+        return all.stream()
+                .filter(pod -> pod.getMetadata().getName().equals(name))
+                .findAny();
+    }
+
+    /** The pods that hold, by slot. */
+    public List<Pod> pods() {
+        return holds.stream().map(Hold::pod).toList();
+    }
+
+    /** How many pods take part, the holder included. */
+    public int candidates() {
+        return (int) living.stream().filter(LockHolders::isCandidate).count();
+    }
+
+    /** What the user must do if the lock has no candidates. */
+    public String howToGetCandidates() {
+        return living.stream()
+                .filter(LockHolders::runsWithoutSidecar)
+                .map(pod -> pod.getMetadata().getName())
+                .min(Comparator.naturalOrder())
+                .map(name -> "pod " + name + " has no sidecar, because it is older than its label or than the"
+                        + " installation of Holdfast; restart its workload")
+                .orElse("label pods holdfast.dev/inject=true and name the lock in the annotation holdfast.dev/locks");
+    }
+
+    private static boolean runsWithoutSidecar(Pod pod) {
+        return pod.getStatus() != null
+                && "Running".equals(pod.getStatus().getPhase())
+                && sidecar(pod).findAny().isEmpty();
+    }
+
+    public SortedSet<String> serviceAccounts() {
+        return living.stream().map(LockHolders::serviceAccount).collect(toCollection(TreeSet::new));
+    }
+
+    /**
+     * Whether the lock is between two holders. The last holder has released it, and no other pod shows yet that it
+     * holds.
+     *
+     * <p>Meanwhile the label and the endpoint stay on the last holder. kube-proxy applies a first change at once, but a
+     * second change up to a second later. If the operator removed the endpoint first, clients could not reach the next
+     * holder for that second.
+     */
+    public boolean isChangingHands(DistributedLock resource, Instant now) {
+        if (!holds.isEmpty() || candidates() == 0) {
+            return false;
+        }
+        return Optional.ofNullable(resource.getStatus())
+                .map(DistributedLockStatus::conditions)
+                .orElse(List.of())
+                .stream()
+                .filter(condition -> condition.getType().equals("Held"))
+                .anyMatch(held -> held.getStatus().equals("True")
+                        || isBetween(Instant.parse(held.getLastTransitionTime()), now.minus(HANDOVER), now));
+    }
+
+    private static boolean isBetween(Instant time, Instant from, Instant to) {
+        return time.isAfter(from) && !time.isAfter(to);
+    }
+
+    /**
+     * Since when the lock has had no holder, if none of its sidecars reaches a quorum now. Otherwise empty, also if no
+     * sidecar runs.
+     */
+    public Optional<Instant> withoutQuorumSince() {
+        List<Optional<PodCondition>> said = living.stream()
+                .filter(LockHolders::isCandidate)
+                .map(pod -> condition(lock, pod))
+                .toList();
+        boolean isWithout = said.stream()
+                .allMatch(condition -> condition
+                        .filter(it ->
+                                ConditionReasons.NO_QUORUM.equals(it.getReason()) && it.getLastTransitionTime() != null)
+                        .isPresent());
+        return isWithout
+                ? said.stream()
+                        .map(condition -> Instant.parse(condition.orElseThrow().getLastTransitionTime()))
+                        .max(Comparator.naturalOrder())
+                : Optional.empty();
+    }
+
+    /**
+     * Whether a sidecar may use another node set for this lock. That is a sidecar that has run since before this set was
+     * created, or one whose pod names another set. The latter counts even if it has not started, because its pod may
+     * have the old configuration already.
+     *
+     * @param made when this set was created
+     */
+    public boolean runsSidecarOfAnother(String nodeSet, Instant made) {
+        return living.stream()
+                .anyMatch(pod -> isOnAnother(nodeSet, pod)
+                        || (hasRunSidecar(pod)
+                                && Instant.parse(pod.getMetadata().getCreationTimestamp())
+                                        .isBefore(made)));
+    }
+
+    /** The pods that the webhook gave another node set for this lock. */
+    public Stream<Pod> livingOnAnother(String nodeSet) {
+        return living.stream().filter(pod -> isOnAnother(nodeSet, pod));
+    }
+
+    /** Reads the annotation in which the webhook recorded the node sets. */
+    private boolean isOnAnother(String nodeSet, Pod pod) {
+        return annotation(pod, PodContract.NODE_SETS_ANNOTATION)
+                .anyMatch(note -> note.startsWith(lock + '=') && !note.equals(lock + '=' + nodeSet));
+    }
+
+    /** The comma-separated values of an annotation. */
+    private static Stream<String> annotation(Pod pod, String name) {
+        String values = pod.getMetadata().getAnnotations().getOrDefault(name, "");
+        return Arrays.stream(values.split(",", -1)).map(String::strip).filter(value -> !value.isEmpty());
+    }
+
+    /**
+     * The locks that a pod names. The webhook's limit applies again, because a user may have changed the annotation
+     * since.
+     */
+    public static Set<String> locksOf(Pod pod) {
+        return annotation(pod, PodContract.LOCKS_ANNOTATION)
+                .limit(PodContract.MOST_LOCKS)
+                .collect(toSet());
+    }
+
+    public static Optional<PodCondition> condition(String lock, Pod pod) {
+        return Stream.ofNullable(pod.getStatus())
+                .flatMap(status -> status.getConditions().stream())
+                .filter(condition -> condition.getType().equals(PodContract.conditionType(lock)))
+                .findAny();
+    }
+
+    private static Optional<Hold> hold(String lock, Pod pod) {
+        return condition(lock, pod)
+                .filter(condition -> condition.getStatus().equals("True"))
+                .map(condition -> hold(lock, pod, condition))
+                // The owner of shards holds no slot. See ShardClaims.
+                .filter(hold -> hold.token != 0 || ShardClaims.report(lock, pod).isEmpty());
+    }
+
+    /**
+     * Takes the greater token, because an annotation that could not be replaced is outdated. Users can write any text
+     * into both.
+     */
+    private static Hold hold(String lock, Pod pod, PodCondition condition) {
+        String since = condition.getLastTransitionTime();
+        String annotation =
+                pod.getMetadata().getAnnotations().getOrDefault(PodContract.fencingTokenAnnotation(lock), "");
+        String message = Objects.requireNonNullElse(condition.getMessage(), "");
+        return Stream.of(HoldReport.inAnnotation(annotation), HoldReport.inMessage(message))
+                .flatMap(Optional::stream)
+                .map(report -> new Hold(pod, report.slot(), report.token(), since))
+                .max(Comparator.comparingLong(Hold::token))
+                .orElseGet(() -> new Hold(pod, 0, 0, since));
+    }
+
+    /** Whether the pod's sidecar campaigns for the lock. */
+    public boolean isCampaigning(Pod pod) {
+        return says(pod, ConditionReasons.CAMPAIGNING);
+    }
+
+    /** Whether the pod's sidecar has read {@code suspend}, and does not hold the lock. */
+    public boolean isSuspended(Pod pod) {
+        return says(pod, ConditionReasons.SUSPENDED);
+    }
+
+    private boolean says(Pod pod, String reason) {
+        return isCandidate(pod)
+                && condition(lock, pod)
+                        .filter(condition -> reason.equals(condition.getReason()))
+                        .isPresent();
+    }
+
+    private static boolean isCandidate(Pod pod) {
+        return pod.getMetadata().getDeletionTimestamp() == null && sidecarRuns(pod);
+    }
+
+    public static boolean isOver(Pod pod) {
+        String phase = pod.getStatus() == null ? "" : pod.getStatus().getPhase();
+        return "Succeeded".equals(phase) || "Failed".equals(phase);
+    }
+
+    private static Stream<ContainerStatus> sidecar(Pod pod) {
+        return Stream.ofNullable(pod.getStatus())
+                .flatMap(status -> status.getInitContainerStatuses().stream())
+                .filter(container -> container.getName().equals(PodContract.SIDECAR));
+    }
+
+    private static boolean sidecarRuns(Pod pod) {
+        return !isOver(pod)
+                && sidecar(pod)
+                        .map(ContainerStatus::getState)
+                        .anyMatch(state -> state != null && state.getRunning() != null);
+    }
+
+    public static boolean hasRunSidecar(Pod pod) {
+        return sidecarRuns(pod) || sidecar(pod).anyMatch(container -> container.getContainerID() != null);
+    }
+
+    /**
+     * Whether the sidecar that acquired the lock has certainly ended. A container that does not run yet according to
+     * its status proves nothing, because its sidecar may be faster than the kubelet. Both times come from the clock of
+     * the pod's machine.
+     */
+    private static boolean isGone(Hold hold) {
+        return isOver(hold.pod) || hasSidecarEndedSince(hold.since, hold.pod);
+    }
+
+    public static boolean hasSidecarEndedSince(@Nullable String time, Pod pod) {
+        return sidecar(pod)
+                .anyMatch(container -> endedSince(time, container.getState())
+                        || endedSince(time, container.getLastState())
+                        || startedSince(time, container.getState()));
+    }
+
+    private static boolean endedSince(@Nullable String time, @Nullable ContainerState state) {
+        return state != null
+                && state.getTerminated() != null
+                && isAfter(state.getTerminated().getFinishedAt(), time);
+    }
+
+    private static boolean startedSince(@Nullable String time, @Nullable ContainerState state) {
+        return state != null
+                && state.getRunning() != null
+                && isAfter(state.getRunning().getStartedAt(), time);
+    }
+
+    /**
+     * False if a time is missing or both are in the same second, because times are whole seconds. A restarted sidecar
+     * soon corrects its condition.
+     */
+    private static boolean isAfter(@Nullable String time, @Nullable String other) {
+        return time != null && other != null && Instant.parse(time).isAfter(Instant.parse(other));
+    }
+
+    private static String serviceAccount(Pod pod) {
+        String name = pod.getSpec().getServiceAccountName();
+        return name == null || name.isEmpty() ? "default" : name;
+    }
+}

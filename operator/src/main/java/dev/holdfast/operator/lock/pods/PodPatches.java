@@ -1,0 +1,159 @@
+package dev.holdfast.operator.lock.pods;
+
+import static dev.holdfast.operator.api.Json.object;
+
+import dev.holdfast.contract.ConditionReasons;
+import dev.holdfast.contract.PodContract;
+import dev.holdfast.operator.api.Json;
+import io.fabric8.kubernetes.api.model.Pod;
+import io.fabric8.kubernetes.client.KubernetesClient;
+import io.fabric8.kubernetes.client.KubernetesClientException;
+import io.fabric8.kubernetes.client.dsl.base.PatchContext;
+import io.fabric8.kubernetes.client.dsl.base.PatchType;
+import java.time.Clock;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Writes to pods. The operator sets the holder's label, requests hand-overs, and corrects the condition of a pod whose
+ * sidecar is gone or superseded.
+ */
+public final class PodPatches {
+
+    private static final int GONE = 404;
+    private static final int CHANGED = 409;
+    private static final int INVALID = 422;
+    private static final String DELETION_COST = "controller.kubernetes.io/pod-deletion-cost";
+    /** No user writes this number by hand, so the operator can remove it from any pod. */
+    private static final String HOLDERS_COST = "1000000007";
+
+    private final Logger log = LoggerFactory.getLogger(PodPatches.class);
+    private final KubernetesClient client;
+    private final Clock wallClock;
+
+    public PodPatches(KubernetesClient client, Clock wallClock) {
+        this.client = client;
+        this.wallClock = wallClock;
+    }
+
+    /** Sets the label and the deletion cost on a holder, and removes them from another pod. */
+    public void label(String lock, Pod pod, boolean holds) {
+        String label = PodContract.holderLabel(lock);
+        var cost = deletionCost(pod, label, holds);
+        if (pod.getMetadata().getLabels().containsKey(label) != holds || !cost.isEmpty()) {
+            var metadata = metadata(pod);
+            metadata.put("labels", object(label, holds ? "true" : null));
+            if (!cost.isEmpty()) {
+                metadata.put("annotations", cost);
+            }
+            patch(pod, object("metadata", metadata));
+        }
+    }
+
+    /** With the uid, the API server refuses the patch if another pod has the name now. */
+    private static Map<String, @Nullable Object> metadata(Pod pod) {
+        return object("uid", pod.getMetadata().getUid());
+    }
+
+    /**
+     * With this annotation, a ReplicaSet that scales down removes the holder last. A value that a user wrote stays.
+     *
+     * <p>The annotation may be wrong even if the label is right. If a pod loses two locks at once, each reconciliation
+     * still sees the other lock's label.
+     */
+    private static Map<String, @Nullable Object> deletionCost(Pod pod, String label, boolean holds) {
+        String cost = pod.getMetadata().getAnnotations().get(DELETION_COST);
+        boolean isHolder = holds
+                || pod.getMetadata().getLabels().keySet().stream()
+                        .anyMatch(other -> other.startsWith(PodContract.HOLDER_LABEL_PREFIX) && !other.equals(label));
+        if (isHolder && cost == null) {
+            return object(DELETION_COST, HOLDERS_COST);
+        }
+        return !isHolder && HOLDERS_COST.equals(cost) ? object(DELETION_COST, null) : object();
+    }
+
+    /** Sets an annotation. False if the pod is gone or another pod has its name now. */
+    public boolean annotate(Pod pod, String name, String value) {
+        return annotate(pod, Map.of(name, value));
+    }
+
+    public void removeAnnotation(Pod pod, String name) {
+        var metadata = metadata(pod);
+        metadata.put("annotations", object(name, null));
+        patch(pod, object("metadata", metadata));
+    }
+
+    /** Sets several annotations in one request. */
+    public boolean annotate(Pod pod, Map<String, String> annotations) {
+        var metadata = metadata(pod);
+        metadata.put("annotations", annotations);
+        return patch(pod, object("metadata", metadata));
+    }
+
+    /**
+     * Corrects a pod whose condition wrongly says that it holds. Writes nothing if the pod has changed since it was
+     * read. With the readiness gate, the pod also gets {@code Ready=False}. Its kubelet does the same, but not if the
+     * machine is dead, and Kubernetes notices that only after about a minute.
+     */
+    public void withdraw(String lock, Pod pod) {
+        String now = wallClock.instant().truncatedTo(ChronoUnit.SECONDS).toString();
+        var metadata = metadata(pod);
+        metadata.put("resourceVersion", pod.getMetadata().getResourceVersion());
+        metadata.put(
+                "annotations",
+                object(PodContract.fencingTokenAnnotation(lock), null, PodContract.shardsAnnotation(lock), null));
+        List<Object> conditions = new ArrayList<>();
+        conditions.add(unmet(
+                PodContract.conditionType(lock),
+                ConditionReasons.SUPERSEDED,
+                "the sidecar has ended, or another pod has a later fencing token",
+                now));
+        if (isGated(lock, pod)) {
+            conditions.add(unmet("Ready", "ReadinessGatesNotReady", "it does not hold " + lock, now));
+        }
+        if (patch(pod, object("metadata", metadata, "status", object("conditions", conditions)))) {
+            log.atInfo()
+                    .addKeyValue("lock", lock)
+                    .addKeyValue("namespace", pod.getMetadata().getNamespace())
+                    .addKeyValue("pod", pod.getMetadata().getName())
+                    .log("corrected the condition of a pod that no longer holds the lock");
+        }
+    }
+
+    private static Object unmet(String type, String reason, String message, String now) {
+        return object("type", type, "status", "False", "reason", reason, "message", message, "lastTransitionTime", now);
+    }
+
+    private static boolean isGated(String lock, Pod pod) {
+        return pod.getSpec().getReadinessGates().stream()
+                .anyMatch(gate -> PodContract.conditionType(lock).equals(gate.getConditionType()));
+    }
+
+    /**
+     * False if the pod is gone, if it has changed, or if another pod has its name now. The subresource {@code status}
+     * also accepts labels and annotations, and never changes the spec. So the operator needs no right to patch the pods
+     * themselves.
+     */
+    private boolean patch(Pod pod, Object patch) {
+        try {
+            // By name instead of by pod, the client would read the pod first.
+            client.resource(pod)
+                    .subresource("status")
+                    .patch(PatchContext.of(PatchType.STRATEGIC_MERGE), Json.text(patch));
+            return true;
+        } catch (KubernetesClientException e) {
+            boolean isAnotherPod = e.getCode() == INVALID
+                    && Objects.requireNonNullElse(e.getMessage(), "").contains("metadata.uid");
+            if (e.getCode() != GONE && e.getCode() != CHANGED && !isAnotherPod) {
+                throw e;
+            }
+            return false;
+        }
+    }
+}

@@ -1,0 +1,93 @@
+package dev.holdfast.operator.nodeset.placement;
+
+import dev.holdfast.crds.RedisNodeSet;
+import dev.holdfast.crds.RedisNodeSetSpec.Spread;
+import dev.holdfast.operator.api.Conditions;
+import dev.holdfast.operator.api.NodeSetNames;
+import dev.holdfast.operator.nodeset.placement.Machines.Remedy;
+import dev.holdfast.operator.nodeset.placement.NodeSpread.Survey;
+import java.time.Instant;
+import java.util.List;
+import java.util.stream.Collectors;
+
+/**
+ * The condition that shows whether each node of a set has a machine of its own.
+ *
+ * @param awaitsMachine whether the quorum depends on one machine until another one is there; no event shows that
+ */
+public record SpreadCondition(String reason, String message, boolean awaitsMachine) {
+
+    private static final String TYPE = "NodesSpread";
+    private static final String SPREAD = "OwnMachines";
+    private static final String MAJORITY = "MajorityOnOneMachine";
+
+    static SpreadCondition of(Survey survey, Moves moves, Instant now) {
+        Placement placement = survey.placement();
+        if (placement.isSpread()) {
+            return new SpreadCondition(SPREAD, "each node has a machine of its own", false);
+        }
+        boolean isRequired = survey.set().getSpec().scheduling().spread() == Spread.Required;
+        boolean isEnforced = survey.ruleOf(placement.nodes().getFirst()) == SpreadRule.APART_REQUIRED;
+        if (placement.shared().isEmpty()) {
+            List<String> waiting = placement.unscheduled();
+            return new SpreadCondition(
+                    "NotScheduled",
+                    String.join(", ", waiting) + (waiting.size() == 1 ? " has" : " have") + " no machine yet"
+                            + (isEnforced ? "; spread: Required needs a machine for each node" : ""),
+                    false);
+        }
+        String reason = survey.remedy() == Remedy.Stay.ONLY_MACHINE
+                ? "SingleMachine"
+                : placement.hasMajorityOnOneMachine() ? MAJORITY : "SharedMachine";
+        return new SpreadCondition(
+                reason,
+                placement.shared().stream()
+                                .map(machine -> neighbours(placement, machine))
+                                .collect(Collectors.joining("; "))
+                        + (placement.hasMajorityOnOneMachine() ? "; the loss of one machine stops all locks; " : "; ")
+                        + outlook(survey, moves, now)
+                        + (isRequired && !isEnforced
+                                ? "; spread: Required takes effect when each node has a machine of its own"
+                                : ""),
+                reason.equals(MAJORITY) && survey.remedy() == Remedy.Stay.NO_MACHINE);
+    }
+
+    /** Names a machine and its nodes. */
+    static String neighbours(Placement placement, String machine) {
+        return "machine " + machine + " runs " + String.join(", ", placement.on(machine));
+    }
+
+    private static String outlook(Survey survey, Moves moves, Instant now) {
+        return switch (survey.remedy()) {
+            case Remedy.Move(String node)
+            when moves.areUsedUp(survey.set().getSpec().nodes()) ->
+                "the operator has given up after " + moves.count() + " moves; make room on another machine, then delete"
+                        + " the pod " + NodeSetNames.pod(node);
+            case Remedy.Move(String node)
+            when now.isBefore(moves.pauseEnds()) -> "the operator moves " + node + " after " + moves.pauseEnds();
+            case Remedy.Move(String node) -> "the operator moves " + node + " as soon as the set can spare its vote";
+            case Remedy.Unknown(int status) ->
+                "the operator cannot read the machines or the volumes (status " + status + "), so it moves no node";
+            case Remedy.Stay stay ->
+                switch (stay) {
+                    case ONLY_MACHINE -> "the cluster has no other machine";
+                    case NOT_SHARED, NOT_READY -> "no node moves until all vote";
+                    case NO_MACHINE -> "no other machine can take a node; add or uncordon one";
+                    case VOLUMES_BOUND ->
+                        "their volumes cannot follow them to a free machine; delete the volume claim and the pod of one";
+                };
+        };
+    }
+
+    public void addTo(Conditions conditions) {
+        conditions.set(TYPE, reason.equals(SPREAD), reason, message);
+    }
+
+    /** Whether the status of a set says that its quorum depends on one of several machines. */
+    static boolean showsMajorityOnOneMachine(RedisNodeSet set) {
+        return set.getStatus() != null
+                && Conditions.find(set.getStatus().conditions(), TYPE)
+                        .filter(condition -> condition.getReason().equals(MAJORITY))
+                        .isPresent();
+    }
+}

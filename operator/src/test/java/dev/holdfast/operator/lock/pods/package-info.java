@@ -1,0 +1,4 @@
+@NullMarked
+package dev.holdfast.operator.lock.pods;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,4 @@
+@NullMarked
+package dev.holdfast.operator.nodeset.placement;
+
+import org.jspecify.annotations.NullMarked;

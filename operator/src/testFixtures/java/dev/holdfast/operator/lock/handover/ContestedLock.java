@@ -1,0 +1,207 @@
+package dev.holdfast.operator.lock.handover;
+
+import dev.holdfast.contract.PodContract;
+import dev.holdfast.contract.ResignRequest;
+import dev.holdfast.crds.DistributedLockSpec;
+import dev.holdfast.operator.lock.handover.Revisions.PodRevision;
+import dev.holdfast.operator.lock.handover.Succession.Transfer;
+import dev.holdfast.operator.lock.pods.LockHolders;
+import io.fabric8.kubernetes.api.model.Pod;
+import io.fabric8.kubernetes.api.model.PodBuilder;
+import io.fabric8.kubernetes.api.model.PodConditionBuilder;
+import io.fabric8.kubernetes.client.utils.Serialization;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+
+/** The pods of one lock in memory, with a clock. Each pod runs on a machine of its own name. */
+final class ContestedLock {
+
+    static final String NAME = "payments";
+    static final String ZONES = "prefer: [{zone: a}, {zone: b}]";
+
+    /** Machines that were cordoned long ago; see {@link #cordon} for a fresh change. */
+    final Set<String> cordoned = new HashSet<>();
+
+    /** Pods that never acquire the lock. If one is named, the holder acquires it again. */
+    final Set<String> broken = new HashSet<>();
+
+    /** The hand-overs so far. */
+    final List<Transfer> requested = new ArrayList<>();
+
+    private final DistributedLockSpec spec;
+    private final Map<String, Pod> pods = new TreeMap<>();
+    private final Map<String, PodRevision> revisions = new HashMap<>();
+    private final Map<String, Instant> cordonChanges = new HashMap<>();
+    private Instant now = Instant.parse("2026-01-01T00:00:00Z");
+    private long token = 100;
+
+    /** @param spec fields, as YAML in one line */
+    ContestedLock(String spec) {
+        this.spec = Serialization.unmarshal("---\n{" + spec + "}", DistributedLockSpec.class);
+    }
+
+    ContestedLock add(String name, String zone) {
+        return add(name, zone, 1);
+    }
+
+    /** A pod that is ready from now on, and campaigns. It replaces one of the same name. */
+    ContestedLock add(String name, String zone, int revision) {
+        pods.put(
+                name,
+                new PodBuilder()
+                        .withNewMetadata()
+                        .withName(name)
+                        .addToLabels("zone", zone)
+                        .endMetadata()
+                        .withNewSpec()
+                        .withNodeName(name)
+                        .endSpec()
+                        .withNewStatus()
+                        .addNewInitContainerStatus()
+                        .withName(PodContract.SIDECAR)
+                        .withNewState()
+                        .withNewRunning(now.toString())
+                        .endState()
+                        .endInitContainerStatus()
+                        .endStatus()
+                        .build());
+        revisions.put(name, new PodRevision("web", revision));
+        return ready(name, true).campaign(name);
+    }
+
+    Pod pod(String name) {
+        return Objects.requireNonNull(pods.get(name));
+    }
+
+    ContestedLock annotate(String pod, String name, String value) {
+        pod(pod).getMetadata().getAnnotations().put(name, value);
+        return this;
+    }
+
+    ContestedLock ready(String pod, boolean isReady) {
+        return report(pod, "ContainersReady", isReady, "");
+    }
+
+    ContestedLock campaign(String pod) {
+        return report(pod, PodContract.conditionType(NAME), false, "Campaigning");
+    }
+
+    ContestedLock acquire(String pod) {
+        return acquire(pod, 0);
+    }
+
+    /** The last holder of the slot campaigns again. */
+    ContestedLock acquire(String pod, int slot) {
+        LockHolders.of(NAME, pods.values()).holds().stream()
+                .filter(hold -> hold.slot() == slot)
+                .forEach(hold -> campaign(hold.pod().getMetadata().getName()));
+        token++;
+        annotate(pod, PodContract.fencingTokenAnnotation(NAME), token + " " + slot);
+        return report(pod, PodContract.conditionType(NAME), true, "Held");
+    }
+
+    ContestedLock report(String pod, String type, boolean status, String reason) {
+        var conditions = pod(pod).getStatus().getConditions();
+        conditions.removeIf(condition -> condition.getType().equals(type));
+        conditions.add(new PodConditionBuilder()
+                .withType(type)
+                .withStatus(status ? "True" : "False")
+                .withReason(reason)
+                .withLastTransitionTime(now.toString())
+                .build());
+        return this;
+    }
+
+    ContestedLock cordon(String machine, boolean isSet) {
+        if (isSet ? cordoned.add(machine) : cordoned.remove(machine)) {
+            cordonChanges.put(machine, now);
+        }
+        return this;
+    }
+
+    /** The operator does nothing meanwhile. */
+    ContestedLock skip(Duration time) {
+        now = now.plus(time);
+        return this;
+    }
+
+    Succession plan() {
+        return Succession.of(
+                spec,
+                LockHolders.of(NAME, pods.values()),
+                pod -> cordonOf(pod.getSpec().getNodeName()),
+                () -> new Revisions(revisions, true),
+                now);
+    }
+
+    private Cordon cordonOf(String machine) {
+        return new Cordon(cordoned.contains(machine), cordonChanges.getOrDefault(machine, Instant.EPOCH));
+    }
+
+    /** Such as {@code c>a PREFERENCE}. */
+    List<String> due() {
+        return plan().transfers().stream().map(ContestedLock::text).toList();
+    }
+
+    List<String> moves() {
+        return requested.stream().map(ContestedLock::text).toList();
+    }
+
+    private static String text(Transfer transfer) {
+        return transfer.hold().pod().getMetadata().getName()
+                + '>'
+                + transfer.successor().name()
+                + ' '
+                + transfer.cause();
+    }
+
+    /** The operator looks only when its last plan tells it to, and sidecars carry out its requests at once. */
+    ContestedLock run(Duration time) {
+        Instant end = now.plus(time);
+        // A lock that wanders must fail a test, not hang it.
+        while (requested.size() < 1000) {
+            Succession plan = plan();
+            List<Transfer> transfers = plan.transfers();
+            transfers.forEach(this::request);
+            transfers.forEach(this::carryOut);
+            if (transfers.isEmpty()) {
+                Optional<Instant> next = plan.nextDue().filter(due -> !due.isAfter(end));
+                now = next.orElse(end);
+                if (next.isEmpty()) {
+                    break;
+                }
+            }
+        }
+        return this;
+    }
+
+    /** Writes the annotations, as {@link Handover} does. */
+    void request(Transfer transfer) {
+        requested.add(transfer);
+        String holder = transfer.hold().pod().getMetadata().getName();
+        RankedPod successor = transfer.successor();
+        long held = transfer.hold().token();
+        if (transfer.cause() != HandoverCause.ROLLOUT) {
+            Nomination named = Nomination.next(Nomination.of(NAME, successor.pod()), held, now);
+            annotate(successor.name(), Nomination.annotation(NAME), named.text());
+        }
+        annotate(holder, PodContract.resignAnnotation(NAME), new ResignRequest(held, successor.name()).text());
+        annotate(holder, PodContract.rolloutAnnotation(NAME), transfer.cause().note(held));
+    }
+
+    private void carryOut(Transfer transfer) {
+        String successor = transfer.successor().name();
+        acquire(
+                broken.contains(successor) ? transfer.hold().pod().getMetadata().getName() : successor,
+                transfer.hold().slot());
+    }
+}
