@@ -1,10 +1,7 @@
 package dev.holdfast.benchmarks;
 
-import java.io.IOException;
 import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -53,7 +50,7 @@ final class BenchmarksMain {
                 Files.writeString(options.report().get(), markdown);
             }
         } finally {
-            delete(folder);
+            Testbed.delete(folder);
         }
     }
 
@@ -80,13 +77,5 @@ final class BenchmarksMain {
             contestant.prepare(testbed);
         }
         return true;
-    }
-
-    private static void delete(Path folder) throws IOException {
-        try (var files = Files.walk(folder)) {
-            for (var file : files.sorted(Comparator.reverseOrder()).toList()) {
-                Files.delete(file);
-            }
-        }
     }
 }

@@ -37,6 +37,7 @@ final class Contestants {
                 new TakeOver(this),
                 new ApplicationDies(this),
                 new Footprint(this, image),
+                new Tuning(this, image),
                 new PodCost(this));
     }
 

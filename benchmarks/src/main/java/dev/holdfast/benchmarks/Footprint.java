@@ -2,24 +2,15 @@ package dev.holdfast.benchmarks;
 
 import static dev.holdfast.benchmarks.Statistics.median;
 
-import dev.holdfast.redlock.redis.NodeSet;
-import dev.holdfast.redlock.redis.NodeSet.Endpoint;
-import dev.holdfast.redlock.redis.NodeSet.Security;
-import dev.holdfast.redlock.redis.NodeSetAdmin;
 import java.nio.file.Files;
-import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
-import java.util.UUID;
 import java.util.function.ToDoubleFunction;
 import java.util.stream.Stream;
 
 /** Measures the memory of a sidecar, the time to its first answer, and its CPU load while it is idle. */
 record Footprint(Contestants all, SidecarImage image) implements Row {
-    private static final Duration LONGEST_LEASE = Duration.ofSeconds(60);
 
     @Override
     public String name() {
@@ -61,23 +52,12 @@ record Footprint(Contestants all, SidecarImage image) implements Row {
     }
 
     private SidecarInPod.Sample sample(Testbed testbed, List<Integer> ports) throws Exception {
-        var nodes = ports.stream().map(port -> new Endpoint("127.0.0.1", port)).toList();
-        var set = NodeSet.managed(
-                "benchmarks", UUID.randomUUID().toString(), nodes, LONGEST_LEASE, false, Security.none());
-        NodeSetAdmin.create(set);
+        var set = SidecarInPod.createSet(ports);
         var folder = Files.createTempDirectory("holdfast-footprint");
         try (var apiServer = FakeApiServer.start(folder)) {
             return new SidecarInPod(image, folder, set, apiServer).sample(testbed);
         } finally {
-            delete(folder);
-        }
-    }
-
-    private static void delete(Path folder) throws Exception {
-        try (var files = Files.walk(folder)) {
-            for (var file : files.sorted(Comparator.reverseOrder()).toList()) {
-                Files.delete(file);
-            }
+            Testbed.delete(folder);
         }
     }
 

@@ -2,8 +2,6 @@ package dev.holdfast.benchmarks;
 
 import dev.holdfast.sidecar.SidecarMain;
 import java.io.IOException;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -17,7 +15,7 @@ import java.util.stream.Collectors;
 
 /** A sidecar in its own process, with one Mutex lock. */
 record MeasuredSidecar(Process process, int port, Path directory) implements AutoCloseable {
-    private static final String LOCK = "benchmark";
+    static final String LOCK = "benchmark";
     private static final Duration START_WITHIN = Duration.ofSeconds(15);
 
     /** Starts a sidecar, and waits until it serves. */
@@ -25,7 +23,7 @@ record MeasuredSidecar(Process process, int port, Path directory) implements Aut
         var directory = Files.createTempDirectory("holdfast-benchmark");
         var locks = Files.createDirectories(directory.resolve("locks"));
         Files.writeString(locks.resolve(LOCK + ".json"), configuration(testbed, lease));
-        var port = freePort();
+        var port = Testbed.freePort();
         var command = new ArrayList<String>();
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
         command.addAll(options());
@@ -36,7 +34,7 @@ record MeasuredSidecar(Process process, int port, Path directory) implements Aut
         builder.environment().put("HOLDFAST_CONFIG", directory.toString());
         builder.environment().put("HOLDFAST_POD", pod);
         builder.environment().put("HOLDFAST_PORT", Integer.toString(port));
-        builder.environment().put("HOLDFAST_HEALTH_PORT", Integer.toString(freePort()));
+        builder.environment().put("HOLDFAST_HEALTH_PORT", Integer.toString(Testbed.freePort()));
         var process = builder.start();
         testbed.killAtEnd(process);
         var sidecar = new MeasuredSidecar(process, port, directory);
@@ -61,12 +59,6 @@ record MeasuredSidecar(Process process, int port, Path directory) implements Aut
                 {"lock": "%s", "mode": "Mutex", "leaseDuration": "%ds",
                  "nodeSet": {"name": "benchmarks", "uid": "%s", "maxLeaseDuration": "60s", "nodes": [%s]}}
                 """.formatted(LOCK, lease.toSeconds(), testbed.setUid(), nodes);
-    }
-
-    private static int freePort() throws IOException {
-        try (var socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-            return socket.getLocalPort();
-        }
     }
 
     /** The address of a path below the lock. */
@@ -98,12 +90,6 @@ record MeasuredSidecar(Process process, int port, Path directory) implements Aut
     @Override
     public void close() throws IOException {
         process.destroyForcibly();
-        for (var file : List.of(
-                directory.resolve("log"),
-                directory.resolve("locks").resolve(LOCK + ".json"),
-                directory.resolve("locks"),
-                directory)) {
-            Files.delete(file);
-        }
+        Testbed.delete(directory);
     }
 }

@@ -6,12 +6,6 @@ import java.nio.file.Path;
 
 /** The memory and the CPU time of a process, as Linux reports them. */
 record ProcessFigures(long pid) {
-    /** The unit of {@code /proc/PID/stat}, which is the same on every Linux. */
-    private static final int TICKS_PER_SECOND = 100;
-
-    private static final int USER_TIME = 11;
-    private static final int SYSTEM_TIME = 12;
-
     /**
      * The memory of the process, in KiB.
      *
@@ -26,18 +20,20 @@ record ProcessFigures(long pid) {
             var words = line.split("\\s+");
             switch (words[0]) {
                 case "Rss:" -> resident = Long.parseLong(words[1]);
-                case "Private_Dirty:", "Shared_Dirty:" -> dirty += Long.parseLong(words[1]);
+                case "Anonymous:" -> dirty = Long.parseLong(words[1]);
                 default -> {}
             }
         }
         return new Memory(resident, dirty);
     }
 
-    /** The CPU time of the process so far, in milliseconds. */
-    long processorMillis() throws IOException {
-        var line = Files.readString(Path.of("/proc/" + pid + "/stat"));
-        // The name of the program comes before the last parenthesis, and may contain any text.
-        var words = line.substring(line.lastIndexOf(')') + 2).split(" ");
-        return (Long.parseLong(words[USER_TIME]) + Long.parseLong(words[SYSTEM_TIME])) * 1000 / TICKS_PER_SECOND;
+    /** The CPU time of the process so far. Linux counts it in steps of 10 ms. */
+    long processorNanos() {
+        return ProcessHandle.of(pid)
+                .orElseThrow()
+                .info()
+                .totalCpuDuration()
+                .orElseThrow()
+                .toNanos();
     }
 }

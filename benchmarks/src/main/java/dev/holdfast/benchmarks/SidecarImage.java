@@ -6,6 +6,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
  * The parts of the sidecar's image in the output of the build. Benchmarks start the sidecar from there, like a
@@ -48,5 +49,15 @@ record SidecarImage(Path parts) {
         }
         command.add("dev.holdfast.sidecar.SidecarMain");
         return command;
+    }
+
+    /** The options of each paragraph of {@code java.args} that follows the comment "Tuning". */
+    List<List<String>> tuning() throws IOException {
+        var source = Files.readString(parts.resolve("../../src/image/java.args").normalize());
+        return Stream.of(source.substring(source.indexOf("# Tuning")).split("\n\n", -1))
+                .map(paragraph ->
+                        paragraph.lines().filter(line -> line.startsWith("-")).toList())
+                .filter(options -> !options.isEmpty())
+                .toList();
     }
 }

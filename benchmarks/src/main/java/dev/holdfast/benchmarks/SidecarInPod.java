@@ -1,71 +1,109 @@
 package dev.holdfast.benchmarks;
 
+import java.util.UUID;
 import dev.holdfast.redlock.redis.NodeSet;
+import dev.holdfast.redlock.redis.NodeSet.Endpoint;
+import dev.holdfast.redlock.redis.NodeSet.Security;
+import dev.holdfast.redlock.redis.NodeSetAdmin;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
 
 /** Starts a sidecar as in a pod, with one Leader lock, and measures its footprint. */
 record SidecarInPod(SidecarImage image, Path folder, NodeSet set, FakeApiServer apiServer) {
     private static final Duration START_WITHIN = Duration.ofSeconds(60);
-    private static final Duration SETTLE = Duration.ofSeconds(20);
+    private static final Duration LONGEST_LEASE = Duration.ofSeconds(60);
+    static final Duration SETTLE = Duration.ofSeconds(20);
     private static final Duration IDLE = Duration.ofSeconds(20);
 
     /** The measurements of one start. */
     record Sample(ProcessFigures.Memory memory, double firstAnswerSeconds, double idlePercent) {}
 
-    Sample sample(Testbed testbed) throws IOException, InterruptedException, GeneralSecurityException {
-        var port = freePort();
-        var builder = new ProcessBuilder(image.command())
+    /** A sidecar that has given its first response. */
+    record Started(Process process, int port, double firstAnswerSeconds) implements AutoCloseable {
+
+        ProcessFigures figures() {
+            return new ProcessFigures(process.pid());
+        }
+
+        @Override
+        public void close() {
+            process.destroyForcibly().onExit().join();
+        }
+    }
+
+    /** A new node set on these Redis servers. */
+    static NodeSet createSet(List<Integer> ports) throws NodeSetAdmin.UnusableNodeException {
+        var nodes = ports.stream().map(port -> new Endpoint("127.0.0.1", port)).toList();
+        var set = NodeSet.managed(
+                "benchmarks", UUID.randomUUID().toString(), nodes, LONGEST_LEASE, false, Security.none());
+        NodeSetAdmin.create(set);
+        return set;
+    }
+
+    /** @param without Java options and variables of the image that this sidecar does not get, or their beginnings */
+    Started start(Testbed testbed, List<String> without)
+            throws IOException, InterruptedException, GeneralSecurityException {
+        var port = Testbed.freePort();
+        var command = image.command().stream()
+                .filter(word -> without.stream().noneMatch(word::startsWith))
+                .toList();
+        var builder = new ProcessBuilder(command)
                 .redirectErrorStream(true)
                 .redirectOutput(folder.resolve("log").toFile());
         builder.environment().clear();
         builder.environment().putAll(environment(port));
+        builder.environment().keySet().removeIf(without::contains);
         var began = System.nanoTime();
         var process = builder.start();
         testbed.killAtEnd(process);
-        try {
-            var firstAnswer = awaitAnswer(process, port, began);
+        return new Started(process, port, awaitAnswer(process, port, began) / 1e9);
+    }
+
+    Sample sample(Testbed testbed) throws IOException, InterruptedException, GeneralSecurityException {
+        try (var sidecar = start(testbed, List.of())) {
             Thread.sleep(SETTLE);
             if (apiServer.patches().get() == 0) {
                 throw new IOException("the pod condition was never patched:\n" + log());
             }
-            var figures = new ProcessFigures(process.pid());
+            var figures = sidecar.figures();
             var memory = figures.memory();
-            var before = figures.processorMillis();
+            var before = figures.processorNanos();
             Thread.sleep(IDLE);
-            var percent = 100.0 * (figures.processorMillis() - before) / IDLE.toMillis();
-            return new Sample(memory, firstAnswer / 1e9, percent);
-        } finally {
-            process.destroy();
-            process.waitFor();
+            var percent = 100.0 * (figures.processorNanos() - before) / IDLE.toNanos();
+            return new Sample(memory, sidecar.firstAnswerSeconds, percent);
         }
+    }
+
+    /** Writes the file of a lock, for the next start. */
+    void declare(String lock, String mode) throws IOException {
+        var locks = Files.createDirectories(folder.resolve("locks"));
+        var nodes = set.nodes().stream().map(node -> "\"" + node + "\"").collect(Collectors.joining(","));
+        Files.writeString(locks.resolve(lock + ".json"), """
+                {"lock": "%s", "mode": "%s", "leaseDuration": "10s",
+                 "nodeSet": {"name": "%s", "uid": "%s", "maxLeaseDuration": "%ds", "nodes": [%s]}}
+                """.formatted(
+                        lock, mode, set.name(), set.uid(), set.maxLease().toSeconds(), nodes));
     }
 
     private Map<String, String> environment(int port) throws IOException, GeneralSecurityException {
         apiServer.describe(folder.resolve("kubernetes"));
-        var locks = Files.createDirectories(folder.resolve("locks"));
-        var nodes = set.nodes().stream().map(node -> "\"" + node + "\"").collect(Collectors.joining(","));
-        Files.writeString(locks.resolve("payments.json"), """
-                {"lock": "payments", "mode": "Leader", "leaseDuration": "10s",
-                 "nodeSet": {"name": "%s", "uid": "%s", "maxLeaseDuration": "%ds", "nodes": [%s]}}
-                """.formatted(
-                        set.name(), set.uid(), set.maxLease().toSeconds(), nodes));
+        declare("payments", "Leader");
         return Map.of(
                 "MALLOC_ARENA_MAX", "1",
                 "HOLDFAST_CONFIG", folder.toString(),
                 "HOLDFAST_POD", "pod",
                 "HOLDFAST_PORT", Integer.toString(port),
-                "HOLDFAST_HEALTH_PORT", Integer.toString(freePort()),
+                "HOLDFAST_HEALTH_PORT", Integer.toString(Testbed.freePort()),
                 "HOLDFAST_NAMESPACE", "benchmarks",
                 "HOLDFAST_POD_UID", "uid",
                 "KUBERNETES_SERVICE_HOST", "127.0.0.1",
@@ -96,11 +134,5 @@ record SidecarInPod(SidecarImage image, Path folder, NodeSet set, FakeApiServer 
 
     private String log() throws IOException {
         return Files.readString(folder.resolve("log"));
-    }
-
-    private static int freePort() throws IOException {
-        try (var socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-            return socket.getLocalPort();
-        }
     }
 }
