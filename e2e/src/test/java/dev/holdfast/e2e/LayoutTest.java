@@ -38,6 +38,21 @@ class LayoutTest {
     }
 
     @Test
+    void architectureNamesEachModuleAndOnlyClassesThatExist() {
+        Path page = Project.ROOT.resolve("ARCHITECTURE.md");
+        Set<String> classes = Stream.of("main", "test", "testFixtures")
+                .flatMap(kind -> Project.sources(MODULES, kind).stream())
+                .map(LayoutTest::name)
+                .collect(Collectors.toSet());
+
+        assertThat(find("(?<=`)[A-Z]\\w+(?=`)", page)).isNotEmpty().allMatch(classes::contains, "is a class");
+        assertThat(find("(?m)(?<=^\\| `)\\w+(?=/`)", page))
+                .containsAll(MODULES.stream()
+                        .map(module -> module.replaceFirst("/.*", ""))
+                        .toList());
+    }
+
+    @Test
     void fixturesLiveApartFromTests() {
         assertThat(Project.sources(MODULES, "test"))
                 .as("move a class without tests to src/testFixtures")
