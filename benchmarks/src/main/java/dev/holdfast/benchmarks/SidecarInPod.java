@@ -1,6 +1,5 @@
 package dev.holdfast.benchmarks;
 
-import java.util.UUID;
 import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
 import dev.holdfast.redlock.redis.NodeSet.Security;
@@ -16,6 +15,7 @@ import java.security.GeneralSecurityException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.UUID;
 import java.util.stream.Collectors;
 
 /** Starts a sidecar as in a pod, with one Leader lock, and measures its footprint. */

@@ -44,17 +44,6 @@ record Options(
         files = List.copyOf(files);
     }
 
-    /** Options for sidecars that only this machine reaches. */
-    Options(
-            Command command,
-            List<Path> files,
-            int pods,
-            OptionalInt nodes,
-            OptionalInt port,
-            @Nullable String redisServer) {
-        this(command, files, pods, nodes, port, Ports.LOOPBACK, redisServer);
-    }
-
     int portOf(int pod) {
         return port.orElseThrow() + PORTS_BETWEEN_PODS * pod;
     }

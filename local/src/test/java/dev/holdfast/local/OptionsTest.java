@@ -16,7 +16,8 @@ class OptionsTest {
     @Test
     void localHasDefaults() throws Usage {
         assertThat(parse("local"))
-                .isEqualTo(new Options(LOCAL, List.of(), 3, OptionalInt.empty(), OptionalInt.of(4040), null));
+                .isEqualTo(new Options(
+                        LOCAL, List.of(), 3, OptionalInt.empty(), OptionalInt.of(4040), Ports.LOOPBACK, null));
     }
 
     @Test
@@ -28,6 +29,7 @@ class OptionsTest {
                         5,
                         OptionalInt.of(7),
                         OptionalInt.of(5000),
+                        Ports.LOOPBACK,
                         "/r"));
     }
 

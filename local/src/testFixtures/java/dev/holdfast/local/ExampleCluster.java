@@ -34,8 +34,8 @@ final class ExampleCluster implements AutoCloseable {
 
     static ExampleCluster of(Path lockFile, int pods) throws Exception {
         var resources = DeclaredResources.read(List.of(lockFile));
-        var options =
-                new Options(Options.Command.DEMO, List.of(), pods, OptionalInt.empty(), OptionalInt.empty(), null);
+        var options = new Options(
+                Options.Command.DEMO, List.of(), pods, OptionalInt.empty(), OptionalInt.empty(), Ports.LOOPBACK, null);
         var processes = new Processes();
         var cluster =
                 new LocalCluster(processes, RedisServer.Binary.find(null, processes.directory()), resources, options);

@@ -48,29 +48,6 @@ record OperatorConfig(
 
     private static final ObjectMapper JSON = new ObjectMapper();
 
-    /** The own nodes of namespaces get the defaults of a RedisNodeSet, and the cluster has no name. */
-    OperatorConfig(
-            String namespace,
-            String pod,
-            InjectionSettings injection,
-            Optional<Map<String, Object>> clusterNodeSet,
-            String webhookCertificate,
-            int webhookPort,
-            int healthPort,
-            Duration secretPropagationTimeout) {
-        this(
-                namespace,
-                pod,
-                injection,
-                clusterNodeSet,
-                webhookCertificate,
-                webhookPort,
-                healthPort,
-                secretPropagationTimeout,
-                Map.of(),
-                "");
-    }
-
     /**
      * Checks only what the chart's schema has not checked.
      *

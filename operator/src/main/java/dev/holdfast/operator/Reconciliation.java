@@ -54,17 +54,6 @@ final class Reconciliation implements AutoCloseable {
     private final Controller<DistributedLock> locks;
     private final Controller<RedisNodeSet> nodeSets;
 
-    /** The own nodes of namespaces get the defaults of a RedisNodeSet. */
-    Reconciliation(
-            KubernetesClient client,
-            NodeClient nodes,
-            Set<String> watched,
-            NodeSetReconciler.Settings settings,
-            Metrics metrics,
-            @Nullable LeaderElectionConfiguration election) {
-        this(client, nodes, watched, settings, Map.of(), metrics, election);
-    }
-
     /**
      * Calls the API server, but does not start the loops yet. Leaves out namespaces whose locks the operator may not
      * read. Otherwise one deleted namespace would stop the operator for all others.

@@ -74,7 +74,8 @@ class LocalNodeRestartTest {
         this.client =
                 OperatorClient.builder().withConfig(server.config().build()).build();
         var settings = new NodeSetReconciler.Settings("holdfast-system", Duration.ZERO, Optional.empty(), "ams");
-        this.operator = new Reconciliation(client, nodes, Set.of(namespace.name()), settings, Metrics.NOOP, null);
+        this.operator =
+                new Reconciliation(client, nodes, Set.of(namespace.name()), settings, Map.of(), Metrics.NOOP, null);
     }
 
     @BeforeEach

@@ -106,7 +106,8 @@ class NamespaceNodeSetsTest {
                 client,
                 nodes,
                 Set.of(shop.name(), bank.name()),
-                new NodeSetReconciler.Settings(operator.name(), PROPAGATION, Optional.of(spec)),
+                new NodeSetReconciler.Settings(operator.name(), PROPAGATION, Optional.of(spec), ""),
+                Map.of(),
                 Metrics.NOOP,
                 null);
         started.start();

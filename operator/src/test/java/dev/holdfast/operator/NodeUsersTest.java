@@ -14,6 +14,7 @@ import io.fabric8.kubernetes.client.dsl.base.PatchContext;
 import io.fabric8.kubernetes.client.dsl.base.PatchType;
 import io.javaoperatorsdk.operator.api.monitoring.Metrics;
 import java.time.Duration;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
@@ -42,7 +43,8 @@ class NodeUsersTest {
                         server.client(),
                         nodes,
                         Set.of(namespace.name()),
-                        new NodeSetReconciler.Settings("holdfast-system", PROPAGATION, Optional.empty()),
+                        new NodeSetReconciler.Settings("holdfast-system", PROPAGATION, Optional.empty(), ""),
+                        Map.of(),
                         Metrics.NOOP,
                         null)) {
             loops.start();

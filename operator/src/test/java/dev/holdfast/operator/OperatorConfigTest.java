@@ -35,12 +35,15 @@ class OperatorConfigTest {
                                 "",
                                 new ResourceRequirements(),
                                 Set.of(),
-                                false),
+                                false,
+                                true),
                         Optional.empty(),
                         "",
                         9443,
                         8080,
-                        Duration.ofMinutes(5)));
+                        Duration.ofMinutes(5),
+                        Map.of(),
+                        ""));
     }
 
     @Test
@@ -78,7 +81,9 @@ class OperatorConfigTest {
                         "/etc/certificate",
                         10443,
                         10080,
-                        Duration.ofSeconds(90)));
+                        Duration.ofSeconds(90),
+                        Map.of(),
+                        ""));
     }
 
     @ParameterizedTest

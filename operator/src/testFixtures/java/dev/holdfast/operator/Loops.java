@@ -5,6 +5,7 @@ import io.fabric8.kubernetes.client.KubernetesClient;
 import io.javaoperatorsdk.operator.api.monitoring.Metrics;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 
@@ -33,6 +34,7 @@ final class Loops implements AutoCloseable {
                 Set.of(namespace.name()),
                 new NodeSetReconciler.Settings(
                         "holdfast-system", SECRET_PROPAGATION_TIMEOUT, Optional.empty(), cluster),
+                Map.of(),
                 Metrics.NOOP,
                 null);
     }

@@ -20,6 +20,7 @@ import io.fabric8.kubernetes.client.dsl.base.PatchType;
 import io.javaoperatorsdk.operator.api.monitoring.Metrics;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
@@ -50,7 +51,7 @@ final class NamedCluster implements AutoCloseable {
         stop();
         var settings = new NodeSetReconciler.Settings(
                 "holdfast-system", Loops.SECRET_PROPAGATION_TIMEOUT, Optional.empty(), name);
-        operator = new Reconciliation(client, nodes, Set.of(shop.name()), settings, Metrics.NOOP, null);
+        operator = new Reconciliation(client, nodes, Set.of(shop.name()), settings, Map.of(), Metrics.NOOP, null);
         operator.start();
     }
 

@@ -32,11 +32,19 @@ final class Replicas {
                 Chart.NAMESPACE,
                 "holdfast-operator-0",
                 new InjectionSettings(
-                        "sidecar", "IfNotPresent", "", new ResourceRequirements(), watched, clusterNodeSet.isPresent()),
+                        "sidecar",
+                        "IfNotPresent",
+                        "",
+                        new ResourceRequirements(),
+                        watched,
+                        clusterNodeSet.isPresent(),
+                        true),
                 clusterNodeSet,
                 webhookCertificate,
                 0,
                 0,
-                Loops.SECRET_PROPAGATION_TIMEOUT);
+                Loops.SECRET_PROPAGATION_TIMEOUT,
+                Map.of(),
+                "");
     }
 }

@@ -1,5 +1,7 @@
 package dev.holdfast.redlock;
 
+import static java.util.concurrent.TimeUnit.NANOSECONDS;
+
 import dev.holdfast.redlock.Acquisition.NodeFault;
 import dev.holdfast.redlock.LeaseEvent.Ending;
 import java.time.Duration;
@@ -90,7 +92,7 @@ public final class Lease implements AutoCloseable {
      * @return false if a hand-over has begun
      */
     public boolean promiseAll(Duration time) {
-        return state.promiseAll(engine.now().plus(Patience.nanosOf(time)));
+        return state.promiseAll(engine.now().plus(NANOSECONDS.convert(time)));
     }
 
     /**

@@ -1,5 +1,7 @@
 package dev.holdfast.redlock;
 
+import static java.util.concurrent.TimeUnit.NANOSECONDS;
+
 import dev.holdfast.redlock.LeaseEvent.Ending;
 import dev.holdfast.redlock.SavedLeases.Leftover;
 import java.time.Duration;
@@ -69,7 +71,7 @@ final class LeaseState {
     }
 
     void limit(Optional<Duration> bound) {
-        maxHold = bound.map(Patience::nanosOf).orElse(Long.MAX_VALUE);
+        maxHold = bound.map(NANOSECONDS::convert).orElse(Long.MAX_VALUE);
     }
 
     /** In nanoseconds; at most 0 when it is over. */
@@ -112,7 +114,7 @@ final class LeaseState {
     synchronized Duration promise(Duration atMost) {
         Tick now = engine.now();
         long left = isOver() ? 0 : Math.min(remaining(now), untilMaxHold(now));
-        left = engine.horizon.bound(now, Math.min(left, Patience.nanosOf(atMost)));
+        left = engine.horizon.bound(now, Math.min(left, NANOSECONDS.convert(atMost)));
         if (!engine.rules.mayPromiseMore(promises.open())) {
             return Duration.ofNanos(Math.max(Math.min(left, -now.mostSince(promises.until())), 0));
         }

@@ -48,9 +48,4 @@ sealed interface Patience {
             case Forever _, WhileVanished _ -> Long.MAX_VALUE;
         };
     }
-
-    /** The duration in nanoseconds, or {@code Long.MAX_VALUE} if it is too long for that. */
-    static long nanosOf(Duration duration) {
-        return duration.compareTo(FOREVER) < 0 ? duration.toNanos() : Long.MAX_VALUE;
-    }
 }

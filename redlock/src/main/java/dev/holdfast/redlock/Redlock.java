@@ -1,5 +1,7 @@
 package dev.holdfast.redlock;
 
+import static java.util.concurrent.TimeUnit.NANOSECONDS;
+
 import dev.holdfast.redlock.Acquisition.Holder;
 import dev.holdfast.redlock.Acquisition.NodeFault;
 import java.time.Duration;
@@ -240,7 +242,7 @@ public final class Redlock implements AutoCloseable {
      * promises stay, renewals go on, and a later call can only bring the moment nearer.
      */
     public void promiseNoMoreThan(Duration time) {
-        engine.horizon.bringNearer(now(), Patience.nanosOf(time));
+        engine.horizon.bringNearer(now(), NANOSECONDS.convert(time));
     }
 
     /**

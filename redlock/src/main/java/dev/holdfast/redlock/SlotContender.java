@@ -1,5 +1,7 @@
 package dev.holdfast.redlock;
 
+import static java.util.concurrent.TimeUnit.NANOSECONDS;
+
 import dev.holdfast.redlock.Acquisition.Holder;
 import dev.holdfast.redlock.Contender.Listener;
 import dev.holdfast.redlock.Lease.Departure;
@@ -109,7 +111,7 @@ final class SlotContender {
 
     /** See {@link Contender#start(Duration)}. */
     void start(Duration standDown) {
-        long nanos = Patience.nanosOf(standDown);
+        long nanos = NANOSECONDS.convert(standDown);
         engine.run(() -> begin(nanos));
     }
 
@@ -210,7 +212,7 @@ final class SlotContender {
         acquired.keep(event -> onLease(acquired, event));
         if (dirty && lock.lockDelay().isPositive()) {
             state = State.DELAYING;
-            engine.after(Patience.nanosOf(lock.lockDelay()), () -> onDelayOver(acquired));
+            engine.after(NANOSECONDS.convert(lock.lockDelay()), () -> onDelayOver(acquired));
             return;
         }
         if (!dirty && freeSince != null) {

@@ -3,6 +3,7 @@ package dev.holdfast.sidecar;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.contract.LockMode;
+import dev.holdfast.redlock.LeaseTiming;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.RedlockObserver;
@@ -61,7 +62,8 @@ class SharedMemoryTest {
             try (Redlock redlock = cluster.set().open("p".repeat(253), environment, new RedlockObserver() {});
                     SavedLeases saved = open(size)) {
                 redlock.keepIn(saved, "set").start();
-                Mutex mutex = new Mutex(redlock, LOCK, new Leases(environment, Clock.systemUTC(), (_, _) -> {}));
+                Mutex mutex = new Mutex(
+                        redlock, LOCK, new Leases(environment, Clock.systemUTC(), (_, _) -> {}), LeaseTiming.LONGEST);
                 Mutex.Terms terms = new Mutex.Terms(LEASE, LEASE, false);
                 Caller caller = new Caller(Caller.Kind.REQUEST, "0".repeat(32));
                 for (int key = 0; key < Leases.MOST; key++) {

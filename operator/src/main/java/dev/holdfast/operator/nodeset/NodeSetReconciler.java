@@ -156,14 +156,6 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
             Optional<Map<String, Object>> clusterNodeSet,
             String clusterName) {
 
-        /** For a cluster without a name. */
-        public Settings(
-                String operatorNamespace,
-                Duration secretPropagationTimeout,
-                Optional<Map<String, Object>> clusterNodeSet) {
-            this(operatorNamespace, secretPropagationTimeout, clusterNodeSet, "");
-        }
-
         /**
          * The namespaces that can have node sets. These are the given ones and the namespace of the cluster's node set.
          */

@@ -27,17 +27,6 @@ public record InjectionSettings(
         namespaces = Set.copyOf(namespaces);
     }
 
-    /** Sidecars resume their leases. */
-    public InjectionSettings(
-            String sidecarImage,
-            String pullPolicy,
-            String logLevel,
-            ResourceRequirements resources,
-            Set<String> namespaces,
-            boolean hasClusterRedis) {
-        this(sidecarImage, pullPolicy, logLevel, resources, namespaces, hasClusterRedis, true);
-    }
-
     boolean serves(String namespace) {
         return namespaces.isEmpty() || namespaces.contains(namespace);
     }

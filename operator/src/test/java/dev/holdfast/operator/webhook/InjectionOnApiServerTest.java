@@ -49,7 +49,7 @@ class InjectionOnApiServerTest {
     private static final String CONFIGURATION = "holdfast";
 
     private static final InjectionSettings SETTINGS =
-            new InjectionSettings("sidecar", "IfNotPresent", "", SidecarResourcesTest.OF_CHART, Set.of(), true);
+            new InjectionSettings("sidecar", "IfNotPresent", "", SidecarResourcesTest.OF_CHART, Set.of(), true, true);
 
     private final Vertx vertx = Vertx.vertx();
     private final List<String> counted = Collections.synchronizedList(new ArrayList<>());

@@ -26,8 +26,8 @@ class LockBindingTest {
         var request = new ObjectMapper().readTree("""
                 {"kind": {"group": "holdfast.dev", "kind": "DistributedLock"}, "operation": "CREATE",
                  "namespace": "team", "object": {"metadata": {"name": "payments"}, "spec": {}}}""");
-        var settings =
-                new InjectionSettings("sidecar", "Always", "", new ResourceRequirements(), Set.of(), hasClusterRedis);
+        var settings = new InjectionSettings(
+                "sidecar", "Always", "", new ResourceRequirements(), Set.of(), hasClusterRedis, true);
 
         assertThat(LockBinding.decide(request, settings, new WithOldPods())).contains(binding);
     }

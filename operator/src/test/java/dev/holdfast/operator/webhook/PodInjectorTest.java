@@ -127,7 +127,7 @@ class PodInjectorTest {
     @Test
     void withoutTheClustersRedisALockMustNameANodeSet() {
         GivenLocks locks = GivenLocks.parse("kind: DistributedLock\nmetadata: {name: payments}\nspec: {}");
-        InjectionSettings without = new InjectionSettings("sidecar", "Always", "", RESOURCES, Set.of(), false);
+        InjectionSettings without = new InjectionSettings("sidecar", "Always", "", RESOURCES, Set.of(), false, true);
 
         assertThat(new PodInjector(settings(Set.of()), locks).decide(pod, "shop"))
                 .isInstanceOf(Inject.class);
@@ -142,7 +142,7 @@ class PodInjectorTest {
     void imagePullPolicyLogLevelAndResourcesComeFromTheSettings() {
         // When
         var container = SidecarContainer.of(
-                new InjectionSettings("example.com/sidecar:7", "Always", "DEBUG", RESOURCES, Set.of(), true),
+                new InjectionSettings("example.com/sidecar:7", "Always", "DEBUG", RESOURCES, Set.of(), true, true),
                 Start.Always,
                 pod.getSpec());
 
@@ -188,6 +188,6 @@ class PodInjectorTest {
     }
 
     private static InjectionSettings settings(Set<String> namespaces) {
-        return new InjectionSettings("sidecar", "IfNotPresent", "", RESOURCES, namespaces, true);
+        return new InjectionSettings("sidecar", "IfNotPresent", "", RESOURCES, namespaces, true, true);
     }
 }

@@ -30,6 +30,7 @@ record Scenario(Path folder) {
                     .addToRequests("memory", new Quantity("96Mi"))
                     .build(),
             Set.of(),
+            true,
             true);
     /** With {@code -Dgolden.update}, the results replace the expected files. Check the diff. */
     private static final boolean UPDATE = System.getProperty("golden.update") != null;

@@ -27,11 +27,6 @@ public final class SidecarMetrics {
     private final ShardMetrics shards;
     private final Map<String, Redlock> nodeSets = new ConcurrentHashMap<>();
 
-    /** Creates the metrics, without any locks or nodes. */
-    public SidecarMetrics() {
-        this(Optional.empty());
-    }
-
     /** @param cluster this pod's, if it has a shared lock. It tells the pod from its namesakes in other clusters */
     public SidecarMetrics(Optional<String> cluster) {
         this.registry = new Registry(cluster);

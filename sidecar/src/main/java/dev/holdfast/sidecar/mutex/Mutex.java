@@ -3,7 +3,6 @@ package dev.holdfast.sidecar.mutex;
 import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.Contender;
 import dev.holdfast.redlock.LeaseEvent;
-import dev.holdfast.redlock.LeaseTiming;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.NodeStatus;
 import dev.holdfast.redlock.Redlock;
@@ -33,11 +32,6 @@ public final class Mutex {
     private volatile Lock lock;
     private final Leases leases;
     private final Duration longestLease;
-
-    /** Creates a lock without knowing the node set's longest lease. The engine still refuses a longer one. */
-    public Mutex(Redlock redlock, Lock lock, Leases leases) {
-        this(redlock, lock, leases, LeaseTiming.LONGEST);
-    }
 
     /**
      * Creates a lock whose keys applications can acquire.
@@ -111,11 +105,6 @@ public final class Mutex {
         return leases.isStopping();
     }
 
-    /** How many holders a key can have at once. */
-    public int holders() {
-        return lock.holders();
-    }
-
     /** The current holder of a key in each slot, as a quorum of nodes shows it. */
     public CompletableFuture<List<Inspection>> inspect(Key key) {
         Lock of = lockOf(key, lock.leaseDuration());
@@ -124,11 +113,6 @@ public final class Mutex {
                 .toList();
         return CompletableFuture.allOf(slots.toArray(CompletableFuture[]::new))
                 .thenApply(_ -> slots.stream().map(CompletableFuture::join).toList());
-    }
-
-    /** {@link #acquire(Key, Terms, Caller)} for a caller that uses only the id of the lease. */
-    public CompletableFuture<Outcome> acquire(Key key, Terms terms) {
-        return acquire(key, terms, Caller.PLAIN);
     }
 
     /**

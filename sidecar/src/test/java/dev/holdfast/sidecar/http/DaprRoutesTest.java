@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.redlock.Acquisition;
+import dev.holdfast.redlock.LeaseTiming;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.SystemEnvironment;
@@ -117,7 +118,7 @@ class DaprRoutesTest extends TwoPods {
         int portOfC = FreePorts.pair();
         try (Redlock redlock = pods.cluster.client("pod-c");
                 Leases leases = new Leases(new SystemEnvironment(), Clock.systemUTC(), (_, _) -> {})) {
-            Mutex orders = new Mutex(redlock, Lock.named("orders", ApiFixture.LEASE), leases);
+            Mutex orders = new Mutex(redlock, Lock.named("orders", ApiFixture.LEASE), leases, LeaseTiming.LONGEST);
             new ApiServer(pods.vertx, "pod-c", List.of(), List.of(orders), List.of(), leases)
                     .listen(portOfC)
                     .await();

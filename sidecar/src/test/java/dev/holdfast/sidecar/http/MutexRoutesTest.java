@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.redlock.Environment;
+import dev.holdfast.redlock.LeaseTiming;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.RedlockObserver;
@@ -105,7 +106,7 @@ class MutexRoutesTest extends TwoPods {
                 pods.cluster.set().open("pod-c", freezing, RedlockObserver.NONE).start()) {
             Leases leases = new Leases(freezing, Clock.systemUTC(), (_, _) -> {});
             held.set(leases);
-            Mutex orders = new Mutex(redlock, Lock.named("orders", ApiFixture.LEASE), leases);
+            Mutex orders = new Mutex(redlock, Lock.named("orders", ApiFixture.LEASE), leases, LeaseTiming.LONGEST);
             int port = FreePorts.pair();
             new ApiServer(pods.vertx, "pod-c", List.of(), List.of(orders), List.of(), leases)
                     .listen(port)

@@ -2,7 +2,9 @@ package dev.holdfast.sidecar.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.holdfast.redlock.LeaseTiming;
 import dev.holdfast.redlock.Lock;
+import dev.holdfast.sidecar.mutex.Caller;
 import dev.holdfast.sidecar.mutex.Key;
 import dev.holdfast.sidecar.mutex.KeyLease;
 import dev.holdfast.sidecar.mutex.KeyLease.Ending;
@@ -101,11 +103,12 @@ class SeveralHoldersTest {
     @Test
     void callerThatWaitsDoesNotGetARemovedSlot() throws Exception {
         Lock two = Lock.named("shared", ApiFixture.LEASE).withHolders(2);
-        Mutex mutex = new Mutex(pods.cluster.client("pod-c"), two, pods.leases);
+        Mutex mutex = new Mutex(pods.cluster.client("pod-c"), two, pods.leases, LeaseTiming.LONGEST);
         JsonObject first = pods.take(pods.portOfB, "shared", "crane", "{\"autoRenew\":true}");
         JsonObject second = pods.take(pods.portOfB, "shared", "crane", "{\"autoRenew\":true}");
         JsonObject above = first.getInteger("slot") == 1 ? first : second;
-        var waiting = mutex.acquire(new Key("crane"), new Terms(ApiFixture.LEASE, Duration.ofSeconds(20), true));
+        var waiting = mutex.acquire(
+                new Key("crane"), new Terms(ApiFixture.LEASE, Duration.ofSeconds(20), true), Caller.PLAIN);
 
         mutex.change(two.withHolders(1));
         pods.delete(pods.portOfB, "/v1/leases/" + above.getString("leaseId"));
@@ -119,7 +122,7 @@ class SeveralHoldersTest {
     @Test
     void keyInARemovedSlotIsReleased() throws Exception {
         Lock two = Lock.named("shared", ApiFixture.LEASE).withHolders(2);
-        Mutex mutex = new Mutex(pods.cluster.client("pod-c"), two, pods.leases);
+        Mutex mutex = new Mutex(pods.cluster.client("pod-c"), two, pods.leases, LeaseTiming.LONGEST);
         pods.take(pods.portOfA, "shared", "crane", "{\"autoRenew\":true}");
         pods.take(pods.portOfA, "shared", "crane", "{\"autoRenew\":true}");
         Map<Integer, KeyLease> bySlot = pods.leases.held().stream()

@@ -31,7 +31,7 @@ class LeaseMetricsTest {
     private static final Duration PATIENCE = Duration.ofSeconds(20);
     private static final Lock LOCK = Lock.named("payments", LEASE);
 
-    private final SidecarMetrics metrics = new SidecarMetrics();
+    private final SidecarMetrics metrics = new SidecarMetrics(Optional.empty());
     private RedisCluster cluster;
     private Redlock redlock;
 

@@ -17,6 +17,7 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -42,7 +43,7 @@ class MetricsTableTest {
 
     @BeforeAll
     static void elect() throws Exception {
-        SidecarMetrics metrics = new SidecarMetrics();
+        SidecarMetrics metrics = new SidecarMetrics(Optional.empty());
         cluster = new RedisCluster(3, LEASE);
         Redlock redlock = cluster.client("pod-a", metrics.observer("default", 3));
         metrics.add("default", redlock);
@@ -68,7 +69,7 @@ class MetricsTableTest {
                 .sharedBy(List.of("fra"));
         try (Redlock redlock = set.open("pod-a", new SystemEnvironment(), RedlockObserver.NONE);
                 Election election = new Election(redlock, Lock.named("payments", LEASE))) {
-            SidecarMetrics metrics = new SidecarMetrics();
+            SidecarMetrics metrics = new SidecarMetrics(Optional.empty());
             metrics.add(election);
             Scraped shared = Scraped.of(metrics.scrape());
             own.types().putAll(shared.types());

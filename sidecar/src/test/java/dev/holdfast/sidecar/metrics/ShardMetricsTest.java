@@ -20,7 +20,7 @@ class ShardMetricsTest {
 
     private static final Duration SOON = Duration.ofSeconds(30);
 
-    private final SidecarMetrics metrics = new SidecarMetrics();
+    private final SidecarMetrics metrics = new SidecarMetrics(Optional.empty());
 
     private Shards shards(RedisCluster cluster, Duration lease) {
         Redlock redlock = cluster.client("pod-a", metrics.observer("default", 1));

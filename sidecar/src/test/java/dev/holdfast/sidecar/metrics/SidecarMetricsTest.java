@@ -3,11 +3,13 @@ package dev.holdfast.sidecar.metrics;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.redlock.LeaseTiming;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.redis.RedisCluster;
+import dev.holdfast.sidecar.mutex.Caller;
 import dev.holdfast.sidecar.mutex.Key;
 import dev.holdfast.sidecar.mutex.KeyLease;
 import dev.holdfast.sidecar.mutex.Leases;
@@ -27,7 +29,7 @@ class SidecarMetricsTest {
 
     private static final Duration LEASE = Duration.ofSeconds(2);
 
-    private final SidecarMetrics metrics = new SidecarMetrics();
+    private final SidecarMetrics metrics = new SidecarMetrics(Optional.empty());
 
     private double value(String name, String... labels) {
         return Scraped.of(metrics.scrape()).value(name, labels);
@@ -97,7 +99,8 @@ class SidecarMetricsTest {
         try (RedisCluster cluster = new RedisCluster(3, LEASE)) {
             metrics.add(lock.name());
             Leases leases = new Leases(new SystemEnvironment(), Clock.systemUTC(), metrics::ended);
-            Mutex mutex = new Mutex(cluster.client("pod-a", metrics.observer("default", 3)), lock, leases);
+            Mutex mutex = new Mutex(
+                    cluster.client("pod-a", metrics.observer("default", 3)), lock, leases, LeaseTiming.LONGEST);
 
             acquired(mutex, "released", true).release(Optional.empty()).get(10, TimeUnit.SECONDS);
             acquired(mutex, "too-long", true);
@@ -111,7 +114,9 @@ class SidecarMetricsTest {
 
     private static KeyLease acquired(Mutex mutex, String key, boolean autoRenew) throws Exception {
         Terms terms = new Terms(Duration.ofSeconds(1), Duration.ofSeconds(5), autoRenew);
-        return ((Outcome.Acquired) mutex.acquire(new Key(key), terms).get(10, TimeUnit.SECONDS)).lease();
+        return ((Outcome.Acquired)
+                        mutex.acquire(new Key(key), terms, Caller.PLAIN).get(10, TimeUnit.SECONDS))
+                .lease();
     }
 
     private double endedKeys(String reason) {

@@ -3,6 +3,7 @@ package dev.holdfast.sidecar.mutex;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.redlock.Environment;
+import dev.holdfast.redlock.LeaseTiming;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.SystemEnvironment;
@@ -37,11 +38,11 @@ class LeasesTest {
                 String pod = "pod-" + i + "-";
                 Redlock redlock = cluster.client(pod);
                 Leases leases = new Leases(new SystemEnvironment(), Clock.systemUTC(), (_, _) -> {});
-                Mutex mutex = new Mutex(redlock, Lock.named("orders", LEASE), leases);
+                Mutex mutex = new Mutex(redlock, Lock.named("orders", LEASE), leases, LeaseTiming.LONGEST);
                 List<CompletableFuture<Outcome>> asked = new ArrayList<>();
                 for (int key = 0; key < 200; key++) {
                     // Two requests share each key, so half of them wait.
-                    asked.add(mutex.acquire(new Key(pod + key / 2), TERMS));
+                    asked.add(mutex.acquire(new Key(pod + key / 2), TERMS, Caller.PLAIN));
                 }
                 LockSupport.parkNanos(i * 300_000L);
                 leases.close();
@@ -63,8 +64,8 @@ class LeasesTest {
                 Redlock first = cluster.client("first");
                 Redlock second = cluster.client("second")) {
             Leases leases = new Leases(new LateTimers(), Clock.systemUTC(), (_, _) -> {});
-            Outcome held = new Mutex(first, lock, leases)
-                    .acquire(key, renewedByApplication)
+            Outcome held = new Mutex(first, lock, leases, LeaseTiming.LONGEST)
+                    .acquire(key, renewedByApplication, Caller.PLAIN)
                     .get(10, TimeUnit.SECONDS);
             KeyLease lease = ((Outcome.Acquired) held).lease();
             while (lease.validFor().isPositive()) {
@@ -74,8 +75,12 @@ class LeasesTest {
             first.drain().get(10, TimeUnit.SECONDS);
 
             long stopped = System.nanoTime();
-            new Mutex(second, lock, new Leases(new SystemEnvironment(), Clock.systemUTC(), (_, _) -> {}))
-                    .acquire(key, renewedByApplication)
+            new Mutex(
+                            second,
+                            lock,
+                            new Leases(new SystemEnvironment(), Clock.systemUTC(), (_, _) -> {}),
+                            LeaseTiming.LONGEST)
+                    .acquire(key, renewedByApplication, Caller.PLAIN)
                     .get(10, TimeUnit.SECONDS);
             assertThat(Duration.ofNanos(System.nanoTime() - stopped)).isGreaterThanOrEqualTo(lock.lockDelay());
         }
@@ -89,16 +94,24 @@ class LeasesTest {
         try (RedisCluster cluster = new RedisCluster(3, LEASE);
                 Redlock first = cluster.client("first");
                 Redlock second = cluster.client("second")) {
-            Outcome held = new Mutex(first, lock, new Leases(new SystemEnvironment(), Clock.systemUTC(), (_, _) -> {}))
-                    .acquire(key, new Terms(Duration.ofSeconds(3), Duration.ZERO, false))
+            Outcome held = new Mutex(
+                            first,
+                            lock,
+                            new Leases(new SystemEnvironment(), Clock.systemUTC(), (_, _) -> {}),
+                            LeaseTiming.LONGEST)
+                    .acquire(key, new Terms(Duration.ofSeconds(3), Duration.ZERO, false), Caller.PLAIN)
                     .get(10, TimeUnit.SECONDS);
             KeyLease lease = ((Outcome.Acquired) held).lease();
             long asked = System.nanoTime();
             Duration promised = lease.promise();
             lease.renew(Optional.of(Duration.ofMillis(100)));
 
-            new Mutex(second, lock, new Leases(new SystemEnvironment(), Clock.systemUTC(), (_, _) -> {}))
-                    .acquire(key, new Terms(LEASE, Duration.ofSeconds(10), true))
+            new Mutex(
+                            second,
+                            lock,
+                            new Leases(new SystemEnvironment(), Clock.systemUTC(), (_, _) -> {}),
+                            LeaseTiming.LONGEST)
+                    .acquire(key, new Terms(LEASE, Duration.ofSeconds(10), true), Caller.PLAIN)
                     .get(20, TimeUnit.SECONDS);
 
             assertThat(Duration.ofNanos(System.nanoTime() - asked)).isGreaterThanOrEqualTo(promised);
