@@ -152,10 +152,6 @@
             <ports>
               <port>4041</port>
             </ports>
-            <environment>
-              <!-- glibc's one arena per thread costs more memory than it saves time. -->
-              <MALLOC_ARENA_MAX>1</MALLOC_ARENA_MAX>
-            </environment>
           </container>
           <extraDirectories>
             <paths>

@@ -9,7 +9,6 @@ FROM gcr.io/distroless/cc-debian13:nonroot
 LABEL org.opencontainers.image.title="Holdfast: sidecar" org.opencontainers.image.licenses="Apache-2.0"
 COPY --from=build /holdfast/sidecar/target/image/java /opt/holdfast/java
 COPY --from=build /holdfast/sidecar/target/image/layer/app /app
-ENV MALLOC_ARENA_MAX=1
 USER 65532:65532
 EXPOSE 4041
 ENTRYPOINT ["/opt/holdfast/java/bin/java", "@/app/java.args", "dev.holdfast.sidecar.SidecarMain"]

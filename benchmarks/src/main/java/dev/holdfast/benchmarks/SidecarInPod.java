@@ -50,7 +50,7 @@ record SidecarInPod(SidecarImage image, Path folder, NodeSet set, FakeApiServer 
         return set;
     }
 
-    /** @param without Java options and variables of the image that this sidecar does not get, or their beginnings */
+    /** @param without Java options of the image that this sidecar does not get, or their beginnings */
     Started start(Testbed testbed, List<String> without)
             throws IOException, InterruptedException, GeneralSecurityException {
         var port = Testbed.freePort();
@@ -62,7 +62,6 @@ record SidecarInPod(SidecarImage image, Path folder, NodeSet set, FakeApiServer 
                 .redirectOutput(folder.resolve("log").toFile());
         builder.environment().clear();
         builder.environment().putAll(environment(port));
-        builder.environment().keySet().removeIf(without::contains);
         var began = System.nanoTime();
         var process = builder.start();
         testbed.killAtEnd(process);
@@ -99,15 +98,22 @@ record SidecarInPod(SidecarImage image, Path folder, NodeSet set, FakeApiServer 
         apiServer.describe(folder.resolve("kubernetes"));
         declare("payments", "Leader");
         return Map.of(
-                "MALLOC_ARENA_MAX", "1",
-                "HOLDFAST_CONFIG", folder.toString(),
-                "HOLDFAST_POD", "pod",
-                "HOLDFAST_PORT", Integer.toString(port),
-                "HOLDFAST_HEALTH_PORT", Integer.toString(Testbed.freePort()),
-                "HOLDFAST_NAMESPACE", "benchmarks",
-                "HOLDFAST_POD_UID", "uid",
-                "KUBERNETES_SERVICE_HOST", "127.0.0.1",
-                "KUBERNETES_SERVICE_PORT", Integer.toString(apiServer.port()));
+                "HOLDFAST_CONFIG",
+                folder.toString(),
+                "HOLDFAST_POD",
+                "pod",
+                "HOLDFAST_PORT",
+                Integer.toString(port),
+                "HOLDFAST_HEALTH_PORT",
+                Integer.toString(Testbed.freePort()),
+                "HOLDFAST_NAMESPACE",
+                "benchmarks",
+                "HOLDFAST_POD_UID",
+                "uid",
+                "KUBERNETES_SERVICE_HOST",
+                "127.0.0.1",
+                "KUBERNETES_SERVICE_PORT",
+                Integer.toString(apiServer.port()));
     }
 
     /**

@@ -63,9 +63,7 @@ record Tuning(Contestants all, SidecarImage image) implements Row {
             return section("Left out: " + image.missing().orElse("it has no contestant"), List.of());
         }
         var variants = Stream.concat(
-                        Stream.<List<String>>of(
-                                List.of(), List.of(), List.of("-XX:AOTCache"), List.of("MALLOC_ARENA_MAX")),
-                        image.tuning().stream())
+                        Stream.<List<String>>of(List.of(), List.of(), List.of("-XX:AOTCache")), image.tuning().stream())
                 .map(without -> new Variant(without, new EnumMap<>(Figure.class)))
                 .toList();
         var rounds = quick ? 1 : 3;

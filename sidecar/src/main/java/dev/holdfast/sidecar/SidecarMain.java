@@ -61,9 +61,6 @@ public final class SidecarMain {
     /** How long after the end of the grace period this process waits for its signal. */
     private static final Duration KUBELET_PATIENCE = Duration.ofSeconds(2);
 
-    /** Longer than startup takes, including TLS to the API server and the first election. */
-    private static final Duration START = Duration.ofSeconds(10);
-
     /** How often Vert.x checks for a blocked event loop. By default it would wake up every second to do so. */
     private static final int BLOCKED_CHECK_SECONDS = 10;
 
@@ -267,7 +264,6 @@ public final class SidecarMain {
         // Last, because TLS takes the event loop's time from the first callers.
         conditions.ifPresent(PodConditions::start);
         watch.start();
-        UntouchedPages.giveBackAfter(START);
     }
 
     private ApiServer apiServer() {

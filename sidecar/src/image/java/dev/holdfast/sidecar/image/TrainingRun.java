@@ -80,7 +80,6 @@ final class TrainingRun implements AutoCloseable {
         sidecar.awaitLogged("leases resumed");
         useResumed(port);
         use(port);
-        sidecar.awaitLogged("unused memory returned to the kernel");
         sidecar.process().destroy();
         sidecar.awaitSuccess();
     }
@@ -94,16 +93,22 @@ final class TrainingRun implements AutoCloseable {
         builder.environment().clear();
         builder.environment()
                 .putAll(Map.of(
-                        "MALLOC_ARENA_MAX", "1",
-                        "HOLDFAST_CONFIG", directory.toString(),
-                        "HOLDFAST_POD", "pod",
-                        "HOLDFAST_LOG_LEVEL", "INFO,memory=DEBUG",
-                        "HOLDFAST_PORT", Integer.toString(port),
-                        "HOLDFAST_HEALTH_PORT", Integer.toString(port + 1),
-                        "HOLDFAST_NAMESPACE", "shop",
-                        "HOLDFAST_POD_UID", "uid",
-                        "KUBERNETES_SERVICE_HOST", "127.0.0.1",
-                        "KUBERNETES_SERVICE_PORT", Integer.toString(apiServer.port())));
+                        "HOLDFAST_CONFIG",
+                        directory.toString(),
+                        "HOLDFAST_POD",
+                        "pod",
+                        "HOLDFAST_PORT",
+                        Integer.toString(port),
+                        "HOLDFAST_HEALTH_PORT",
+                        Integer.toString(port + 1),
+                        "HOLDFAST_NAMESPACE",
+                        "shop",
+                        "HOLDFAST_POD_UID",
+                        "uid",
+                        "KUBERNETES_SERVICE_HOST",
+                        "127.0.0.1",
+                        "KUBERNETES_SERVICE_PORT",
+                        Integer.toString(apiServer.port())));
         builder.environment().put("HOLDFAST_SHARED_MEMORY", state.toString());
         ChildProcess sidecar = ChildProcess.start(builder, directory.resolve("sidecar.log"));
         sidecar.await("a response", () -> serves(port));
