@@ -51,7 +51,7 @@ public record CandidateReport(Cause cause, String message) {
         return cause.reason;
     }
 
-    /** @param holder the pod that holds the lock */
+    /** A pod that waits for the lock, with the name of the pod that holds it. */
     public static CandidateReport campaigning(Optional<String> holder) {
         return new CandidateReport(
                 Cause.CAMPAIGNING, holder.map(pod -> "follows pod " + pod).orElse("no pod holds it"));

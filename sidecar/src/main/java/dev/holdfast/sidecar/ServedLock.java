@@ -19,7 +19,11 @@ sealed interface ServedLock permits ServedLeader, ServedMutex, ServedShards {
     /** Begins to campaign. The API listens by then. */
     default void start() {}
 
-    /** @throws IllegalArgumentException if the settings cannot be used */
+    /**
+     * Applies changed settings.
+     *
+     * @throws IllegalArgumentException if the settings cannot be used
+     */
     void change(LockConfig before, LockConfig now);
 
     /** This process ends soon, so it takes no more shards. */

@@ -192,7 +192,8 @@ public final class Election implements AutoCloseable {
 
     /** See {@link Contender#isTakeable}. False while this process leads. */
     public boolean isTakeable() {
-        return state.phase().contender() instanceof Contender contender && contender.isTakeable();
+        Contender contender = state.phase().contender();
+        return contender != null && contender.isTakeable();
     }
 
     /** See {@link Redlock#cluster}. */
@@ -255,9 +256,8 @@ public final class Election implements AutoCloseable {
 
     /** For a shard: the lease of the present term; empty if there is none, or if it has lapsed. */
     Optional<Lease> lease() {
-        return state.phase().term() instanceof Term term && term.lease.isHeld()
-                ? Optional.of(term.lease)
-                : Optional.empty();
+        Term term = state.phase().term();
+        return term != null && term.lease.isHeld() ? Optional.of(term.lease) : Optional.empty();
     }
 
     /** For a shard: whether this process leads, or has not finished the release that follows. */
@@ -301,7 +301,8 @@ public final class Election implements AutoCloseable {
 
     /** Whether this process leads, and a candidate waits whose standing is better than the given one. */
     public CompletableFuture<Boolean> isBetterWaiting(Standing than) {
-        return state.phase().term() instanceof Term term
+        Term term = state.phase().term();
+        return term != null
                 ? redlock.isBetterWaiting(state.lock(), term.lease.slot(), than)
                 : CompletableFuture.completedFuture(false);
     }

@@ -125,7 +125,8 @@ class ElectionState {
     /** Reads the live lease, so the result is right even if the inputs are behind. */
     Leadership leadership(Function<Lease, Duration> validity) {
         ElectionPhase now = phase;
-        if (now.term() instanceof Term term) {
+        Term term = now.term();
+        if (term != null) {
             Duration validFor = validity.apply(term.lease);
             if (validFor.isPositive()) {
                 return new Leadership.Leading(
@@ -179,7 +180,8 @@ class ElectionState {
 
     /** The first input. It goes on with a resumed term. */
     void begin() {
-        if (phase.term() instanceof Term term) {
+        Term term = phase.term();
+        if (term != null) {
             emit(new ElectionEvent.Acquired(term.lease.fencingToken()));
             term.reason().ifPresent(reason -> awaitPromises(term, reason));
             checkSlot(term);
@@ -237,7 +239,8 @@ class ElectionState {
 
     void change(Lock settings) {
         lock = settings;
-        if (phase.term() instanceof Term term) {
+        Term term = phase.term();
+        if (term != null) {
             term.lease.limit(settings.maxHold());
             checkSlot(term);
         }
@@ -253,7 +256,8 @@ class ElectionState {
 
     void giveUp(Reason reason, String successor) {
         isWanted = false;
-        if (phase.term() instanceof Term term) {
+        Term term = phase.term();
+        if (term != null) {
             term.lease.reserveAtLeast(SHARD_RESERVATION);
             handOver(reason, successor, Duration.ZERO);
         }
@@ -315,7 +319,8 @@ class ElectionState {
         ElectionPhase last = phase;
         isStopping = true;
         campaign();
-        if ((last instanceof Releasing releasing ? releasing.ended() : last.term()) instanceof Term term) {
+        Term term = last instanceof Releasing releasing ? releasing.ended() : last.term();
+        if (term != null) {
             term.lease.stopSaving();
             term.lease.stopPromising().thenRun(() -> term.lease.release("", Departure.VANISHED));
         }
@@ -330,9 +335,7 @@ class ElectionState {
     /** Enters the phase that fits a process without a term. */
     private void campaign() {
         ElectionPhase last = phase;
-        if (last.contender() instanceof Contender contender) {
-            contender.withdraw();
-        }
+        Optional.ofNullable(last.contender()).ifPresent(Contender::withdraw);
         if (isStopping) {
             enter(new Stopped());
         } else if (!isWanted) {
@@ -366,7 +369,8 @@ class ElectionState {
     }
 
     private void onLeaseEvent(@Nullable Lease lease, LeaseEvent event) {
-        if (phase.term() instanceof Term term && term.lease == lease) {
+        Term term = phase.term();
+        if (term != null && term.lease == lease) {
             long token = term.lease.fencingToken();
             switch (event) {
                 case LeaseEvent.AtRisk risk -> emit(new ElectionEvent.AtRisk(token, risk.validFor()));
@@ -393,7 +397,8 @@ class ElectionState {
 
     /** The application has stopped, so it relies on no promise any more. */
     private void releaseNow(Reason reason, Duration standDownFor) {
-        if (phase.term() instanceof Term term) {
+        Term term = phase.term();
+        if (term != null) {
             term.leave(reason, "", standDownFor);
             onPromisesEnded(term);
         }
@@ -443,7 +448,8 @@ class ElectionState {
     }
 
     private boolean leadsWith(long token) {
-        return phase.term() instanceof Term term && term.lease.fencingToken() == token;
+        Term term = phase.term();
+        return term != null && term.lease.fencingToken() == token;
     }
 
     private boolean mayCampaign() {

@@ -15,7 +15,7 @@ import redis.clients.jedis.Protocol.Command;
 /** Calls all nodes of a set at the same time, outside of the engine. Each call blocks, and returns results in the order of the nodes. */
 final class NodeCalls {
 
-    static final int TIMEOUT_SECONDS = 20;
+    private static final Duration TIMEOUT = Duration.ofSeconds(20);
 
     private NodeCalls() {}
 
@@ -34,9 +34,9 @@ final class NodeCalls {
         return quorum(set.nodes().size());
     }
 
-    /** Does the work on a new connection to each node, for {@value #TIMEOUT_SECONDS} seconds at most. */
+    /** Does the work on a new connection to each node, for {@link #TIMEOUT} at most. */
     static <T> List<Outcome<T>> onEach(NodeSet set, OnNode<T> work) {
-        return fanOut(set, Duration.ofSeconds(TIMEOUT_SECONDS), node -> on(set, node, work));
+        return fanOut(set, TIMEOUT, node -> on(set, node, work));
     }
 
     /** Does the work on a new connection to one node. */

@@ -67,7 +67,7 @@ final class Replies {
                     yield onMarker.apply(text(list, 1));
                 }
                 if (kind.equals("ADMITTED")) {
-                    onMarker.apply(text(list, 4));
+                    var _ = onMarker.apply(text(list, 4));
                 }
                 yield parse(request, list);
             }

@@ -27,7 +27,11 @@ public record AcrossClusters(
         Optional<ClusterHandover> handover,
         Optional<LockNodes.Waiting> notNamed) {
 
-    /** @param pods without those that a holder {@linkplain #tokenElsewhere elsewhere} has superseded */
+    /**
+     * Combines this cluster's pods with what the nodes show of the others.
+     *
+     * @param pods without those that a holder {@linkplain #tokenElsewhere elsewhere} has superseded
+     */
     public static AcrossClusters of(
             DistributedLock lock,
             Optional<String> cluster,

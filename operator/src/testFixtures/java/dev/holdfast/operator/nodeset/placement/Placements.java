@@ -10,7 +10,11 @@ public final class Placements {
 
     private Placements() {}
 
-    /** @param machines a letter for each node, or '-' if it has no machine */
+    /**
+     * A placement from its short form.
+     *
+     * @param machines a letter for each node, or '-' if it has no machine
+     */
     public static Placement of(String machines) {
         List<String> nodes = IntStream.range(0, machines.length())
                 .mapToObj(slot -> "holdfast-data-" + slot)
