@@ -121,8 +121,7 @@ final class ShardKeeper {
             onHoldings();
         }
         if (wasPresent && !isPresent(now)) {
-            // The roster must show this before the shards arrive, or their heirs would pass on what looks like a
-            // surplus.
+            // Heirs must see this before the shards arrive, or they would pass on what looks like a surplus.
             lookedAt = null;
             schedule();
         }
