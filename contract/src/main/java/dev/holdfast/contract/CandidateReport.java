@@ -1,5 +1,6 @@
 package dev.holdfast.contract;
 
+import java.time.Duration;
 import java.util.Optional;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -92,6 +93,14 @@ public record CandidateReport(Cause cause, String message) {
         return new CandidateReport(
                 Cause.NOT_ASKING,
                 "its application does not ask for shards, or has resigned; it takes part after GET /v1/locks/" + lock);
+    }
+
+    /** Counts as {@link #notAsking}. */
+    public static CandidateReport askingTooSeldom(Duration timeout) {
+        return new CandidateReport(
+                Cause.NOT_ASKING,
+                "its application does not ask often enough; ask more often than every " + DurationText.format(timeout)
+                        + ", or keep the event stream open");
     }
 
     public static CandidateReport otherShardCount(String pod, int its, int own) {

@@ -19,6 +19,7 @@ import java.util.TreeMap;
  * @param suspend whether sidecars do not campaign
  * @param shards how many the lock has; 0 unless its mode is {@code Shards}
  * @param prefer see {@link Preference}; empty for none
+ * @param nextShards the number that the lock is about to get, which sidecars {@linkplain ShardReport#readyFor confirm}; else 0
  */
 public record LockFile(
         String lock,
@@ -32,13 +33,44 @@ public record LockFile(
         Nodes nodeSet,
         boolean suspend,
         int shards,
-        List<Map<String, String>> prefer) {
+        List<Map<String, String>> prefer,
+        int nextShards) {
 
     /** The most shards of a lock. */
     public static final int MOST_SHARDS = 64;
 
     /** The end of the name of each such file. */
     public static final String SUFFIX = ".json";
+
+    /** The settings of a lock whose number of shards stays. */
+    public LockFile(
+            String lock,
+            String namespace,
+            LockMode mode,
+            int holders,
+            Duration leaseDuration,
+            Duration lockDelay,
+            Optional<Duration> maxHold,
+            Optional<AppHealth> appHealth,
+            Nodes nodeSet,
+            boolean suspend,
+            int shards,
+            List<Map<String, String>> prefer) {
+        this(
+                lock,
+                namespace,
+                mode,
+                holders,
+                leaseDuration,
+                lockDelay,
+                maxHold,
+                appHealth,
+                nodeSet,
+                suspend,
+                shards,
+                prefer,
+                0);
+    }
 
     /** The name of a lock's file, and its key in the lock's Secret. */
     public static String name(String lock) {
@@ -59,11 +91,17 @@ public record LockFile(
                 nodeSet,
                 true,
                 shards,
-                prefer);
+                prefer,
+                nextShards);
     }
 
     /** The same settings, with another number of shards. */
     public LockFile withShards(int number) {
+        return withShards(number, 0);
+    }
+
+    /** The same, and with {@link #nextShards}. */
+    public LockFile withShards(int number, int next) {
         return new LockFile(
                 lock,
                 namespace,
@@ -76,7 +114,8 @@ public record LockFile(
                 nodeSet,
                 suspend,
                 number,
-                prefer);
+                prefer,
+                next);
     }
 
     /** The fields in their order, as maps, lists, texts, numbers and booleans. */
@@ -96,6 +135,9 @@ public record LockFile(
         }
         if (shards > 0) {
             json.put("shards", shards);
+        }
+        if (nextShards > 0) {
+            json.put("nextShards", nextShards);
         }
         if (!prefer.isEmpty()) {
             json.put("prefer", prefer.stream().map(TreeMap::new).toList());
@@ -124,7 +166,8 @@ public record LockFile(
                         .orElseThrow(() -> new IllegalArgumentException("nodeSet is missing")),
                 json.flag("suspend"),
                 json.number("shards", 0),
-                json.labels("prefer"));
+                json.labels("prefer"),
+                json.number("nextShards", 0));
         if (file.mode == LockMode.Shards && (file.shards < 2 || file.shards > MOST_SHARDS)) {
             throw new IllegalArgumentException("shards is " + file.shards + "; set 2 to " + MOST_SHARDS);
         }

@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 class LockFileTest {
@@ -51,7 +52,11 @@ class LockFileTest {
             for (RecordComponent component : plain.getRecordComponents()) {
                 values.add(any(component.getGenericType()));
             }
-            return plain.getConstructors()[0].newInstance(values.toArray());
+            return Stream.of(plain.getConstructors())
+                    .filter(it -> it.getParameterCount() == values.size())
+                    .findAny()
+                    .orElseThrow()
+                    .newInstance(values.toArray());
         }
         if (plain.isEnum()) {
             return plain.getEnumConstants()[random.nextInt(plain.getEnumConstants().length)];

@@ -19,10 +19,10 @@ public sealed interface Acquisition {
     /** No process holds the lock, but the nodes refuse it for {@code left} after {@link Lease#releaseAndKeep}. */
     record Kept(Duration left) implements Acquisition {}
 
-    /** No quorum shows another holder. Contenders may have split the votes, or answers came too late to count. */
+    /** No quorum shows another holder. Contenders may have split the votes. */
     record Contended(Duration retryAfter) implements Acquisition {}
 
-    /** Too few nodes voted. */
+    /** Too few nodes voted in time. */
     record NoQuorum(int votes, int needed, List<NodeFault> faults) implements Acquisition {
         @Override
         public String toString() {

@@ -167,7 +167,7 @@ final class Attempt {
                 lease = acquired;
                 onAcquired.accept(acquired, dirty);
             } else {
-                refuse(new Acquisition.Contended(Duration.ZERO), now);
+                refuse(withoutValidVotes(now), now);
             }
             return;
         }
@@ -179,6 +179,20 @@ final class Attempt {
         if (possible < quorum && isReasonKnown) {
             refuse(refusal(cast, now), now);
         }
+    }
+
+    /** A quorum has granted, so no other process holds the lock. A caller must not skip its work as if one did. */
+    private Acquisition withoutValidVotes(Tick now) {
+        String reason = claim.sawReplaced()
+                ? "a server of this quorum was replaced"
+                : "the quorum took " + now.mostSince(startedAt) / 1_000_000 + " ms, which is too long for this lease";
+        List<NodeFault> all = new ArrayList<>(faults);
+        for (int node = 0; node < votes.length; node++) {
+            if (votes[node] == Vote.COMMITTED) {
+                all.add(new NodeFault(engine.address(node), reason));
+            }
+        }
+        return new Acquisition.NoQuorum(0, engine.quorum, List.copyOf(all));
     }
 
     private void chooseToken() {

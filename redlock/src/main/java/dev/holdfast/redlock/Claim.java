@@ -80,9 +80,8 @@ final class Claim {
                 name, id, operation.incrementAndGet(), timing.leaseMillis(), lock.keepMillis(), witness, waiter, hint);
     }
 
-    Request renew(Request.Witness witness, long token) {
-        return new Request.Renew(
-                name, id, operation.incrementAndGet(), timing.leaseMillis(), lock.keepMillis(), witness, token);
+    Request renew(Request.Witness witness, long token, long leaseMillis) {
+        return new Request.Renew(name, id, operation.incrementAndGet(), leaseMillis, lock.keepMillis(), witness, token);
     }
 
     Request commit(long token) {

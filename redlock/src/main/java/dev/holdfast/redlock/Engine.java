@@ -30,6 +30,8 @@ final class Engine {
     final Optional<Servers> servers;
 
     final Horizon horizon = new Horizon();
+
+    final ProcessEnd processEnd = new ProcessEnd();
     final SharedRounds rounds;
 
     private final List<LockNode> nodes;

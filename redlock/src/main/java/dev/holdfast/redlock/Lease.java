@@ -89,7 +89,7 @@ public final class Lease implements AutoCloseable {
     /**
      * Promises a time that may be longer than the lease is valid now. Only later renewals can make it certain.
      *
-     * @return false if a hand-over has begun
+     * @return false if a hand-over has begun, or if the lease {@linkplain Redlock#expireAfter expires} sooner
      */
     public boolean promiseAll(Duration time) {
         return state.promiseAll(engine.now().plus(NANOSECONDS.convert(time)));
@@ -105,6 +105,11 @@ public final class Lease implements AutoCloseable {
         state.stopPromising();
         engine.run(renewal::onHandOver);
         return promisesKept.copy();
+    }
+
+    /** How long an application may still rely on earlier promises; zero if they have run out. */
+    public Duration promisedFor() {
+        return Duration.ofNanos(Math.max(0, state.promiseLeft(engine.now())));
     }
 
     /** Whether {@link #promise} may still promise later moments. False after {@link #stopPromising} or the end. */

@@ -22,6 +22,7 @@ final class LeaseRenewal {
     private final RecordWatch witness;
     private final Owner owner;
     private final SharedRounds.Seat seat;
+    private final Runnable announceExpiry = this::announceExpiry;
     private Environment.@Nullable Timer timer;
     private Tick roundAt;
 
@@ -63,17 +64,27 @@ final class LeaseRenewal {
     void start() {
         bookRound();
         schedule(engine.now());
+        engine.processEnd.observe(announceExpiry);
     }
 
     /** Starts with a round now, because the restart has used up part of the lease. */
     void startResumed() {
+        engine.processEnd.observe(announceExpiry);
         catchingUp = true;
         roundAt = engine.now().plus(-state.timing.renewEvery());
         bookRound();
         onTimer();
     }
 
+    private void announceExpiry() {
+        if (isToBeRenewed()) {
+            renew(engine.allNodes(), _ -> {});
+            reschedule();
+        }
+    }
+
     void stop() {
+        engine.processEnd.forget(announceExpiry);
         seat.cancel();
         if (timer != null) {
             timer.cancel();
@@ -151,7 +162,7 @@ final class LeaseRenewal {
             next = Math.min(next, state.timing.operationTimeout());
         }
         if (!atRisk) {
-            next = Math.min(next, left - state.timing.riskBudget());
+            next = Math.min(next, state.acknowledgedFor(now) - state.timing.riskBudget());
         }
         if (left > LAST_MOMENT) {
             next = Math.min(next, left - LAST_MOMENT);
@@ -184,7 +195,7 @@ final class LeaseRenewal {
 
     private void checkRisk(Tick now) {
         long left = state.remaining(now);
-        if (!atRisk && left <= state.timing.riskBudget()) {
+        if (!atRisk && state.acknowledgedFor(now) <= state.timing.riskBudget()) {
             atRisk = true;
             owner.onEvent(new LeaseEvent.AtRisk(Duration.ofNanos(left)));
         }
@@ -214,10 +225,11 @@ final class LeaseRenewal {
             return;
         }
         Round round = new Round(nodes.cardinality(), onDecided);
+        long leaseMillis = state.nextLeaseMillis(round.sent);
         nodes.stream()
                 .forEach(node -> engine.ask(
                         node,
-                        claim.renew(witness.proof(node, round.sent), state.token),
+                        claim.renew(witness.proof(node, round.sent), state.token, leaseMillis),
                         reply -> round.onReply(node, reply)));
     }
 
@@ -231,7 +243,7 @@ final class LeaseRenewal {
             timer.cancel();
             timer = engine.after(0, this::onTimer);
         }
-        if (atRisk && state.remaining(now) > state.timing.riskBudget()) {
+        if (atRisk && state.acknowledgedFor(now) > state.timing.riskBudget()) {
             atRisk = false;
             owner.onEvent(new LeaseEvent.Recovered(Duration.ofNanos(state.remaining(now))));
         }

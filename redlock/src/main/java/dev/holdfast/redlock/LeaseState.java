@@ -5,7 +5,9 @@ import static java.util.concurrent.TimeUnit.NANOSECONDS;
 import dev.holdfast.redlock.LeaseEvent.Ending;
 import dev.holdfast.redlock.SavedLeases.Leftover;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
@@ -21,7 +23,10 @@ import org.jspecify.annotations.Nullable;
 final class LeaseState {
 
     /** In nanoseconds, about 36 years. A longer time would overflow a clock. */
-    private static final long LONGEST_KEEP = 1L << 60;
+    static final long LONGEST_TIME = 1L << 60;
+
+    /** In nanoseconds. An announced expiry leaves this time for an orderly release. */
+    private static final long TIME_TO_RELEASE = 500_000_000;
 
     final Claim claim;
     final long token;
@@ -37,6 +42,7 @@ final class LeaseState {
     // These fields change only under the monitor, which is never held for long.
     private volatile Promises promises;
     private volatile @Nullable Ending ending;
+    private volatile @Nullable Tick expiry;
     private volatile LeaseFile.@Nullable Place place;
     private String note = "";
     private boolean isResumable = true;
@@ -79,9 +85,47 @@ final class LeaseState {
         return maxHold - now.mostSince(heldSince);
     }
 
-    /** How long enough acknowledgements still count, in nanoseconds; at most 0 if they do not. */
+    /** How long the lease still lasts, in nanoseconds; at most 0 if it does not. */
     long remaining(Tick now) {
+        long acknowledged = acknowledgedFor(now);
+        Tick end = expiry;
+        return end == null ? acknowledged : Math.min(acknowledged, engine.rules.untilExpiry(end, now));
+    }
+
+    /** Like {@link #remaining}, but without an announced expiry, which is no fault of the nodes. */
+    long acknowledgedFor(Tick now) {
         return isLeftBehind() ? 0 : claim.remaining(now, needed);
+    }
+
+    /** The lease that the next renewal writes to the nodes, in milliseconds. Runs in a task. */
+    long nextLeaseMillis(Tick now) {
+        long whole = claim.timing.leaseMillis();
+        Tick processEnd = engine.processEnd.moment();
+        Tick end = processEnd == null ? null : expireAt(processEnd);
+        return end == null
+                ? whole
+                : Math.min(whole, engine.rules.leaseMillisUntil(end, now, engine.environment.drift()));
+    }
+
+    /** This process and the next one must know of the expiry before a node does. Null if it cannot be saved. */
+    private synchronized @Nullable Tick expireAt(Tick processEnd) {
+        Tick end = engine.rules.expiresAfter(processEnd, promises).plus(TIME_TO_RELEASE);
+        Tick before = expiry;
+        expiry = before == null || end.mostSince(before) < 0 ? end : before;
+        return write(promises, claim.acknowledged(), Optional.empty()) ? expiry : null;
+    }
+
+    /** The file has no field for the expiry, so that every version can read it. */
+    private List<@Nullable Acknowledgement> untilExpiry(@Nullable Acknowledgement[] all) {
+        Tick end = expiry;
+        if (end == null) {
+            return Arrays.asList(all);
+        }
+        List<@Nullable Acknowledgement> shortened = new ArrayList<>();
+        for (Acknowledgement each : all) {
+            shortened.add(each == null ? null : engine.rules.savedUntil(each, end));
+        }
+        return shortened;
     }
 
     Duration validFor() {
@@ -122,7 +166,8 @@ final class LeaseState {
     }
 
     synchronized boolean promiseAll(Tick until) {
-        return promises.open() && promiseUntil(until);
+        Tick end = expiry;
+        return promises.open() && (end == null || until.mostSince(end) < 0) && promiseUntil(until);
     }
 
     /** False if the next process would not know of the promise. */
@@ -168,7 +213,7 @@ final class LeaseState {
         }
         LeaseFile.Place own = retire();
         if (keptMillis > 0) {
-            long nanos = Math.min(keptMillis, LONGEST_KEEP / 1_000_000) * 1_000_000;
+            long nanos = Math.min(keptMillis, LONGEST_TIME / 1_000_000) * 1_000_000;
             write(promises, claim.acknowledged(), Optional.of(engine.now().plus(nanos)));
         } else if (own != null && engine.rules.erasesAtTheEnd()) {
             own.erase();
@@ -214,7 +259,7 @@ final class LeaseState {
                 timing.lease(),
                 heldSince,
                 given,
-                Arrays.asList(acknowledged),
+                untilExpiry(acknowledged),
                 keptUntil,
                 note);
         return own.write(state.toBytes());

@@ -246,6 +246,16 @@ public final class Redlock implements AutoCloseable {
     }
 
     /**
+     * Tells the nodes that this process may be killed after this time. Each lease then expires half a second after that time or
+     * after its last promise so far, whichever is later, so the next holder does not wait for a whole lease. Release it before, or it
+     * counts as lost. Each call writes the remaining time to the nodes again, and can only bring the moment nearer. Never blocks.
+     */
+    public void expireAfter(Duration time) {
+        Tick end = now().plus(Math.min(NANOSECONDS.convert(time), LeaseState.LONGEST_TIME));
+        engine.run(() -> engine.processEnd.announce(end));
+    }
+
+    /**
      * Reads the holder of a lock's slot from all nodes, once. This takes about half a second if a node does not answer.
      *
      * @param slot 0 if the lock has one holder

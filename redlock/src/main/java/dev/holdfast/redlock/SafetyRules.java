@@ -64,6 +64,21 @@ class SafetyRules {
         return promising;
     }
 
+    /** A process that announces its end may have promised more already. */
+    Tick expiresAfter(Tick processEnd, Promises promises) {
+        return processEnd.orLater(promises.until());
+    }
+
+    /** After an announced expiry no acknowledgement counts, because a later renewal has written a shorter lease. */
+    long untilExpiry(Tick expiry, Tick now) {
+        return -now.mostSince(expiry);
+    }
+
+    /** A contender must watch until the announced expiry, even if its clock is fast and that of the holder is slow. */
+    long leaseMillisUntil(Tick expiry, Tick now, double drift) {
+        return (long) (Math.max(0, -now.leastSince(expiry)) * (1 + drift) / (1 - drift)) / 1_000_000 + 1;
+    }
+
     /** A slow acquisition could mix acknowledgements from before and after a node's loss of memory. */
     boolean acquiredInTime(LeaseTiming timing, Tick startedAt, Tick now, long remaining) {
         return now.mostSince(startedAt) <= timing.acquireWithin() && remaining >= timing.validity() / 2;
@@ -143,6 +158,12 @@ class SafetyRules {
     /** An acknowledgement keeps its age, and its server, which a later vote may show as replaced. */
     Acknowledgement acknowledgedBefore(Acknowledgement saved, Tick now) {
         return saved;
+    }
+
+    /** The next process does not know of an announced expiry, so each acknowledgement is saved as if it were old enough. */
+    Acknowledgement savedUntil(Acknowledgement real, Tick expiry) {
+        return new Acknowledgement(
+                real.since().orEarlier(expiry.plus(-real.validity())), real.validity(), real.voter());
     }
 
     /** The application has not noticed the restart. It relies on each promise, and a hand-over goes on. */

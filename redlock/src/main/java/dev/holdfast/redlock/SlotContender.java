@@ -6,6 +6,7 @@ import dev.holdfast.redlock.Acquisition.Holder;
 import dev.holdfast.redlock.Contender.Listener;
 import dev.holdfast.redlock.Lease.Departure;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
@@ -119,7 +120,7 @@ final class SlotContender {
     void stand(Standing standing, int preference) {
         engine.run(() -> {
             if (wait > 0 && !onlyFromVanished) {
-                queue.move(claims.newWaiterId(standing.place(arrivedAt, preference)), standing.headStart(preference));
+                queue.move(claims.newWaiterId(standing.place(arrivedAt, preference)), standing, preference);
             }
         });
     }
@@ -242,7 +243,7 @@ final class SlotContender {
             }
         } else if (state == State.DELAYING && isOver && lease == of) {
             lease = null;
-            lastRefusal = new Acquisition.Contended(Duration.ZERO);
+            lastRefusal = new Acquisition.NoQuorum(0, engine.quorum, List.of());
             waitOn();
         }
     }
@@ -252,7 +253,9 @@ final class SlotContender {
             return;
         }
         lastRefusal = why;
-        if (why instanceof Acquisition.Contended) {
+        // If the nodes voted in vain, the lock still looks free, and the next attempt would follow at once.
+        boolean looksFree = witness.untilTakeable(queue.waiterId(), startedAt, engine.now()) == 0;
+        if (why instanceof Acquisition.Contended || (why instanceof Acquisition.NoQuorum && looksFree)) {
             backOff(roundTrip);
         } else {
             splits = 0;
@@ -345,7 +348,7 @@ final class SlotContender {
         if ((!standingDown || stayBack <= 0) && sawHolder && freeSince == null) {
             freeSince = now;
         }
-        long delay = Math.max(turn, stayBack);
+        long delay = Math.max(Math.max(turn, stayBack), queue.untilPreferredWaitersReturn(now));
         if (delay > 0) {
             next = engine.after(delay, this::evaluate);
         } else {
@@ -358,7 +361,7 @@ final class SlotContender {
         freeSince = null;
     }
 
-    /** After contenders have split the votes between them, they try again at different times. */
+    /** After split or missing votes, contenders try again at different times. */
     private void backOff(long roundTrip) {
         splits = Math.min(splits + 1, MOST_SPLITS);
         long step = Math.max(roundTrip, WaitQueue.STEP / 4);

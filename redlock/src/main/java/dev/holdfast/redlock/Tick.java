@@ -61,4 +61,10 @@ public record Tick(long boottime, long monotonic, long raw) {
         return new Tick(
                 Math.max(boottime, other.boottime), Math.max(monotonic, other.monotonic), Math.max(raw, other.raw));
     }
+
+    /** The earlier of two moments on each clock. */
+    Tick orEarlier(Tick other) {
+        return new Tick(
+                Math.min(boottime, other.boottime), Math.min(monotonic, other.monotonic), Math.min(raw, other.raw));
+    }
 }

@@ -5,6 +5,7 @@ import dev.holdfast.redlock.LockNode.Subscription;
 import dev.holdfast.redlock.SharedRounds.Gathering;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.BitSet;
 import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -39,6 +40,9 @@ final class WaitQueue implements Line.Waiter {
 
     private static final int MOST_STEPS = 7;
 
+    /** In nanoseconds. A process connects again and sees a node vote within this time. */
+    private static final long RETURN_AFTER_OUTAGE = 1_500_000_000;
+
     private final Contenders contenders;
     private final Engine engine;
     private final Lock lock;
@@ -56,6 +60,9 @@ final class WaitQueue implements Line.Waiter {
     private long pollEvery;
     private String waiterId;
     private long headStart;
+    private int preference;
+    private final BitSet failedPolls = new BitSet(0);
+    private @Nullable Tick lastOutage;
 
     /** @param comesLast whether the waiter lets all others go first */
     WaitQueue(
@@ -89,14 +96,11 @@ final class WaitQueue implements Line.Waiter {
         return headStart > 0;
     }
 
-    /**
-     * Moves the waiter to the place of another id. It keeps its subscriptions, and what it has seen.
-     *
-     * @param othersHeadStart see {@link Standing#headStart}
-     */
-    void move(String id, long othersHeadStart) {
+    /** Moves the waiter to the place of another id. It keeps its subscriptions, and what it has seen. */
+    void move(String id, Standing standing, int newPreference) {
         String before = waiterId;
-        headStart = othersHeadStart;
+        headStart = standing.headStart(newPreference);
+        preference = Math.clamp(newPreference, 0, Standing.LAST_PREFERENCE);
         waiterId = id;
         if (joined) {
             contenders.left(before);
@@ -104,6 +108,11 @@ final class WaitQueue implements Line.Waiter {
             withdraw(before);
             pollAll();
         }
+    }
+
+    /** In nanoseconds. After an outage of the nodes the queue is empty, and the waiters return to it at different times. */
+    long untilPreferredWaitersReturn(Tick now) {
+        return lastOutage == null ? 0 : preference * RETURN_AFTER_OUTAGE - now.leastSince(lastOutage);
     }
 
     /** The lock can be taken. A better waiter may have joined since the last poll. */
@@ -234,6 +243,10 @@ final class WaitQueue implements Line.Waiter {
     }
 
     private void onPolled(int node, Reply reply) {
+        if (ranks.length - failedPolls.cardinality() < engine.quorum) {
+            lastOutage = engine.now();
+        }
+        failedPolls.set(node, !(reply instanceof Reply.Observed));
         if (reply instanceof Reply.Observed observed) {
             ranks[node] = observed.rank();
             attempts[node] = observed.record().attempt();

@@ -4,6 +4,8 @@ import static dev.holdfast.redlock.Asking.ask;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 
@@ -76,5 +78,46 @@ class OutageTest {
         nodes.time.pass(SECOND);
 
         assertThat(waiting).isCompletedWithValueMatching(Acquisition.Acquired.class::isInstance);
+    }
+
+    @Test
+    void quorumThatGrantsTooLateIsNotReportedAsAnotherHolder() {
+        VirtualNodes world = new VirtualNodes(1);
+        VirtualProcess process = new VirtualProcess(world);
+        Duration lease = Duration.ofSeconds(2);
+        var result = Asking.ask(world.client("a", lease, process), Lock.key("k", lease), Duration.ZERO);
+
+        process.freeze(true);
+        world.pass(Duration.ofMillis(1200));
+        process.freeze(false);
+
+        assertThat(result.resultNow())
+                .isInstanceOf(Acquisition.NoQuorum.class)
+                .asString()
+                .contains("1200 ms");
+    }
+
+    @Test
+    void preferredWaiterGetsTheLockAlthoughItReachesTheNodesLaterAfterAnOutage() {
+        VirtualNodes world = new VirtualNodes(1);
+        Duration lease = Duration.ofSeconds(10);
+        List<Integer> holders = new ArrayList<>();
+        List<VirtualProcess> byRank = List.of(new VirtualProcess(world), new VirtualProcess(world));
+        for (VirtualProcess process : byRank) {
+            int rank = byRank.indexOf(process);
+            process.cutOff(true);
+            Contender contender = world.client("p" + rank, lease, process)
+                    .contend(Lock.named("l", lease), Contender.FOREVER, _ -> holders.add(rank));
+            contender.stand(Standing.WORKS, rank);
+            contender.start();
+        }
+        world.pass(lease);
+
+        for (VirtualProcess process : byRank.reversed()) {
+            process.cutOff(false);
+            world.pass(Duration.ofSeconds(1));
+        }
+
+        assertThat(holders).containsExactly(0);
     }
 }

@@ -10,6 +10,8 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Promises to applications, and hand-overs that wait for them. */
 class PromiseTest {
@@ -151,5 +153,37 @@ class PromiseTest {
         nodes.time.pass(LEASE);
         assertThat(untilLoss).isCompleted();
         assertThat(lost.ended()).isCompletedWithValue(Ending.LOST);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"2, 5, 5", "8, 2, 8"})
+    void nextHolderFollowsAnAnnouncedEndWithoutARelease(int promised, int killedIn, int free) {
+        FakePod pod = new FakePod(nodes, SafetyRules.ALL);
+        Lock lock = Lock.named("payments", LEASE);
+        pod.hold(lock).promise(Duration.ofSeconds(promised));
+        CompletableFuture<Acquisition> next = ask(nodes.client("b"), lock, Contender.FOREVER);
+
+        pod.redlock.expireAfter(Duration.ofSeconds(killedIn));
+        pod.kill();
+
+        nodes.time.pass(Duration.ofSeconds(free));
+        assertThat(next).isNotDone();
+        nodes.time.pass(Duration.ofMillis(1500));
+        assertThat(next).isDone();
+    }
+
+    @Test
+    void announcedEndIsNoRiskAndLeavesTimeForARelease() {
+        Redlock client = nodes.client("a");
+        CompletableFuture<Acquisition> acquisition =
+                ask(client, Lock.named("payments", LEASE), Duration.ZERO, events::add);
+        nodes.time.pass(ROUND_TRIPS);
+
+        client.expireAfter(LEASE.multipliedBy(2));
+        nodes.time.pass(LEASE.multipliedBy(2));
+        assertThat(acquired(acquisition).promiseAll(SECOND)).isFalse();
+        acquired(acquisition).release();
+
+        assertThat(events).containsExactly(new LeaseEvent.Ended(LeaseEvent.Ending.RELEASED));
     }
 }

@@ -172,7 +172,7 @@ class VanishedHolderTest {
 
     /** {@link Acquisition.Cancelled} would mean that this process ends. */
     @Test
-    void lossDuringLockDelayIsReportedAsContended() {
+    void lossDuringLockDelayIsReportedAsNoQuorum() {
         Lock delayed = new Lock(LOCK.name(), LEASE, LEASE.multipliedBy(2), Optional.empty(), true);
         vanishedHolder(LEASE);
         CompletableFuture<Acquisition> asked = ask(nodes.client("a"), delayed, LEASE.plusSeconds(1));
@@ -182,7 +182,7 @@ class VanishedHolderTest {
 
         nodes.time.pass(LEASE);
 
-        assertThat(asked).isCompletedWithValueMatching(Acquisition.Contended.class::isInstance);
+        assertThat(asked).isCompletedWithValueMatching(Acquisition.NoQuorum.class::isInstance);
     }
 
     @Test

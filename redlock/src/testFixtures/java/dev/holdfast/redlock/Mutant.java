@@ -1,6 +1,8 @@
 package dev.holdfast.redlock;
 
 import dev.holdfast.redlock.Lease.Departure;
+import dev.holdfast.redlock.SafetyRules.Observation;
+import dev.holdfast.redlock.SafetyRules.RememberedGeneration;
 import dev.holdfast.redlock.Settings.Focus;
 import java.util.ArrayList;
 import java.util.List;
@@ -126,6 +128,30 @@ record Mutant(
     }
 
     private static void restarts(List<Mutant> all) {
+        all.add(ofClient("an announced expiry outlasts a restart", s -> new SimRules(s) {
+            @Override
+            Acknowledgement savedUntil(Acknowledgement real, Tick expiry) {
+                return real;
+            }
+        }));
+        all.add(ofClient("an announced expiry comes after the last promise", s -> new SimRules(s) {
+            @Override
+            Tick expiresAfter(Tick processEnd, Promises promises) {
+                return processEnd;
+            }
+        }));
+        all.add(ofClient("no acknowledgement counts after an announced expiry", s -> new SimRules(s) {
+            @Override
+            long untilExpiry(Tick expiry, Tick now) {
+                return Long.MAX_VALUE;
+            }
+        }));
+        all.add(ofClient("the nodes keep a lease until its announced expiry", s -> new SimRules(s) {
+            @Override
+            long leaseMillisUntil(Tick expiry, Tick now, double drift) {
+                return super.leaseMillisUntil(expiry, now, 0) * 9 / 10;
+            }
+        }));
         all.add(ofClient("a lease is resumed only on its own nodes", s -> new SimRules(s) {
             @Override
             boolean isForTheseNodes(String saved, String nodes) {

@@ -17,9 +17,20 @@ final class RestartSchedules {
     private static final String TWO_HOLDERS = Invariant.I1.brokenBy("two holders: a and b");
 
     private static final Map<String, Function<RestartSchedules, @Nullable String>> BY_RULE = Map.of(
-            "a lease is resumed only on its own nodes", RestartSchedules::nextProcessHasOtherNodes,
-            "operations of a dead process are outdated", RestartSchedules::lateRenewalShortensTheLease,
-            "the next process finishes a release that keeps the lock", RestartSchedules::diesBeforeItKeeps);
+            "a lease is resumed only on its own nodes",
+            RestartSchedules::nextProcessHasOtherNodes,
+            "operations of a dead process are outdated",
+            RestartSchedules::lateRenewalShortensTheLease,
+            "the next process finishes a release that keeps the lock",
+            RestartSchedules::diesBeforeItKeeps,
+            "an announced expiry comes after the last promise",
+            RestartSchedules::promisesAndAnnouncesItsEnd,
+            "the nodes keep a lease until its announced expiry",
+            RestartSchedules::promisesAndAnnouncesItsEnd,
+            "no acknowledgement counts after an announced expiry",
+            schedule -> schedule.announcesItsEndAndPromises(false),
+            "an announced expiry outlasts a restart",
+            schedule -> schedule.announcesItsEndAndPromises(true));
 
     private final FakeNodes nodes = new FakeNodes(LONGEST);
     private final SafetyRules rules;
@@ -79,5 +90,26 @@ final class RestartSchedules {
         lease.releaseAndKeep(LONGEST);
         pod.restart();
         return isAcquiredWithin(LONGEST.minusSeconds(1), nodes) ? "a lock that was kept is acquired" : null;
+    }
+
+    private @Nullable String promisesAndAnnouncesItsEnd() {
+        Duration promised = pod.hold(LOCK).promise();
+        pod.redlock.expireAfter(Duration.ZERO);
+        pod.kill();
+        return isAcquiredWithin(promised, nodes) ? TWO_HOLDERS : null;
+    }
+
+    private @Nullable String announcesItsEndAndPromises(boolean restarts) {
+        Lease lease = pod.hold(LOCK);
+        pod.redlock.expireAfter(Duration.ofSeconds(1));
+        nodes.delayRequests(true);
+        if (restarts) {
+            pod.restart();
+            lease = pod.resume(LOCK).orElseThrow();
+        }
+        Duration promised = lease.promise();
+        pod.kill();
+        nodes.delayRequests(false);
+        return isAcquiredWithin(promised, nodes) ? TWO_HOLDERS : null;
     }
 }

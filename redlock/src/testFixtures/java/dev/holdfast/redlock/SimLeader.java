@@ -150,7 +150,23 @@ final class SimLeader extends SimApp {
         ObservedTerm term = last;
         long time = upToLeases(random.percent(70) ? 1 : 6);
         simulation.faults.mayCrashWithin(host, time + simulation.settings.lease, 20);
+        if (!simulation.calm && simulation.settings.faultEvery > 0 && random.percent(10)) {
+            host.after(random.below(time + 1), this::announceEnd);
+        }
         host.after(time, () -> leave(term));
+    }
+
+    /** The kill may come sooner or later than announced. */
+    private void announceEnd() {
+        if (!simulation.calm) {
+            int boot = host.boot;
+            host.engine().expireAfter(Duration.ofNanos(upToLeases(0.5)));
+            simulation.at(simulation.now + upToLeases(1), () -> {
+                if (host.boot == boot) {
+                    host.crash();
+                }
+            });
+        }
     }
 
     private void leave(ObservedTerm term) {

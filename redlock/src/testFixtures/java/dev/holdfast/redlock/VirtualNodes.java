@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.function.Consumer;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
@@ -73,6 +74,47 @@ public final class VirtualNodes {
     /** A full node only renews, releases and shows what it has, as the function {@code full} does. */
     public void full(int node, boolean isFull) {
         servers.get(node).isFull = isFull;
+    }
+
+    /** Bars the slots of one lock on all nodes, by the steps of {@code LockBar}. A new object only waits again. */
+    public final class Bar {
+        private final List<String> slots;
+        private final Map<String, Long> displacedAt = new HashMap<>();
+
+        public Bar(String lock) {
+            this.slots = IntStream.range(0, Long.SIZE)
+                    .mapToObj(slot -> slot == 0 ? lock : lock + '#' + slot)
+                    .toList();
+        }
+
+        /** Returns whether no lease runs any more. */
+        public boolean advance(boolean mayDisplace) {
+            boolean isBarred = true;
+            long millis = now / 1_000_000;
+            for (Server server : servers) {
+                for (String slot : slots) {
+                    var entry = server.state.entry(slot, millis);
+                    String step = mayDisplace && !entry.attempt().equals(LockRecord.KEPT) ? entry.attempt() : "bar";
+                    if (entry.attempt().equals(LockRecord.KEPT)
+                            && !entry.owner().equals("-")) {
+                        long lease = Long.parseLong(
+                                entry.owner().substring(entry.owner().lastIndexOf(',') + 1));
+                        step = millis - displacedAt.computeIfAbsent(entry.owner(), _ -> millis) >= lease
+                                ? entry.owner()
+                                : step;
+                    }
+                    server.state.bar(slot, step, millis);
+                    entry = server.state.entry(slot, millis);
+                    isBarred &= entry.attempt().equals(LockRecord.KEPT)
+                            && entry.owner().equals("-");
+                }
+            }
+            return isBarred;
+        }
+
+        public void lift() {
+            servers.forEach(server -> slots.forEach(slot -> server.state.bar(slot, "lift", now / 1_000_000)));
+        }
     }
 
     /** How many requests the first node has received. */

@@ -7,8 +7,11 @@ import dev.holdfast.sidecar.kubernetes.OwnPod;
 import dev.holdfast.sidecar.kubernetes.PodView;
 import dev.holdfast.sidecar.kubernetes.PodView.Fate;
 import java.time.Duration;
+import java.util.Collections;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -35,6 +38,9 @@ final class PodEnd {
     /** After such a hook, promises end a little before the kill, so that this process can still release its locks. */
     private static final Duration PROMISED_AFTER_HOOK = Duration.ofMillis(1700);
 
+    /** A kubelet waits at least this long between SIGTERM and SIGKILL. */
+    private static final Duration SHORTEST_GRACE = Duration.ofSeconds(2);
+
     /** Calls of strangers cause fewer and fewer requests to the API server. */
     private static final Duration FIRST_PAUSE = Duration.ofSeconds(1);
 
@@ -52,6 +58,7 @@ final class PodEnd {
     /** The latest call that no answer has judged yet. */
     private @Nullable Tick calledAt;
 
+    private @Nullable Supplier<Duration> untilKnownKill;
     private boolean isBusy;
     private Duration pause = FIRST_PAUSE;
     private Tick judgedAt;
@@ -98,9 +105,15 @@ final class PodEnd {
         hasFinished = view.containers() == Containers.FINISHED;
         image = image == null ? view.sidecarImage() : image;
         isReplaced = fate instanceof Fate.Stays && !view.sidecarImage().equals(image) && view.canResume();
-        if (calledAt != null && fate instanceof Fate.Deleted(var grace, var mayOverrun)) {
-            Duration left = grace.plus(mayOverrun ? PROMISED_AFTER_HOOK : LATE)
-                    .minusNanos(environment.now().mostSince(calledAt));
+        Duration lasts = switch (fate) {
+            case Fate.Deleted(var grace, var mayOverrun) -> grace.plus(mayOverrun ? PROMISED_AFTER_HOOK : LATE);
+            case Fate.Gone _ -> SHORTEST_GRACE.plus(LATE);
+            case Fate.Stays _, Fate.Disrupted _ -> null;
+        };
+        if (calledAt != null && lasts != null) {
+            Tick called = calledAt;
+            untilKnownKill = () -> lasts.minusNanos(environment.now().mostSince(called));
+            Duration left = untilKnownKill.get();
             calledAt = null;
             log.atInfo().addKeyValue("killedIn", left).log("this pod ends");
             onKnown.accept(left.isNegative() ? Duration.ZERO : left);
@@ -125,6 +138,11 @@ final class PodEnd {
         return hasFinished || !(fate instanceof Fate.Stays);
     }
 
+    /** Whether the grace period is known from the hook, and is over or nearly so. */
+    synchronized boolean isKilledSoon() {
+        return untilKnownKill != null && untilKnownKill.get().compareTo(LATE_AFTER_HOOK) <= 0;
+    }
+
     private synchronized Fate fate() {
         return fate;
     }
@@ -145,5 +163,19 @@ final class PodEnd {
             case Fate.Disrupted _ -> LATE;
             case Fate.Gone _ -> LATE_BY_FORCE;
         };
+    }
+
+    /** Like {@link #untilKilled}, but from now, and never after the moment that the nodes were told. */
+    synchronized Duration untilRelease(Tick signal, boolean isBlind) {
+        Duration left = untilKilled(isBlind).minusNanos(environment.now().leastSince(signal));
+        if (!isBlind && untilKnownKill != null) {
+            left = Collections.min(List.of(left, untilKnownKill.get()));
+        }
+        return left.isNegative() ? Duration.ZERO : left;
+    }
+
+    /** How long after SIGTERM the application is expected to need this process. Zero at the end of an ordinary grace period. */
+    Duration lastRequests() {
+        return untilKilled(true).minus(LATE);
     }
 }

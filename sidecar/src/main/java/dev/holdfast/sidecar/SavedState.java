@@ -47,6 +47,10 @@ final class SavedState {
                 .filter(_ -> saved.isPresent());
     }
 
+    boolean isSaved() {
+        return saved.isPresent();
+    }
+
     /** Returns whether the next process will find the leases. Writes their file again if the application has changed it. */
     boolean prepareRestart() {
         return saved.map(SavedLeases::repair).orElse(false);

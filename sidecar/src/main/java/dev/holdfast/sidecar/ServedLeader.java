@@ -21,7 +21,7 @@ final class ServedLeader implements ServedLock {
     private final PreferenceRank rank;
     private final boolean startsWhenHeld;
     private final Runnable onHealthy;
-    private LockConfig config;
+    private volatile LockConfig config;
     private @Nullable ApplicationProbe probe;
     private volatile boolean isResumed;
 
@@ -114,15 +114,24 @@ final class ServedLeader implements ServedLock {
     }
 
     /** Does nothing if this pod does not lead with the token of the request. */
-    synchronized void handOver(ResignRequest request) {
-        String successor = config.sharing()
-                .map(sharing -> sharing.successor(request.successor()))
-                .orElse(request.successor());
+    void handOver(ResignRequest request) {
+        String successor = successor(request);
         log.atInfo()
                 .addKeyValue("lock", name())
                 .addKeyValue("fencingToken", request.token())
                 .addKeyValue("successor", successor)
                 .log("hand-over requested");
         election.handOver(request.token(), successor);
+    }
+
+    /** Keeps the lock. Whenever this term ends, the successor of the request goes first. */
+    void nameSuccessor(ResignRequest request) {
+        election.nameSuccessor(request.token(), successor(request));
+    }
+
+    private String successor(ResignRequest request) {
+        return config.sharing()
+                .map(sharing -> sharing.successor(request.successor()))
+                .orElse(request.successor());
     }
 }

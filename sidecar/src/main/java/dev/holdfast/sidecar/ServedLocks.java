@@ -8,6 +8,7 @@ import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Election.Condition;
 import dev.holdfast.redlock.election.ElectionEvent;
 import dev.holdfast.redlock.election.Leadership;
+import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.sidecar.config.LockConfig;
 import java.util.Comparator;
 import java.util.List;
@@ -48,7 +49,23 @@ record ServedLocks(List<ServedLock> all, Map<String, Redlock> engines) {
         if (start == Start.WhenHeld) {
             takeInOrder(leaders());
         }
+        List<Shards> sharded = only(ServedShards.class)
+                .map(ServedShards::shards)
+                .sorted(Comparator.comparing(Shards::lock))
+                .toList();
+        if (sharded.size() > 1) {
+            sharded.forEach(lock -> lock.observe(() -> spread(sharded)));
+            spread(sharded);
+        }
         all.forEach(ServedLock::start);
+    }
+
+    private static void spread(List<Shards> locks) {
+        int earlier = 0;
+        for (Shards lock : locks) {
+            lock.spreadAfter(earlier);
+            earlier += lock.elections().size();
+        }
     }
 
     /**
@@ -107,6 +124,10 @@ record ServedLocks(List<ServedLock> all, Map<String, Redlock> engines) {
 
     void handOver(String name, ResignRequest request) {
         only(ServedLeader.class).filter(lock -> lock.name().equals(name)).forEach(lock -> lock.handOver(request));
+    }
+
+    void nameSuccessor(String name, ResignRequest request) {
+        only(ServedLeader.class).filter(lock -> lock.name().equals(name)).forEach(lock -> lock.nameSuccessor(request));
     }
 
     /** Begins to hand over all locks and shards. The result is that of {@link ServedLock#leave}. */

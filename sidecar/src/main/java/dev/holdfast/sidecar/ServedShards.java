@@ -5,9 +5,14 @@ import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.sidecar.config.LockConfig;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.IntConsumer;
 
-/** A lock of mode Shards. */
-record ServedShards(Shards shards) implements ServedLock {
+/**
+ * A lock of mode Shards.
+ *
+ * @param onNextShards confirms {@link LockConfig#nextShards} to the operator
+ */
+record ServedShards(Shards shards, IntConsumer onNextShards) implements ServedLock {
 
     @Override
     public String name() {
@@ -37,6 +42,10 @@ record ServedShards(Shards shards) implements ServedLock {
         if (!now.lock().equals(before.lock())) {
             shards.change(now.lock());
         }
+        // In this order, or the pod would join again with the old number for a moment.
+        shards.resize(now.shards());
+        shards.suspend(now.suspend());
+        onNextShards.accept(now.nextShards());
     }
 
     @Override

@@ -1,11 +1,9 @@
 package dev.holdfast.sidecar;
 
-import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.ElectionEvent;
 import dev.holdfast.redlock.election.Participation;
 import dev.holdfast.redlock.election.Shards;
 import java.util.BitSet;
-import java.util.List;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
@@ -31,11 +29,7 @@ final class ShardLog {
     /** Call it before the shards start, or the log misses events. */
     static void follow(Shards shards) {
         ShardLog shardLog = new ShardLog(shards);
-        List<Election> elections = shards.elections();
-        for (int i = 0; i < elections.size(); i++) {
-            int shard = i;
-            elections.get(shard).observe(event -> shardLog.onEvent(shard, event));
-        }
+        shards.forEachElection((election, shard) -> election.observe(event -> shardLog.onEvent(shard, event)));
         shards.observe(shardLog::onParticipation);
     }
 
@@ -101,14 +95,15 @@ final class ShardLog {
                 at(Level.INFO).addKeyValue("of", count).log("this pod takes part in the shards");
             case Participation.Absent _ ->
                 at(Level.INFO)
-                        .log("this pod takes no part in the shards: its application has resigned, ended or not asked");
+                        .log(
+                                "this pod takes no part in the shards: its application has resigned, ended or not asked, or the lock is paused");
             case Participation.OtherCount other ->
                 at(Level.WARN)
                         .addKeyValue("of", count)
                         .addKeyValue("otherPod", other.pod())
                         .addKeyValue("otherShards", other.shards())
                         .log(
-                                "this pod takes no shard while a pod with another number of shards lives; stop the pods with the old number");
+                                "this pod takes no shard while a pod with another number of shards lives; if that lasts, stop the pods with the old number");
         }
     }
 

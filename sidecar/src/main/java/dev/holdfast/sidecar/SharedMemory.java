@@ -3,6 +3,7 @@ package dev.holdfast.sidecar;
 import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
 import static java.nio.file.StandardOpenOption.WRITE;
 
+import dev.holdfast.contract.LockFile;
 import dev.holdfast.contract.LockMode;
 import dev.holdfast.sidecar.config.LockConfig;
 import dev.holdfast.sidecar.mutex.Leases;
@@ -50,7 +51,9 @@ record SharedMemory(Path directory, String podUid) {
     /** The bytes to reserve for these locks. The space is the application's, so a pod gets no more than it can use. */
     static int sizeFor(List<LockConfig> locks) {
         int keys = locks.stream().anyMatch(lock -> lock.mode() == LockMode.Mutex) ? Leases.MOST : 0;
-        int others = locks.stream().mapToInt(lock -> Math.max(lock.shards(), 1)).sum();
+        int others = locks.stream()
+                .mapToInt(lock -> lock.mode() == LockMode.Shards ? LockFile.MOST_SHARDS : 1)
+                .sum();
         return Math.min(SPARE + PER_LEASE * (keys + others), LARGEST);
     }
 

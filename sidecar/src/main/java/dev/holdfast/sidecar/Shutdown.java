@@ -39,6 +39,12 @@ record Shutdown(
     /** How long a shutdown waits for the API server, counted from the signal. */
     private static final Duration CONDITION_PATIENCE = Duration.ofSeconds(1);
 
+    /** How much longer it waits to learn whether the next process can resume the leases. */
+    private static final Duration SLOW_RESPONSE = Duration.ofSeconds(4);
+
+    /** About the time from this process's exit until the kubelet has reported the end of the pod. */
+    private static final Duration KUBELET_REPORT = Duration.ofSeconds(1);
+
     /** How long a shutdown waits for the Redis nodes after the releases. */
     private static final Duration NODES_PATIENCE = Duration.ofSeconds(2);
 
@@ -62,7 +68,7 @@ record Shutdown(
                 locks.elections().anyMatch(Shutdown::leads) || !leases.held().isEmpty();
         if (holds
                 && conditions.isPresent()
-                && isTrueInTime(end.isOnlySidecarReplaced(hasAskedForRestart), signal)
+                && isOnlySidecarReplaced(conditions.get(), hasAskedForRestart, signal)
                 && state.prepareRestart()) {
             leaveToNextProcess();
         } else {
@@ -75,6 +81,17 @@ record Shutdown(
 
     private static boolean leads(Election election) {
         return election.leadership() instanceof Leadership.Leading;
+    }
+
+    /** A process that gets little CPU needs seconds for one request. So only a failed request ends the wait early. */
+    private boolean isOnlySidecarReplaced(PodConditions pod, boolean hasAskedForRestart, Tick signal) {
+        long failures = pod.failures();
+        CompletableFuture<Boolean> response = end.isOnlySidecarReplaced(hasAskedForRestart);
+        return isTrueInTime(response.copy(), signal)
+                || (pod.failures() == failures
+                        && state.isSaved()
+                        && response.completeOnTimeout(false, SLOW_RESPONSE.toMillis(), TimeUnit.MILLISECONDS)
+                                .join());
     }
 
     private boolean isTrueInTime(CompletableFuture<Boolean> ofApiServer, Tick signal) {
@@ -101,7 +118,7 @@ record Shutdown(
     /**
      * Begins to hand over, and reads from the API server whether the application has ended. If it has, this process
      * releases all locks at once. Otherwise it serves the application until the last promise expires, and the
-     * kubelet has killed the application. If the kubelet kills this process earlier, the leases expire.
+     * kubelet has killed the application. The nodes know that moment, in case this process ends earlier.
      */
     private void handOver(Tick signal) {
         CompletableFuture<Void> killed = new CompletableFuture<>();
@@ -112,9 +129,13 @@ record Shutdown(
         if (isTrueInTime(hasEnded.copy(), signal)) {
             releaseAll();
         } else {
-            long left = end.untilKilled(startsWhenHeld).toNanos()
-                    - environment.now().leastSince(signal);
-            environment.after(Math.max(left, 0), () -> killed.complete(null));
+            Duration left = end.untilRelease(signal, startsWhenHeld);
+            environment.after(left.toNanos(), () -> killed.complete(null));
+            locks.engines().values().forEach(engine -> engine.expireAfter(left));
+            if (hasEnded.isDone() && !hasEnded.join() && end.isKilledSoon() && outlastsPod()) {
+                serveLastRequests(signal);
+                return;
+            }
             // A busy API server answers late, but still before the last promise ends.
             hasEnded.thenAccept(isSo -> {
                 if (isSo) {
@@ -134,6 +155,25 @@ record Shutdown(
                 .completeOnTimeout(null, NODES_PATIENCE.toMillis(), TimeUnit.MILLISECONDS)
                 .join();
         engines.forEach(Redlock::close);
+    }
+
+    /** Whether a promise from before the pod's deletion lasts longer than the kubelet needs to report the pod's end. */
+    private boolean outlastsPod() {
+        Duration reported = end.lastRequests().plus(KUBELET_REPORT);
+        return leases.held().isEmpty()
+                && locks.elections().anyMatch(election -> election.promisedFor().compareTo(reported) > 0);
+    }
+
+    /**
+     * Only the kubelet knows that the application is dead, and it tells only after this process has ended too. The operator then
+     * releases the leases. So an early exit hands over sooner than a wait for the kill.
+     */
+    private void serveLastRequests(Tick signal) {
+        log.info("promises outlast this pod; its leases end with them, or when the kubelet reports its end");
+        long left = end.lastRequests().toNanos() - environment.now().leastSince(signal);
+        new CompletableFuture<Boolean>()
+                .completeOnTimeout(true, left, TimeUnit.NANOSECONDS)
+                .join();
     }
 
     private void releaseAll() {

@@ -1,5 +1,7 @@
 package dev.holdfast.sidecar;
 
+import dev.holdfast.contract.ResignRequest;
+import dev.holdfast.contract.SidecarVariables;
 import dev.holdfast.contract.Start;
 import dev.holdfast.redlock.Environment;
 import dev.holdfast.redlock.Redlock;
@@ -43,6 +45,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.IntConsumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -57,9 +60,6 @@ public final class SidecarMain {
     private static final int BAD_CONFIGURATION = 2;
     private static final int PORT_TAKEN = 3;
     private static final int BUG = 4;
-
-    /** How long after the end of the grace period this process waits for its signal. */
-    private static final Duration KUBELET_PATIENCE = Duration.ofSeconds(2);
 
     /** How often Vert.x checks for a blocked event loop. By default it would wake up every second to do so. */
     private static final int BLOCKED_CHECK_SECONDS = 10;
@@ -90,6 +90,9 @@ public final class SidecarMain {
     private final Runnable onSignOfLife;
     private final ConfigWatch watch;
 
+    /** Present if nothing but the application itself would stop its work after a hand-over. */
+    private volatile Optional<ApiServer> unguarded = Optional.empty();
+
     private SidecarMain(SidecarConfig config, Optional<Transport> transport) {
         this.config = config;
         this.metrics = new SidecarMetrics(
@@ -105,6 +108,10 @@ public final class SidecarMain {
             kept.watchApplication(() -> !leases.held().isEmpty(), this::onRunning);
         });
         OwnPod pod = conditions.map(OwnPod.class::cast).orElseGet(OwnPod.None::new);
+        OrphanedKeys orphans = new OrphanedKeys(leases, Clock.systemUTC());
+        pod.observe(view -> environment.after(0, () -> orphans.onRestarts(view.restarts())));
+        metrics.addOrphanedKeys(
+                locks.only(ServedMutex.class).map(ServedMutex::name).toList(), orphans::count);
         this.end = new PodEnd(environment, pod, this::onEndKnown);
         this.unstarted = state.unstartedNote()
                 .filter(_ -> startsWhenHeld() && conditions.isPresent())
@@ -112,7 +119,7 @@ public final class SidecarMain {
         // With WhenHeld, Kubernetes restarts containers without asking again, so the pod keeps its locks.
         this.onSignOfLife =
                 startsWhenHeld() || elections.isEmpty() ? () -> {} : candidacy(pod, elections)::onSignOfLife;
-        this.watch = new ConfigWatch(config, locks::change, locks::handOver, locks::onLabels);
+        this.watch = new ConfigWatch(config, locks::change, this::onHandOverRequest, locks::onLabels);
     }
 
     public static void main(String[] arguments) throws InterruptedException {
@@ -185,7 +192,7 @@ public final class SidecarMain {
         return switch (lock.mode()) {
             case Leader -> new ServedLeader(election(lock), lock, startsWhenHeld(), () -> onSignOfLife.run());
             case Mutex -> new ServedMutex(mutex(lock));
-            case Shards -> new ServedShards(shards(lock));
+            case Shards -> shards(lock);
         };
     }
 
@@ -211,12 +218,15 @@ public final class SidecarMain {
         return candidacy;
     }
 
-    private Shards shards(LockConfig lock) {
+    private ServedShards shards(LockConfig lock) {
         Shards shards = new Shards(nodes(lock.nodeSet()), lock.lock(), lock.shards(), config.machine(), environment);
         conditions.ifPresent(kept -> kept.keep(shards));
         metrics.add(shards);
         ShardLog.follow(shards);
-        return shards;
+        shards.suspend(lock.suspend());
+        IntConsumer confirm = next -> conditions.ifPresent(kept -> kept.confirmResize(shards.lock(), next));
+        confirm.accept(lock.nextShards());
+        return new ServedShards(shards, confirm);
     }
 
     private Mutex mutex(LockConfig lock) {
@@ -239,6 +249,9 @@ public final class SidecarMain {
     private void serve() throws InterruptedException {
         state.resume(locks.all(), metrics);
         ApiServer api = apiServer().onCall(onSignOfLife);
+        if (startsWhenHeld() && System.getenv(SidecarVariables.STOP_WITHIN) == null) {
+            unguarded = Optional.of(api);
+        }
         HealthServer health = guarded(healthServer()).onEnding(end::onHook).serveHere(api);
         // The API comes first, because the first server adopts the early socket.
         Future<?> listening = api.listen(config.port(), config.forContainers())
@@ -297,6 +310,19 @@ public final class SidecarMain {
         return config.start() == Start.WhenHeld;
     }
 
+    private void onHandOverRequest(String lock, ResignRequest request) {
+        unguarded.ifPresentOrElse(
+                api -> {
+                    log.atInfo()
+                            .addKeyValue("lock", lock)
+                            .log(
+                                    "with WhenHeld, the hand-over waits until the application asks for the lock, or the pod ends");
+                    locks.nameSuccessor(lock, request);
+                    api.whenObserved(lock, () -> locks.handOver(lock, request));
+                },
+                () -> locks.handOver(lock, request));
+    }
+
     /** Hands over the keys that this process renews, while no container of the application runs. */
     private void onRunning(boolean runs) {
         if (!runs) {
@@ -308,9 +334,11 @@ public final class SidecarMain {
     private void onEndKnown(Duration left) {
         nodeSets.values().forEach(nodes -> nodes.promiseNoMoreThan(left));
         locks.all().forEach(ServedLock::takeNoMore);
-        // Otherwise a kubelet that hangs would leave the locks with an application that was told to stop.
+        // With WhenHeld the application may work without asking, so only the kubelet's signal shows that it is being
+        // killed.
         if (!startsWhenHeld()) {
-            environment.after(left.plus(KUBELET_PATIENCE).toNanos(), () -> {
+            nodeSets.values().forEach(nodes -> nodes.expireAfter(left));
+            environment.after(left.toNanos(), () -> {
                 locks.stop(Election::stop);
                 leases.stop();
             });

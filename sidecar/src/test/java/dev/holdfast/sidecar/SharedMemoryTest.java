@@ -47,7 +47,7 @@ class SharedMemoryTest {
 
     private static int sizeFor(LockMode mode, int shards, NodeSet nodes) {
         return SharedMemory.sizeFor(
-                List.of(new LockConfig(mode, LOCK, nodes, Optional.empty(), false, shards, List.of())));
+                List.of(new LockConfig(mode, LOCK, nodes, Optional.empty(), false, shards, List.of(), 0)));
     }
 
     @Test

@@ -4,6 +4,7 @@ import dev.holdfast.sidecar.kubernetes.Containers;
 import dev.holdfast.sidecar.kubernetes.OwnPod;
 import dev.holdfast.sidecar.kubernetes.PodView;
 import dev.holdfast.sidecar.kubernetes.PodView.Fate;
+import dev.holdfast.sidecar.kubernetes.Restarts;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -47,7 +48,7 @@ final class FakePod implements OwnPod {
 
     /** Answers a patch of the conditions. */
     PodView show() {
-        PodView view = new PodView(containers, isCreated, fate, image, true, sidecarRestarts);
+        PodView view = new PodView(containers, isCreated, fate, image, true, sidecarRestarts, Restarts.NONE);
         observers.forEach(observer -> observer.accept(view));
         return view;
     }

@@ -185,6 +185,16 @@ public final class Election implements AutoCloseable {
         driver.submit(() -> state.handOver(token, successor));
     }
 
+    /** Lets a process go first whenever the term with this token ends. It begins no hand-over, and never blocks. */
+    public void nameSuccessor(long token, String successor) {
+        driver.submit(() -> state.nameSuccessor(token, successor));
+    }
+
+    /** How long the application may still rely on earlier promises. Zero if this process does not lead. */
+    public Duration promisedFor() {
+        return lease().map(Lease::promisedFor).orElse(Duration.ZERO);
+    }
+
     /** Reads the holder from all nodes, once. See {@link Redlock#inspect}. */
     public CompletableFuture<Redlock.Inspection> inspect() {
         return redlock.inspect(state.lock(), 0);
@@ -252,6 +262,11 @@ public final class Election implements AutoCloseable {
     /** For a shard: releases a new lease, before any listener learns of it, unless the test passes at that moment. */
     void beginOnlyIf(Predicate<Lease> test) {
         state.beginOnlyIf(test);
+    }
+
+    /** Later terms are saved with this number of shards. A term with another number was for other work, and is not resumed. */
+    void countShards(int count) {
+        state.countShards(count);
     }
 
     /** For a shard: the lease of the present term; empty if there is none, or if it has lapsed. */

@@ -71,6 +71,7 @@ class ElectionState {
     private volatile CompletionStage<?> mayRelease = CompletableFuture.completedFuture(null);
     private volatile Predicate<Lease> mayBegin = _ -> true;
     private volatile boolean isStopping;
+    private volatile int shards;
 
     // Only inputs write these fields, except that a resumed term sets the phase before the first input.
     private volatile ElectionPhase phase = new Idle();
@@ -148,6 +149,10 @@ class ElectionState {
         mayBegin = test;
     }
 
+    void countShards(int count) {
+        shards = count;
+    }
+
     void releaseOnlyAfter(CompletionStage<?> applicationEnded) {
         mayRelease = applicationEnded;
     }
@@ -161,7 +166,7 @@ class ElectionState {
         for (SavedLeases.Entry entry : redlock.saved()) {
             Optional<Term.Note> note =
                     entry.lock().equals(lock.name()) ? Term.Note.parse(entry.note()) : Optional.empty();
-            if (note.isPresent()) {
+            if (note.isPresent() && (note.get().shards() == 0 || note.get().shards() == shards)) {
                 ResumeListener listener = new ResumeListener(note.get());
                 resumption = Optional.of(listener.leads);
                 redlock.resume(lock, entry.slot(), listener).start();
@@ -282,6 +287,13 @@ class ElectionState {
         }
     }
 
+    void nameSuccessor(long token, String successor) {
+        Term term = phase.term();
+        if (term != null && leadsWith(token)) {
+            term.nameSuccessor(successor);
+        }
+    }
+
     /** Begins a hand-over, or adds a reason to the one that has begun. Returns whether this process leads. */
     boolean handOver(Reason reason, String successor, Duration standDownFor) {
         Term term = phase.term();
@@ -364,7 +376,7 @@ class ElectionState {
             standDown(AFTER_REFUSAL);
             return;
         }
-        enter(new Leading(Term.begin(lease, redlock.wallTime())));
+        enter(new Leading(Term.begin(lease, redlock.wallTime(), shards)));
         emit(new ElectionEvent.Acquired(lease.fencingToken()));
     }
 

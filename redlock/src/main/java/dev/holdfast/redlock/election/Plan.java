@@ -66,6 +66,25 @@ final class Plan {
         return names(deal.shards());
     }
 
+    /**
+     * As {@link #levelled}, but the pods that get one shard more are those of a round robin by name. Otherwise each lock would
+     * give its remainder to the same pods.
+     *
+     * @param offset how many shards of other locks the round robin has dealt before
+     */
+    List<String> roundRobin(int offset) {
+        if (!members.stream().allMatch(Sharer::takes)) {
+            return levelled();
+        }
+        Deal deal = new Deal(_ -> false);
+        List<Sharer> byName =
+                members.stream().sorted(Comparator.comparing(Sharer::pod)).toList();
+        for (long shard = 0; shard < owners.length; shard++) {
+            deal.shares[members.indexOf(byName.get(Math.floorMod(offset + shard, byName.size())))]++;
+        }
+        return names(deal.shards());
+    }
+
     /** Who gets each shard if its owner goes. The shards of one owner spread over the other pods. */
     List<String> heirs() {
         return names(firstHeirs());

@@ -17,6 +17,7 @@ import java.util.function.BinaryOperator;
  * @param awaits a bit for each shard that it contends for
  * @param spareMillis how long the entry stays after the pod counts as lost. For that time it only keeps pods with
  *     another count away, because the pod's application may still work
+ * @param offset see {@link Shards#spreadAfter}; {@link #NO_OFFSET} if the pod has only this lock, or an older version
  */
 record RosterEntry(
         String pod,
@@ -27,7 +28,9 @@ record RosterEntry(
         Stance stance,
         long owns,
         long awaits,
-        long spareMillis) {
+        long spareMillis,
+        int offset) {
+    static final int NO_OFFSET = -1;
 
     private static final Comparator<RosterEntry> OLDEST_FIRST =
             Comparator.comparingLong(RosterEntry::since).thenComparingLong(RosterEntry::sequence);
@@ -59,7 +62,8 @@ record RosterEntry(
                     Stance.valueOf(words[5]),
                     Long.parseUnsignedLong(words[6], 16),
                     Long.parseUnsignedLong(words[7], 16),
-                    Long.parseLong(words[8])));
+                    Long.parseLong(words[8]),
+                    words.length > 9 && words[9].matches("\\d{1,9}") ? Integer.parseInt(words[9]) : NO_OFFSET));
         } catch (IllegalArgumentException _) {
             return Optional.empty();
         }
@@ -79,11 +83,15 @@ record RosterEntry(
     }
 
     private RosterEntry lost() {
-        return new RosterEntry(pod, machine, since, sequence, count, Stance.LEAVES, 0, 0, spareMillis);
+        return new RosterEntry(pod, machine, since, sequence, count, Stance.LEAVES, 0, 0, spareMillis, offset);
+    }
+
+    RosterEntry gone(int newCount) {
+        return new RosterEntry(pod, machine, since, sequence + 1, newCount, Stance.GONE, 0, 0, 0, offset);
     }
 
     RosterEntry next() {
-        return new RosterEntry(pod, machine, since, sequence + 1, count, stance, owns, awaits, spareMillis);
+        return new RosterEntry(pod, machine, since, sequence + 1, count, stance, owns, awaits, spareMillis, offset);
     }
 
     String text() {
@@ -103,7 +111,8 @@ record RosterEntry(
                 + ' '
                 + Long.toHexString(awaits)
                 + ' '
-                + spareMillis;
+                + spareMillis
+                + (offset == NO_OFFSET ? "" : " " + offset);
     }
 
     boolean isMember() {

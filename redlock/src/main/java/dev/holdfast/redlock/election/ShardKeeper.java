@@ -18,8 +18,8 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps this pod in the roster of a lock while its application asks, and moves shards by what the roster says. While no
- * quorum answers, the last plan stays. Thread-safe, and never blocks.
+ * Keeps this pod in the roster of a lock while its application asks, and moves shards by what the roster says. While no quorum answers, the last plan stays
+ * for one lease. Thread-safe, and never blocks.
  *
  * <p>A pod reads the roster before it writes, and again when it writes. It stays out if it finds another number of shards,
  * so of two such pods at most one gets in.
@@ -45,6 +45,15 @@ final class ShardKeeper {
     private final CompletableFuture<Void> gone = new CompletableFuture<>();
     private volatile Participation participation = new Participation.Absent();
 
+    /** One for each shard of the number that is in force. */
+    private volatile List<Election> elections;
+
+    /** Those of the number that this pod changes to, as soon as it has left the roster. */
+    private @Nullable List<Election> resized;
+
+    private volatile boolean isSuspended;
+    private int offset = RosterEntry.NO_OFFSET;
+    private Tick startedAt;
     private @Nullable ShardMoves moves;
     private RosterEntry own;
     private List<RosterEntry> others = List.of();
@@ -72,25 +81,34 @@ final class ShardKeeper {
 
     /**
      * @param self the pod, its machine and its number of shards
-     * @param onParticipation runs after each change of {@link #participation}
+     * @param onParticipation runs after each change of {@link #participation} or {@link #elections}
      */
-    ShardKeeper(Environment environment, Roster roster, Self self, Supplier<Duration> lease, Runnable onParticipation) {
+    ShardKeeper(
+            Environment environment,
+            Roster roster,
+            Self self,
+            List<Election> elections,
+            Supplier<Duration> lease,
+            Runnable onParticipation) {
+        this.elections = elections;
+        this.startedAt = environment.now();
         this.environment = environment;
         this.roster = roster;
         this.lease = lease;
         this.onParticipation = onParticipation;
-        this.own = new RosterEntry(self.pod, self.machine, 0, 0, self.count, Stance.GONE, 0, 0, 0);
+        this.own = new RosterEntry(self.pod, self.machine, 0, 0, self.count, Stance.GONE, 0, 0, 0, offset);
         this.othersSince = environment.now();
     }
 
     record Self(String pod, String machine, int count) {}
 
     /** Call it before the locks campaign. A shard that is held already counts as a question of the application. */
-    void start(List<Election> locks) {
+    void start() {
         synchronized (this) {
-            moves = new ShardMoves(locks);
+            startedAt = environment.now();
+            moves = new ShardMoves(elections);
             if (moves.owns() != 0) {
-                presence.asked(environment.now(), presence.takes());
+                presence.asked(environment.now(), presence.takes(), lease.get());
             }
             hasNews = true;
             schedule();
@@ -100,6 +118,58 @@ final class ShardKeeper {
 
     Participation participation() {
         return participation;
+    }
+
+    List<Election> elections() {
+        return elections;
+    }
+
+    synchronized Optional<Shards.Obstacle> obstacle() {
+        if (isSuspended) {
+            return Optional.of(Shards.Obstacle.SUSPENDED);
+        }
+        if (resized != null) {
+            return Optional.of(Shards.Obstacle.RESIZING);
+        }
+        return presence.obstacle()
+                .or(() -> others.size() >= own.count()
+                        ? Optional.of(Shards.Obstacle.MORE_PODS_THAN_SHARDS)
+                        : Optional.empty());
+    }
+
+    boolean isSuspended() {
+        return isSuspended;
+    }
+
+    synchronized void suspend(boolean now) {
+        isSuspended = now;
+        change((it, _) -> it.pause(isSuspended || resized != null));
+    }
+
+    synchronized void resize(List<Election> next) {
+        resized = next.size() == own.count() ? null : next;
+        suspend(isSuspended);
+        lookSoon();
+    }
+
+    /** See {@link Shards#spreadAfter}. */
+    synchronized void spreadAfter(int shards) {
+        offset = shards;
+    }
+
+    /** The old entry must be gone from a quorum first, because the new one would replace it while it still guards work. */
+    private void finishResize() {
+        if (resized != null && moves != null && !moves.holdsAny() && !isListed) {
+            elections = resized;
+            resized = null;
+            elections.forEach(election -> election.countShards(elections.size()));
+            moves = new ShardMoves(elections);
+            own = own.gone(elections.size());
+            others = List.of();
+            mayEnlist = false;
+            enlistedAt = null;
+            presence.pause(isSuspended);
+        }
     }
 
     /** Completes after {@link Presence#stop}, when this pod holds nothing and has tried to say so in the roster. */
@@ -143,10 +213,14 @@ final class ShardKeeper {
     synchronized boolean mayBegin(Lease acquired) {
         Tick now = environment.now();
         lookSoon();
-        return isEnlisted(now)
+        boolean mayBegin = isEnlisted(now)
                 && acquired.leaseDuration().toMillis() <= coveredLeaseMillis
                 && isPresent(now)
                 && presence.takes();
+        if (mayBegin && moves != null) {
+            moves.onBeginning(acquired);
+        }
+        return mayBegin;
     }
 
     private boolean isEnlisted(Tick now) {
@@ -161,9 +235,16 @@ final class ShardKeeper {
     private void holdBack(ShardMoves started, Tick now) {
         if (!isPresent(now)) {
             started.leave(others, presence.whyAbsent());
+        } else if (started.owns() != 0 && isEntryLapsing(now)) {
+            started.leave(others, Reason.HANDED_OVER);
         } else if (!presence.takes()) {
             started.takeNoMore();
         }
+    }
+
+    /** Full nodes may renew leases and refuse the entry. Without it, a pod with another number of shards could begin. */
+    private boolean isEntryLapsing(Tick now) {
+        return enlistedAt == null ? now.mostSince(startedAt) >= lease.get().toNanos() : !isEnlisted(now);
     }
 
     private synchronized void lookSoon() {
@@ -195,13 +276,17 @@ final class ShardKeeper {
     /** Calls the engine and the observer outside the monitor, because they may run the code of other locks. */
     private void look() {
         Participation before = participation;
+        int count = elections.size();
         prepareLook().run();
-        if (!before.equals(participation)) {
+        if (!before.equals(participation) || count != elections.size()) {
             onParticipation.run();
         }
     }
 
     private synchronized Runnable prepareLook() {
+        if (!isLooking) {
+            finishResize();
+        }
         ShardMoves started = moves;
         if (isLooking || started == null) {
             return () -> {};
@@ -257,7 +342,8 @@ final class ShardKeeper {
                 stance,
                 started.owns(),
                 started.awaits(),
-                spare);
+                spare,
+                offset);
         own = now.equals(own) ? own : now.next();
     }
 
@@ -270,7 +356,7 @@ final class ShardKeeper {
         isLooking = false;
         if (written == Stance.GONE && (read.isPresent() || presence.isStopped())) {
             isListed = false;
-            hasNews |= presence.isStopped();
+            hasNews |= presence.isStopped() || resized != null;
         }
         read.map(RosterEntry::newest).ifPresent(entries -> onEntries(started, entries, written, sent));
         schedule();

@@ -21,6 +21,9 @@ final class ShardMoves {
     private final List<Election> locks;
     private final boolean[] wanted;
 
+    /** An election shows a lease only a moment after the keeper has admitted it. */
+    private final List<Lease> admitted = new ArrayList<>();
+
     /** To whom this pod hands each shard, until the roster shows an owner. */
     private final String[] successors;
 
@@ -54,7 +57,12 @@ final class ShardMoves {
 
     /** Includes a shard that is being released, because its application may not have learned of the end yet. */
     boolean holdsAny() {
-        return locks.stream().anyMatch(Election::isLeadingOrReleasing);
+        return admitted.stream().anyMatch(Lease::isHeld) || locks.stream().anyMatch(Election::isLeadingOrReleasing);
+    }
+
+    void onBeginning(Lease lease) {
+        admitted.removeIf(earlier -> !earlier.isHeld());
+        admitted.add(lease);
     }
 
     /** The duration of the longest lease that this pod holds, in milliseconds; 0 if it holds none. */
@@ -95,7 +103,7 @@ final class ShardMoves {
         members.add(own);
         List<String> owners = owners(members);
         Plan plan = new Plan(sharers(members), owners);
-        List<String> planned = levels ? plan.levelled() : plan.filled();
+        List<String> planned = levels ? levelled(plan, members) : plan.filled();
         // The heirs of the levelled state wait in time for a pod that stops right after the last move.
         Plan next = levels ? new Plan(sharers(members), planned) : plan;
         List<String> heirs = next.heirs();
@@ -120,6 +128,12 @@ final class ShardMoves {
                 giveUp(shard, Reason.HANDED_OVER, NOBODY);
             }
         }
+    }
+
+    /** All pods must compute the same plan, so the offset counts only if each has one. Older versions have none. */
+    private static List<String> levelled(Plan plan, List<RosterEntry> members) {
+        int offset = members.stream().mapToInt(RosterEntry::offset).min().orElseThrow();
+        return offset < 0 ? plan.levelled() : plan.roundRobin(offset);
     }
 
     /** A shard leaves only for a pod that waits for it already. Otherwise an heir would take it, and pass it on. */

@@ -6,6 +6,7 @@ import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.Roster;
 import dev.holdfast.redlock.Tick;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -13,6 +14,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Function;
+import java.util.function.ObjIntConsumer;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
 
@@ -34,12 +36,35 @@ public final class Shards implements AutoCloseable {
 
     private final String name;
     private final Redlock redlock;
-    private final List<Election> elections;
+    private final Function<Lock, Election> electionOf;
+
+    /** As many as the lock has ever had shards. Those beyond the present number stay idle. */
+    private final List<Election> elections = new CopyOnWriteArrayList<>();
+
+    private final List<ObjIntConsumer<Election>> onElection = new ArrayList<>();
     private final Roster roster;
     private final ShardKeeper keeper;
     private final List<Runnable> observers = new CopyOnWriteArrayList<>();
-    private volatile Duration lease;
+    private volatile Lock settings;
     private volatile boolean isStarted;
+
+    /** Why a process gets no further shard. Later versions may add causes. */
+    public enum Obstacle {
+        /** See {@link #suspend}. */
+        SUSPENDED,
+        /** See {@link #resize}. */
+        RESIZING,
+        /** The process ends. */
+        ENDING,
+        /** The application has handed all shards over, and still stands down. */
+        RESIGNED,
+        /** The application has asked for no more. */
+        WANTS_NO_MORE,
+        /** The application's last request came after the {@link #pollTimeout}. */
+        POLLS_TOO_SELDOM,
+        /** There are enough other processes for all shards. */
+        MORE_PODS_THAN_SHARDS
+    }
 
     /**
      * Shards that take no part yet.
@@ -61,15 +86,10 @@ public final class Shards implements AutoCloseable {
             String machine,
             Environment environment,
             Function<Lock, Election> electionOf) {
-        if (count < 2 || count > MOST) {
-            throw new IllegalArgumentException("shards is " + count + "; set 2 to " + MOST);
-        }
         this.name = lock.name();
         this.redlock = redlock;
-        this.lease = lock.leaseDuration();
-        this.elections = IntStream.range(0, count)
-                .mapToObj(shard -> electionOf.apply(lock.shard(shard)))
-                .toList();
+        this.settings = lock;
+        this.electionOf = electionOf;
         this.roster = redlock.roster(lock);
         // A hash keeps the entry short. Two machines with the same one only cause a needless second heir.
         String place = Integer.toHexString((machine.isEmpty() ? redlock.holder() : machine).hashCode());
@@ -77,8 +97,34 @@ public final class Shards implements AutoCloseable {
                 environment,
                 roster,
                 new ShardKeeper.Self(redlock.holder(), place, count),
-                () -> lease,
-                () -> observers.forEach(Runnable::run));
+                electionsFor(count),
+                () -> settings.leaseDuration(),
+                this::notifyObservers);
+        elections.forEach(election -> election.countShards(count));
+    }
+
+    private void notifyObservers() {
+        observers.forEach(Runnable::run);
+    }
+
+    /** Creates those that are missing. */
+    private synchronized List<Election> electionsFor(int count) {
+        if (count < 2 || count > MOST) {
+            throw new IllegalArgumentException("shards is " + count + "; set 2 to " + MOST);
+        }
+
+        for (int shard = elections.size(); shard < count; shard++) {
+            Election election = electionOf.apply(settings.shard(shard));
+            elections.add(election);
+            for (ObjIntConsumer<Election> action : onElection) {
+                action.accept(election, shard);
+            }
+            if (isStarted) {
+                election.giveUp(ElectionEvent.Reason.HANDED_OVER, Plan.NOBODY);
+                election.start();
+            }
+        }
+        return List.copyOf(elections.subList(0, count));
     }
 
     /** The lock's name. */
@@ -88,10 +134,56 @@ public final class Shards implements AutoCloseable {
 
     /**
      * The election of each shard, by its number. Use them to observe, to promise, to resign and to resume. This class starts
-     * them, and decides which of them campaign.
+     * them, and decides which of them campaign. After {@link #resize}, a later call returns another list.
      */
     public List<Election> elections() {
-        return elections;
+        return keeper.elections();
+    }
+
+    /** Runs an action for each election and its shard, now and before {@link #resize} starts a further one. It must not block. */
+    public synchronized void forEachElection(ObjIntConsumer<Election> action) {
+        onElection.add(action);
+        IntStream.range(0, elections.size()).forEach(shard -> action.accept(elections.get(shard), shard));
+    }
+
+    /** Empty if nothing is known that keeps shards from this process.  */
+    public Optional<Obstacle> obstacle() {
+        return keeper.obstacle();
+    }
+
+    /** How long after its application's last request this process takes part. */
+    public Duration pollTimeout() {
+        return Presence.timeout(settings.leaseDuration());
+    }
+
+    /** While it is suspended, this process hands all shards over and takes none. */
+    public void suspend(boolean isSuspended) {
+        keeper.suspend(isSuspended);
+        notifyObservers();
+    }
+
+    /** Whether the last call of {@link #suspend} has suspended this process. */
+    public boolean isSuspended() {
+        return keeper.isSuspended();
+    }
+
+    /**
+     * Changes the number of shards. This process first hands all shards over. It takes new ones when no process with another number
+     * is in the roster any more.
+     *
+     * @throws IllegalArgumentException unless the count is from 2 to {@link #MOST}
+     */
+    public void resize(int count) {
+        keeper.resize(electionsFor(count));
+    }
+
+    /**
+     * Evens out the total of several locks that the same processes share.
+     *
+     * @param shards how many shards the locks have that come before this one, in an order that is the same in each process
+     */
+    public void spreadAfter(int shards) {
+        keeper.spreadAfter(shards);
     }
 
     /** Whether this process takes part. */
@@ -99,14 +191,14 @@ public final class Shards implements AutoCloseable {
         return keeper.participation();
     }
 
-    /** Adds an observer of {@link #participation}. It runs on any thread after each change, and must not block. */
+    /** Adds an observer of {@link #participation}, {@link #isSuspended} and {@link #elections}. It runs on any thread after each change, and must not block. */
     public void observe(Runnable observer) {
         observers.add(observer);
     }
 
     /** Goes on with resumed shards, and waits for the application to ask. Call once, after {@link Election#resume}. */
-    public void start() {
-        for (Election election : elections) {
+    public synchronized void start() {
+        forEachElection((election, _) -> {
             election.beginOnlyIf(keeper::mayBegin);
             election.afterEachRelease(keeper::onHoldings);
             election.observe(event -> {
@@ -114,8 +206,8 @@ public final class Shards implements AutoCloseable {
                     keeper.onHoldings();
                 }
             });
-        }
-        keeper.start(elections);
+        });
+        keeper.start();
         elections.forEach(Election::start);
         isStarted = true;
     }
@@ -128,7 +220,7 @@ public final class Shards implements AutoCloseable {
      * @return whether this question begins its {@link #participation}
      */
     public boolean asked(boolean more) {
-        return keeper.change((presence, now) -> presence.asked(now, more));
+        return keeper.change((presence, now) -> presence.asked(now, more, settings.leaseDuration()));
     }
 
     /** The application follows its shards. This process takes part until the result is run, which counts as a question. */
@@ -162,11 +254,11 @@ public final class Shards implements AutoCloseable {
      *
      * @throws IllegalArgumentException as {@link Election#change}
      */
-    public void change(Lock terms) {
+    public synchronized void change(Lock terms) {
         redlock.check(terms);
         IntStream.range(0, elections.size())
                 .forEach(shard -> elections.get(shard).change(terms.shard(shard)));
-        lease = terms.leaseDuration();
+        settings = terms;
     }
 
     /**

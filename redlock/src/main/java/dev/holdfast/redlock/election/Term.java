@@ -18,11 +18,14 @@ final class Term {
     /** Begins each note. Another form of the note needs another word. */
     private static final String FORM = "term1";
 
+    private static final String OF = " shards=";
+
     /** Holders have no longer names. */
     private static final int LONGEST_SUCCESSOR = 317;
 
     final Lease lease;
     final Instant since;
+    private final int shards;
 
     // Only the election's inputs use these fields.
     private @Nullable Reason reason;
@@ -30,20 +33,21 @@ final class Term {
     private String successor = "";
     private Duration standDown = Duration.ZERO;
 
-    private Term(Lease lease, Instant since) {
+    private Term(Lease lease, Instant since, int shards) {
+        this.shards = shards;
         this.lease = lease;
         this.since = since;
     }
 
-    static Term begin(Lease lease, Instant since) {
-        Term term = new Term(lease, since);
+    static Term begin(Lease lease, Instant since, int shards) {
+        Term term = new Term(lease, since, shards);
         term.save();
         return term;
     }
 
     /** The term that an earlier process saved with this note. */
     static Term resume(Lease lease, Note note) {
-        Term term = new Term(lease, note.since);
+        Term term = new Term(lease, note.since, note.shards);
         term.reason = note.reason.orElse(null);
         term.departure = note.departure;
         term.successor = note.successor;
@@ -66,9 +70,14 @@ final class Term {
         return isFirst;
     }
 
+    void nameSuccessor(String to) {
+        successor = to;
+        save();
+    }
+
     private void save() {
         String to = successor.length() > LONGEST_SUCCESSOR ? "" : successor;
-        lease.save(new Note(since, reason(), departure, standDown, to).toText());
+        lease.save(new Note(since, reason(), departure, standDown, to, shards).toText());
     }
 
     /** The first reason to end; empty if there is none yet. */
@@ -89,9 +98,18 @@ final class Term {
         return standDown;
     }
 
-    /** A term without its lease. */
-    record Note(Instant since, Optional<Reason> reason, Departure departure, Duration standDown, String successor) {
-
+    /**
+     * A term without its lease.
+     *
+     * @param shards how many the lock had; 0 for none or unknown. Older versions read it as part of the successor, which then matches no waiter
+     */
+    record Note(
+            Instant since,
+            Optional<Reason> reason,
+            Departure departure,
+            Duration standDown,
+            String successor,
+            int shards) {
         String toText() {
             return String.join(
                     " ",
@@ -100,7 +118,7 @@ final class Term {
                     reason.map(Reason::name).orElse(""),
                     departure.name(),
                     standDown.toString(),
-                    successor);
+                    shards == 0 ? successor : successor + OF + shards);
         }
 
         /** Empty if the text has another form, or a reason that this version does not know. */
@@ -109,13 +127,15 @@ final class Term {
             if (parts.length < 6 || !parts[0].equals(FORM)) {
                 return Optional.empty();
             }
+            String[] last = parts[5].split(OF, 2);
             try {
                 return Optional.of(new Note(
                         Instant.parse(parts[1]),
                         parts[2].isEmpty() ? Optional.empty() : Optional.of(Reason.valueOf(parts[2])),
                         Departure.valueOf(parts[3]),
                         Duration.parse(parts[4]),
-                        parts[5]));
+                        last[0],
+                        last.length == 1 ? 0 : Integer.parseInt(last[1])));
             } catch (IllegalArgumentException | DateTimeParseException _) {
                 return Optional.empty();
             }

@@ -1,6 +1,5 @@
 package dev.holdfast.redlock.redis;
 
-import dev.holdfast.redlock.Lock;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -63,18 +62,18 @@ final class BarScript {
      * @param successor takes places in the queues of slots that are held; empty for none
      * @throws RuntimeException of any kind if the node does not answer as the script does
      */
-    View call(String successor, IntFunction<String> steps) {
+    View call(int slots, String successor, IntFunction<String> steps) {
         CommandArguments command = new CommandArguments(Command.EVAL)
                 .add(TEXT)
-                .add(3 + 2 * Lock.MOST_HOLDERS)
+                .add(3 + 2 * slots)
                 .add(set.keys().marker())
                 .add(set.keys().max());
-        for (int slot = 0; slot < Lock.MOST_HOLDERS; slot++) {
-            String name = slot == 0 ? lock : lock + '#' + slot;
+        for (int slot = 0; slot < slots; slot++) {
+            String name = NodeKeys.slot(lock, slot);
             command.add(set.keys().entry(name)).add(set.keys().waiters(name));
         }
         command.add(set.keys().pausing(lock)).add(marker).add(successor);
-        for (int slot = 0; slot < Lock.MOST_HOLDERS; slot++) {
+        for (int slot = 0; slot < slots; slot++) {
             command.add(steps.apply(slot));
         }
         List<?> answer = (List<?>) connection.call(command.add(String.join(",", set.clusters())));

@@ -13,6 +13,7 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Locale;
 import redis.clients.jedis.CommandArguments;
 import redis.clients.jedis.Protocol.Command;
 import redis.clients.jedis.Protocol.Keyword;
@@ -133,8 +134,17 @@ public final class Functions {
         return "holdfast_" + script.title() + '_' + VERSION;
     }
 
-    /** This version's function for requests on locks, on a full node. */
-    static String onFullNode() {
-        return "holdfast_full_" + VERSION;
+    /** This version's function for requests on locks. */
+    static String onLocks(Memory memory) {
+        return memory == Memory.FREE
+                ? of(Script.LOCK)
+                : "holdfast_" + memory.name().toLowerCase(Locale.ROOT) + '_' + VERSION;
+    }
+
+    /** The memory that a call may use. After each refusal, it is sent again with the next one. */
+    enum Memory {
+        FREE,
+        RESERVE,
+        FULL
     }
 }

@@ -43,7 +43,11 @@ public final class LockBar {
     /** A holder renews after a third of its lease. Its record must be displaced before waiters take it over. */
     private static final double OVERDUE = 0.75;
 
+    /** Other locks get fewer bars, because older versions lift only those. */
+    private static final int MOST_SHARDS = Long.SIZE;
+
     private final String lock;
+    private final int slots;
     private final String successor;
     private final Environment environment;
     private List<Map<Integer, Watched>> watched = List.of();
@@ -52,6 +56,16 @@ public final class LockBar {
 
     /** @param successor the name in whose favour holders should release the lock */
     public LockBar(String lock, String successor, Environment environment) {
+        this(lock, Lock.MOST_HOLDERS, successor, environment);
+    }
+
+    /** The bar of all shards that a lock can have. See the constructor for the parameters. */
+    public static LockBar ofShards(String lock, String successor, Environment environment) {
+        return new LockBar(lock, MOST_SHARDS, successor, environment);
+    }
+
+    private LockBar(String lock, int slots, String successor, Environment environment) {
+        this.slots = slots;
         this.lock = lock;
         this.successor = successor;
         this.environment = environment;
@@ -124,6 +138,7 @@ public final class LockBar {
             Predicate<String> mayDisplace) {
         Tick sent = environment.now();
         View view = script.call(
+                slots,
                 queueAs,
                 slot -> Optional.ofNullable(known.get(slot))
                         .flatMap(at -> nextStep(at, sent, mayDisplace))
@@ -170,7 +185,7 @@ public final class LockBar {
                 case Outcome.Failed<Seen>(var reason) -> faults.add(set.nodes().get(node) + ": " + reason);
             }
         }
-        List<Integer> open = IntStream.range(0, Lock.MOST_HOLDERS)
+        List<Integer> open = IntStream.range(0, slots)
                 .filter(slot -> voting.stream()
                                 .filter(view -> !view.open().containsKey(slot))
                                 .count()
@@ -210,7 +225,8 @@ public final class LockBar {
     public static boolean lift(NodeSet set, String lock) {
         return NodeCalls.onEach(
                         set,
-                        (node, connection) -> new BarScript(set, node, connection, lock).call("", _ -> BarScript.LIFT))
+                        (node, connection) ->
+                                new BarScript(set, node, connection, lock).call(MOST_SHARDS, "", _ -> BarScript.LIFT))
                 .stream()
                 .allMatch(outcome -> outcome instanceof Outcome.Done<View>);
     }

@@ -15,7 +15,7 @@ import redis.clients.jedis.Protocol.Command;
 /** Calls all nodes of a set at the same time, outside of the engine. Each call blocks, and returns results in the order of the nodes. */
 final class NodeCalls {
 
-    private static final Duration TIMEOUT = Duration.ofSeconds(20);
+    static final Duration TIMEOUT = Duration.ofSeconds(20);
 
     private NodeCalls() {}
 

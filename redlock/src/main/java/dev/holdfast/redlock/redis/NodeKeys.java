@@ -32,6 +32,10 @@ final class NodeKeys {
         return prefix + "watch";
     }
 
+    static String slot(String lock, int slot) {
+        return slot == 0 ? lock : lock + '#' + slot;
+    }
+
     /** The entry of a lock's slot. The channel of its changes has the same name. */
     String entry(String slot) {
         return prefix + "lock:" + slot;
@@ -55,5 +59,15 @@ final class NodeKeys {
     /** See {@link RestartTurn}. */
     String restarting() {
         return prefix + "restarting";
+    }
+
+    /** Keeps the set from the reserve of a full node. See {@link NodeLoad}. */
+    String overQuota() {
+        return prefix + "over-quota";
+    }
+
+    /** See {@link KeptKeys}. */
+    String copied() {
+        return prefix + "copied";
     }
 }

@@ -348,10 +348,15 @@ final class RedisLockNode implements LockNode {
         } else if (answer instanceof JedisDataException e
                 && Failures.isFull(e)
                 && call.marker != null
-                && !call.full
+                && call.memory != Functions.Memory.FULL
                 && scripts.serveFullNodes()) {
             // The node has carried out nothing of the call.
-            askFullNode(call.requests, call.marker);
+            if (call.memory == Functions.Memory.FREE) {
+                call.memory = Functions.Memory.RESERVE;
+                urgent.add(call);
+            } else {
+                askFullNode(call.requests, call.marker);
+            }
         } else if (call.channel == null) {
             onReplies(call, answer);
         } else if (!(answer instanceof JedisDataException)) {
@@ -394,7 +399,7 @@ final class RedisLockNode implements LockNode {
         }
         if (!possible.isEmpty()) {
             NodeCall call = new NodeCall(possible, of);
-            call.full = true;
+            call.memory = Functions.Memory.FULL;
             urgent.add(call);
         }
     }
@@ -488,7 +493,7 @@ final class RedisLockNode implements LockNode {
         private final @Nullable Command command;
         private final @Nullable String channel;
         private boolean whole;
-        private boolean full;
+        private Functions.Memory memory = Functions.Memory.FREE;
 
         NodeCall(List<Pending> requests, @Nullable Marker marker) {
             this.requests = requests;
@@ -520,7 +525,7 @@ final class RedisLockNode implements LockNode {
             }
             return marker == null || onLocks.isEmpty()
                     ? scripts.onNode(requests.getFirst().request, whole)
-                    : scripts.onLocks(onLocks, marker, whole, full);
+                    : scripts.onLocks(onLocks, marker, whole, memory);
         }
     }
 }

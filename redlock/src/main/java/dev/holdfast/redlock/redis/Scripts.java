@@ -172,16 +172,16 @@ final class Scripts {
     /**
      * Several requests in one call.
      *
-     * @param full whether the node is full, and all requests are from {@link #onFullNode(Request)}
+     * @param memory with {@code FULL}, all requests must be from {@link #onFullNode(Request)}
      */
-    CommandArguments onLocks(List<Request.OnLock> requests, Marker marker, boolean whole, boolean full) {
+    CommandArguments onLocks(List<Request.OnLock> requests, Marker marker, boolean whole, Functions.Memory memory) {
         int keys = 2;
         for (Request.OnLock request : requests) {
             keys += concernsWaiters(request) ? 2 : 1;
         }
-        CommandArguments command = full
+        CommandArguments command = memory != Functions.Memory.FREE
                 ? new CommandArguments(Command.FCALL)
-                        .add(Functions.onFullNode())
+                        .add(Functions.onLocks(memory))
                         .add(keys)
                 : call(Script.LOCK, whole, keys);
         command.add(node).add(max);
@@ -295,7 +295,7 @@ final class Scripts {
      * Scripts compare numbers as text, so all have 16 digits. A larger number becomes the largest one, which scripts
      * refuse as a hint, like every number from 2^52 on.
      */
-    private static String digits(long number) {
+    static String digits(long number) {
         String digits = Long.toString(Math.min(number, LARGEST));
         return ZEROS.substring(digits.length()) + digits;
     }

@@ -26,6 +26,8 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** A leader's process ends without a hand-over, and the next one goes on with its term. Uses a real node. */
 @EnabledOnOs(OS.LINUX)
@@ -195,12 +197,27 @@ class RestartTest {
                 Optional.of(Reason.UNHEALTHY),
                 Departure.VANISHED,
                 Duration.ofSeconds(7),
-                "pod b");
+                "pod b",
+                0);
         String released = "term1 2026-01-02T03:04:05.000006Z UNHEALTHY VANISHED PT7S pod b";
 
         assertThat(note.toText()).isEqualTo(released);
         assertThat(Term.Note.parse(released)).contains(note);
         assertThat(List.of("", released.replace("term1", "term2"), released.replace("UNHEALTHY", "NEW_REASON")))
                 .allMatch(text -> Term.Note.parse(text).isEmpty());
+    }
+
+    @ParameterizedTest
+    @CsvSource({"16, 16, true", "0, 16, true", "16, 32, false"})
+    void shardIsNotResumedUnderAnotherNumber(int before, int now, boolean isResumed) {
+        Sidecar first = new Sidecar(LOCK);
+        first.election.countShards(before);
+        first.lead();
+        first.die();
+
+        Sidecar next = new Sidecar(LOCK);
+        next.election.countShards(now);
+
+        assertThat(next.election.resume().join()).isEqualTo(isResumed);
     }
 }

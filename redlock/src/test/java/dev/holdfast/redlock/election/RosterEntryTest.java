@@ -25,11 +25,12 @@ class RosterEntryTest {
                 List.of(Stance.values()).get(random.nextInt(Stance.values().length)),
                 random.nextLong(),
                 random.nextLong(),
-                random.nextInt(1_200_000));
+                random.nextInt(1_200_000),
+                random.nextInt(RosterEntry.NO_OFFSET, 4));
     }
 
     private static RosterEntry entry(String pod, long since, long sequence, Stance stance) {
-        return new RosterEntry(pod, "m", since, sequence, 64, stance, 1L << 63, 2, SPARE);
+        return new RosterEntry(pod, "m", since, sequence, 64, stance, 1L << 63, 2, SPARE, RosterEntry.NO_OFFSET);
     }
 
     /** Other versions read this text. */
@@ -95,7 +96,8 @@ class RosterEntryTest {
                         Map.of(entry("a", 1, 1, Stance.TAKES).text(), SPARE))
                 .getFirst();
 
-        assertThat(lost).isEqualTo(new RosterEntry("a", "m", 1, 1, 64, Stance.LEAVES, 0, 0, SPARE));
+        assertThat(lost)
+                .isEqualTo(new RosterEntry("a", "m", 1, 1, 64, Stance.LEAVES, 0, 0, SPARE, RosterEntry.NO_OFFSET));
     }
 
     @Test

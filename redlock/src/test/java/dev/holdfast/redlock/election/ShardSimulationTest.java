@@ -34,9 +34,8 @@ class ShardSimulationTest {
         play(false, RECOVERY);
     }
 
-    /** Here one node is full at most. On a quorum of full nodes a pod keeps its shards, but not its entry. */
     @Test
-    void noWorkRunsUnderTwoCountsWhileTheRostersAnswer() {
+    void noWorkRunsUnderTwoCounts() {
         play(true, RECOVERY_OF_TWO_COUNTS);
     }
 
@@ -56,21 +55,59 @@ class ShardSimulationTest {
     }
 
     @Test
-    void fullNodesEndNoLeaseAndMoveNoShard() {
+    void podWhoseEntryIsRefusedStopsBeforeAnotherCountCanBegin() {
         ShardSimulation run = new ShardSimulation(1);
-        List.of("a", "b", "c").forEach(name -> run.start(name, 16, Habit.FOLLOWS));
-        run.awaitEven(ofSeconds(10));
-        run.measure();
-
+        VirtualPod old = run.start("old", 16, Habit.POLLS);
+        run.awaitEven(ofSeconds(1));
         IntStream.range(0, 3).forEach(node -> run.nodes.full(node, true));
-        VirtualPod late = run.start("late", 16, Habit.FOLLOWS);
-        run.nodes.pass(ofMinutes(2));
-        assertThat(run.running()).map(VirtualPod::held).containsExactlyInAnyOrder(6, 5, 5, 0);
-        assertThat(late.shards.participation()).isEqualTo(new Participation.Joining());
+        VirtualPod next = run.start("new", 32, Habit.FOLLOWS);
+        run.nodes.pass(ofSeconds(8));
+        assertThat(old.held()).isEqualTo(16);
+        run.nodes.pass(ofMinutes(1));
 
+        old.process.loseRosterRequests();
         IntStream.range(0, 3).forEach(node -> run.nodes.full(node, false));
+
+        run.await("the new pod has all shards", ofSeconds(5), () -> next.held() == 32);
+    }
+
+    @Test
+    void podThatPollsTooSeldomTakesNoShardFromOthersAndLearnsWhy() {
+        ShardSimulation run = new ShardSimulation(1);
+        run.start("healthy", 16, Habit.FOLLOWS);
+        VirtualPod slow = run.start("slow", 16, Habit.POLLS);
+        slow.hang(true);
+        for (int poll = 0; poll < 6; poll++) {
+            if (poll == 3) {
+                run.measure();
+            }
+            run.nodes.pass(ofSeconds(15));
+            slow.ask(true);
+        }
+
+        assertThat(run.moves()).isZero();
+        assertThat(slow.shards.obstacle()).contains(Shards.Obstacle.POLLS_TOO_SELDOM);
+        slow.hang(false);
         run.awaitEven(ofSeconds(10));
-        assertThat(run.moves()).isEqualTo(4);
+    }
+
+    /** Each run is one lock of the same pods. */
+    @ParameterizedTest
+    @CsvSource({"6, 9, 2", "4, 2, 4", "3, 16, 3"})
+    void severalLocksGiveEachPodTheSameTotal(int locks, int shards, int pods) {
+        int[] totals = new int[pods];
+        for (int lock = 0; lock < locks; lock++) {
+            ShardSimulation run = new ShardSimulation(lock);
+            for (int pod = 0; pod < pods; pod++) {
+                run.start("pod-" + pod, shards, Habit.FOLLOWS).shards.spreadAfter(lock * shards);
+                run.nodes.pass(run.millis(0, 50));
+            }
+            run.nodes.pass(ofSeconds(15));
+            IntStream.range(0, pods)
+                    .forEach(pod -> totals[pod] += run.running().get(pod).held());
+        }
+
+        assertThat(totals).containsOnly(locks * shards / pods);
     }
 
     @Test
@@ -223,11 +260,11 @@ class ShardSimulationTest {
                 case 7 -> forAWhile(pod::hang);
                 case 8 -> forAWhile(isOn -> pod.ask(!isOn));
                 case 9 -> {
-                    double share = random.nextDouble(hasTwoCounts ? 0.4 : 1);
+                    double share = random.nextDouble();
                     forAWhile(isOn -> run.nodes.mistreatRosters(isOn ? share : 0));
                 }
                 default -> {
-                    int nodes = hasTwoCounts ? 1 : random.nextInt(1, 4);
+                    int nodes = random.nextInt(1, 4);
                     forAWhile(isOn -> IntStream.range(0, nodes).forEach(node -> run.nodes.full(node, isOn)));
                 }
             }

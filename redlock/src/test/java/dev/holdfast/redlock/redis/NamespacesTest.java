@@ -125,7 +125,9 @@ class NamespacesTest {
                 for (String own : List.of("victim", "thief")) {
                     String node = "holdfast:{" + own + "}:node";
                     String max = "holdfast:{" + own + "}:max";
-                    for (String function : List.of(Functions.of(Script.LOCK), Functions.onFullNode())) {
+                    for (String function : Stream.of(Functions.Memory.values())
+                            .map(Functions::onLocks)
+                            .toList()) {
                         assertThat(call(thief, "FCALL", function, "3", node, max, ENTRY, marker, "0", "A", entry, "0"))
                                 .as("%s with %s", function, node)
                                 .isInstanceOf(JedisAccessControlException.class);
@@ -163,7 +165,7 @@ class NamespacesTest {
 
     @ParameterizedTest
     @MethodSource("servers")
-    void fullNodeRenewsAndReleasesButRefusesAcquisitions(Path executable) throws Exception {
+    void fullNodeGrantsFromItsReserveAndThenOnlyRenewsAndReleases(Path executable) throws Exception {
         try (SharedRedis redis = new SharedRedis(executable, 1, List.of(OPERATOR, user("a"), user("b")));
                 NodeConnection b = redis.connect("ns:b", "b");
                 NodeConnection operator = redis.connect("operator", "operator-secret")) {
@@ -173,6 +175,15 @@ class NamespacesTest {
                 Lease lease = acquired(ask(holder, LOCK, PATIENCE));
                 Lease released = acquired(ask(holder, Lock.named("report", SharedRedis.LEASE), PATIENCE));
                 fill(b, operator);
+                acquired(ask(holder, Lock.named("from-the-reserve", SharedRedis.LEASE), PATIENCE))
+                        .close();
+                try (NodeLoad load = new NodeLoad()) {
+                    assertThat(load.check(redis.admin().set("any")))
+                            .flatMap(NodeLoad.Load::overQuota)
+                            .containsExactly("b");
+                }
+                // Now the reserve is gone too.
+                call(operator, "CONFIG", "SET", "maxmemory", "8mb");
                 long keys = (Long) call(operator, "DBSIZE");
 
                 try (Redlock other = redis.set("a").open("other")) {
@@ -246,7 +257,7 @@ class NamespacesTest {
         String marker = new String((byte[]) call(user, "GET", node), UTF_8);
         String small = "holdfast:{b}:lock:small";
         String text = "9".repeat(10_000);
-        String full = Functions.onFullNode();
+        String full = Functions.onLocks(Functions.Memory.FULL);
         String[] renew = {"R", "me", "2", "1000", "0", "0000000000000001", "", "0", "0"};
 
         assertThat((List<?>) ((List<?>) onFullNode(user, marker, "holdfast:{b}:lock:none", renew)).getFirst())
@@ -285,7 +296,14 @@ class NamespacesTest {
 
     private static Object onFullNode(NodeConnection user, String marker, String lock, String... request) {
         String[] call = {
-            "FCALL", Functions.onFullNode(), "3", "holdfast:{b}:node", "holdfast:{b}:max", lock, marker, "0"
+            "FCALL",
+            Functions.onLocks(Functions.Memory.FULL),
+            "3",
+            "holdfast:{b}:node",
+            "holdfast:{b}:max",
+            lock,
+            marker,
+            "0"
         };
         return call(user, Stream.concat(Stream.of(call), Stream.of(request)).toArray(String[]::new));
     }

@@ -90,11 +90,11 @@ final class ShardSimulation {
     boolean isEven() {
         int count = running().stream()
                 .filter(pod -> pod.held() > 0)
-                .mapToInt(pod -> pod.self.count())
+                .mapToInt(pod -> pod.count())
                 .findFirst()
                 .orElse(0);
         List<VirtualPod> sharing =
-                running().stream().filter(pod -> pod.self.count() == count).toList();
+                running().stream().filter(pod -> pod.count() == count).toList();
         IntSummaryStatistics loads = sharing.stream().mapToInt(VirtualPod::held).summaryStatistics();
         return count > 0 && loads.getSum() == count && loads.getMax() - loads.getMin() <= 1;
     }
@@ -118,10 +118,10 @@ final class ShardSimulation {
         check(token > tokens[shard], pod, shard, "a token that does not rise");
         check(pod.wantsMore, pod, shard, "although it wants no more");
         for (VirtualPod other : pods) {
-            if (other.self.count() != pod.self.count()) {
-                boolean works = other.workers.stream().anyMatch(VirtualWorker::mayWork);
-                check(!works, pod, shard, "beside work under another count in " + other.self.pod());
-            } else if (other != pod) {
+            boolean works = other.workers.stream()
+                    .anyMatch(worker -> worker.count != 0 && worker.count != pod.count() && worker.mayWork());
+            check(!works, pod, shard, "beside work under another count in " + other.self.pod());
+            if (other != pod && shard < other.workers.size()) {
                 check(!other.workers.get(shard).mayWork(), pod, shard, "beside another owner");
             }
         }

@@ -6,6 +6,7 @@ import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.VirtualNodes;
 import dev.holdfast.redlock.VirtualProcess;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.IntStream;
 
@@ -20,7 +21,7 @@ final class VirtualPod {
         POLLS
     }
 
-    private static final String LOCK = "orders";
+    static final String LOCK = "orders";
     private static final long SECOND = Duration.ofSeconds(1).toNanos();
 
     final ShardKeeper.Self self;
@@ -28,7 +29,7 @@ final class VirtualPod {
     final VirtualProcess process;
     final Habit habit;
     final Shards shards;
-    final List<VirtualWorker> workers;
+    final List<VirtualWorker> workers = new ArrayList<>();
 
     /** Whether the application's last question wanted more shards. */
     boolean wantsMore = true;
@@ -55,10 +56,12 @@ final class VirtualPod {
                 self.machine(),
                 process,
                 shard -> new VirtualElection(redlock, shard, process, simulation.fault).election);
-        this.workers = IntStream.range(0, self.count())
-                .mapToObj(shard -> new VirtualWorker(
-                        simulation, this, shard, shards.elections().get(shard)))
-                .toList();
+        shards.forEachElection((election, shard) -> workers.add(new VirtualWorker(simulation, this, shard, election)));
+    }
+
+    /** The number of shards in force in this pod. */
+    int count() {
+        return shards.elections().size();
     }
 
     void start() {
@@ -111,7 +114,7 @@ final class VirtualPod {
     }
 
     void kill() {
-        IntStream.range(0, self.count()).forEach(shard -> simulation.onLost(this, shard));
+        IntStream.range(0, count()).forEach(shard -> simulation.onLost(this, shard));
         process.kill();
     }
 
@@ -124,6 +127,6 @@ final class VirtualPod {
 
     @Override
     public String toString() {
-        return self.pod() + " has " + held() + " of " + self.count() + ", " + shards.participation();
+        return self.pod() + " has " + held() + " of " + count() + ", " + shards.participation();
     }
 }

@@ -16,6 +16,9 @@ final class VirtualWorker {
     /** The token under which the application works; 0 for none. */
     private long token;
 
+    /** The number of shards under which it last began to work. */
+    int count;
+
     /** Until when the application may work, by its last response. */
     private long promisedUntil;
 
@@ -47,6 +50,7 @@ final class VirtualWorker {
         switch (event) {
             case ElectionEvent.Acquired acquired -> {
                 token = acquired.fencingToken();
+                count = pod.count();
                 simulation.onAcquired(pod, shard, token);
                 poll();
             }

@@ -128,11 +128,6 @@ public final class ConfigWatch implements AutoCloseable {
             } else if (now.mode() != before.mode() || !now.hasTheNodesOf(before)) {
                 mistakes.add("the mode or nodes of lock " + now.lock().name()
                         + " changed; restart the workload's pods to apply the change");
-            } else if (now.shards() != before.shards()) {
-                mistakes.add("the number of shards of lock " + now.lock().name() + " changed from " + before.shards()
-                        + " to "
-                        + now.shards() + ", and this pod keeps " + before.shards()
-                        + "; scale the workload to zero and up again to apply the change");
             } else if (!now.cluster().equals(before.cluster())) {
                 mistakes.add("the name of this cluster in lock " + now.lock().name()
                         + " changed; restart the workload's pods to apply the change");
@@ -141,7 +136,9 @@ public final class ConfigWatch implements AutoCloseable {
                         || !now.appHealth().equals(before.appHealth())
                         || !now.sharing().equals(before.sharing())
                         || !now.prefer().equals(before.prefer())
-                        || now.suspend() != before.suspend()) {
+                        || now.suspend() != before.suspend()
+                        || now.shards() != before.shards()
+                        || now.nextShards() != before.nextShards()) {
                     onChange.accept(before, now);
                     known.put(now.lock().name(), now);
                 }

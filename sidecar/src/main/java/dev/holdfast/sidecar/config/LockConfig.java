@@ -26,6 +26,7 @@ import java.util.Optional;
  * @param suspend whether this pod does not campaign
  * @param shards how many the lock has; 0 unless its mode is {@code Shards}
  * @param prefer the labels of the pods that go first, the best first
+ * @param nextShards see {@link LockFile#nextShards}
  */
 public record LockConfig(
         LockMode mode,
@@ -34,7 +35,8 @@ public record LockConfig(
         Optional<AppHealth> appHealth,
         boolean suspend,
         int shards,
-        List<Map<String, String>> prefer) {
+        List<Map<String, String>> prefer,
+        int nextShards) {
 
     /** The clusters that share the lock; empty if only this one uses it. */
     public Optional<Sharing> sharing() {
@@ -83,7 +85,8 @@ public record LockConfig(
                 file.appHealth(),
                 file.suspend(),
                 file.shards(),
-                file.prefer());
+                file.prefer(),
+                file.nextShards());
     }
 
     private static NodeSet nodeSet(Path directory, LockFile.Nodes nodes) {

@@ -39,6 +39,7 @@ public final class ApiServer {
     private final Connections connections;
     private final Routes routes;
     private final HereRoutes here;
+    private final Locks locks;
     private volatile HostCheck hosts = HostCheck.POD;
 
     /**
@@ -80,6 +81,7 @@ public final class ApiServer {
         this.routes =
                 new Routes(vertx, connections, request -> hosts.refusal(request).or(() -> guard.apply(request)));
         new LeaderRoutes(locks).addTo(routes);
+        this.locks = locks;
         this.here = new HereRoutes(locks);
         here.addTo(routes);
         MutexRoutes keys = new MutexRoutes(locks);
@@ -131,6 +133,14 @@ public final class ApiServer {
     public ApiServer onCall(Runnable observer) {
         routes.onCall(observer);
         return this;
+    }
+
+    /**
+     * Runs an action as soon as the application shows that it would notice the loss of a Leader lock: now if it follows the events, or else
+     * at its next request about the lock. A later action replaces one that still waits. It runs on any thread, and must not block.
+     */
+    public void whenObserved(String lock, Runnable action) {
+        Optional.ofNullable(locks.leaders().get(lock)).ifPresent(events -> events.whenObserved(action));
     }
 
     /** How many calls wait or stream now. Thread-safe. */

@@ -36,6 +36,7 @@ final class ElectorRoutes {
     private Consumer<Call> onLock(BiConsumer<Call, LockEvents> action) {
         return call -> {
             Input.ofQuery(call);
+            first.ifPresent(LockEvents::onRequest);
             first.ifPresentOrElse(
                     lock -> action.accept(call, lock),
                     () -> call.refuse(Problem.notFound("this pod has no lock of mode Leader; see /v1/locks")));

@@ -6,7 +6,9 @@ import io.vertx.core.MultiMap;
 import io.vertx.core.json.JsonObject;
 import java.time.Duration;
 import java.util.List;
+import java.util.Locale;
 import java.util.Optional;
+import java.util.regex.Pattern;
 
 /**
  * The query parameters of a call, or the fields of its body. Each mistake causes an {@link IllegalArgumentException}
@@ -17,6 +19,9 @@ final class Input {
 
     static final Duration SHORTEST = Duration.ofMillis(1);
     static final Duration LONGEST_WAIT = Duration.ofMinutes(5);
+
+    /** How Python prints a {@code timedelta}, and .NET a {@code TimeSpan}. */
+    private static final Pattern CLOCK_TIME = Pattern.compile("^(\\d{1,2}):([0-5]\\d):([0-5]\\d(?:\\.\\d{1,9})?)$");
 
     private final JsonObject values;
 
@@ -64,35 +69,31 @@ final class Input {
         };
     }
 
+    /** Also {@code 7.0}, as languages without integers write it, and {@code "7"}, as protobuf and shell scripts do. */
     Optional<Long> number(String name) {
         Object value = values.getValue(name);
         return switch (value) {
             case null -> Optional.empty();
             case Integer number -> Optional.of(number.longValue());
             case Long number -> Optional.of(number);
+            case Double number
+            when number == Math.rint(number) && Math.abs(number) < 0x1p53 -> Optional.of(number.longValue());
+            case String text when text.matches("\\d{1,18}") -> Optional.of(Long.parseLong(text));
             default -> throw new IllegalArgumentException(name + " is " + shown(value) + "; give a whole number");
         };
     }
 
-    boolean flag(String name) {
-        Object value = values.getValue(name);
-        return switch (value) {
-            case null -> false;
-            case Boolean flag -> flag;
-            default -> throw new IllegalArgumentException(name + " is " + shown(value) + "; give true or false");
-        };
-    }
-
-    /** A query parameter that is {@code true} or {@code false}. */
+    /** Python and C# write {@code True} into a query, R writes {@code TRUE}, and PHP and Perl write {@code 1}. */
     Optional<Boolean> truth(String name) {
-        return text(name).map(text -> switch (text) {
-            case "true" -> true;
-            case "false" -> false;
-            default -> throw new IllegalArgumentException(name + " is \"" + text + "\"; allowed: true, false");
-        });
+        return Optional.ofNullable(values.getValue(name))
+                .map(value -> switch (value.toString().toLowerCase(Locale.ROOT)) {
+                    case "true", "1" -> true;
+                    case "false", "0" -> false;
+                    default -> throw new IllegalArgumentException(name + " is \"" + value + "\"; allowed: true, false");
+                });
     }
 
-    /** Otherwise a message would call {@code "true"} wrong, and ask for {@code true}. */
+    /** Shows whether a value has quotes. */
     static String shown(Object value) {
         return value instanceof String text ? "the text \"" + text + "\"" : value.toString();
     }
@@ -119,7 +120,8 @@ final class Input {
         }
         Duration duration;
         try {
-            duration = DurationText.parse(String.valueOf(value));
+            duration =
+                    DurationText.parse(CLOCK_TIME.matcher(String.valueOf(value)).replaceFirst("$1h$2m$3s"));
         } catch (IllegalArgumentException e) {
             throw new IllegalArgumentException(name + ": " + e.getMessage(), e);
         }

@@ -43,6 +43,7 @@ final class LeaderRoutes {
             LockEvents leader = locks.leaders().get(name);
             Mutex mutex = locks.mutexes().get(name);
             if (leader != null) {
+                leader.onRequest();
                 states.add(LockState.promise(leader.election()));
             } else if (mutex != null) {
                 states.add(LockState.of(mutex));
@@ -76,6 +77,7 @@ final class LeaderRoutes {
             if (timeout.isPresent()) {
                 throw new IllegalArgumentException("timeout is for ?until=held only");
             }
+            lock.onRequest();
             call.answer(200, LockState.promise(election));
             return;
         }
@@ -99,6 +101,7 @@ final class LeaderRoutes {
 
     private static void held(Call call, LockEvents lock) {
         Input.ofQuery(call);
+        lock.onRequest();
         Leadership leadership = lock.election().promise();
         int status = switch (leadership) {
             case Leadership.Leading _ -> 200;

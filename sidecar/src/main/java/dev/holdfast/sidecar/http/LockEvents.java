@@ -7,13 +7,16 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
 
 /** Forwards an election's events to the calls that wait for them, each on its own event loop. Thread-safe. */
 final class LockEvents {
 
     private final Election election;
     private final Set<Listener> listeners = ConcurrentHashMap.newKeySet();
+    private final AtomicReference<@Nullable Runnable> onNextRequest = new AtomicReference<>();
     private volatile boolean isAtRisk;
 
     /** Create it before the election starts, or it misses events. */
@@ -36,6 +39,22 @@ final class LockEvents {
         return isAtRisk;
     }
 
+    /** Call it for each request that tells the application whether it holds the lock. */
+    void onRequest() {
+        Runnable waiting = onNextRequest.getAndSet(null);
+        if (waiting != null) {
+            waiting.run();
+        }
+    }
+
+    /** See {@link ApiServer#whenObserved}. */
+    void whenObserved(Runnable action) {
+        onNextRequest.set(action);
+        if (!listeners.isEmpty()) {
+            onRequest();
+        }
+    }
+
     Election election() {
         return election;
     }
@@ -44,6 +63,7 @@ final class LockEvents {
     void listen(Call call, Runnable action) {
         Listener listener = new Listener(call, action);
         listeners.add(listener);
+        onRequest();
         call.atEnd(() -> listeners.remove(listener));
     }
 

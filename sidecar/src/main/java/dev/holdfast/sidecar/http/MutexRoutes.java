@@ -115,7 +115,7 @@ final class MutexRoutes {
         Terms terms = new Terms(
                 body.leaseDuration(mutex.longestLease()).orElse(mutex.leaseDuration()),
                 wait(body),
-                body.flag("autoRenew"));
+                body.truth("autoRenew").orElse(false));
         Optional<Digest> id = body.text("requestId").map(text -> Requests.id(mutex.lock(), key, text));
         if (call.mayWait()) {
             acquire(call, mutex, key, terms, id, mutex.now());

@@ -1,9 +1,8 @@
 package dev.holdfast.sidecar.http;
 
-import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.ElectionEvent;
 import dev.holdfast.redlock.election.Shards;
-import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -14,15 +13,12 @@ final class ShardEvents {
 
     private final Set<Follower> followers = ConcurrentHashMap.newKeySet();
     private final Set<Integer> atRisk = ConcurrentHashMap.newKeySet();
+    private final Map<Integer, Long> unplanned = new ConcurrentHashMap<>();
     private volatile boolean isStopping;
 
     /** Create it before the shards start, or it misses events. */
     ShardEvents(Shards shards) {
-        List<Election> elections = shards.elections();
-        for (int i = 0; i < elections.size(); i++) {
-            int shard = i;
-            elections.get(shard).addListener(event -> onEvent(shard, event));
-        }
+        shards.forEachElection((election, shard) -> election.addListener(event -> onEvent(shard, event)));
         shards.observe(this::forward);
     }
 
@@ -33,6 +29,8 @@ final class ShardEvents {
             }
             case ElectionEvent.HandingOver leaving
             when leaving.reason() == ElectionEvent.Reason.STOPPED -> isStopping = true;
+            case ElectionEvent.HandingOver leaving
+            when leaving.reason() != ElectionEvent.Reason.HANDED_OVER -> unplanned.put(shard, leaving.fencingToken());
             case ElectionEvent.AtRisk _ -> atRisk.add(shard);
             case ElectionEvent.Recovered _, ElectionEvent.Acquired _, ElectionEvent.Lost _ -> atRisk.remove(shard);
             default -> {}
@@ -47,6 +45,11 @@ final class ShardEvents {
     /** Whether this pod holds the shard, but renewals fail and less than half of the lease is left. */
     boolean isAtRisk(int shard) {
         return atRisk.contains(shard);
+    }
+
+    /** Whether a leaving shard moves by the plan or for a pause, and not because its application or its pod stops. */
+    boolean movesByPlan(int shard, long token) {
+        return !isStopping && unplanned.getOrDefault(shard, 0L) != token;
     }
 
     /** Whether a shard has begun to leave because this process ends. An election that still leads does not show that. */

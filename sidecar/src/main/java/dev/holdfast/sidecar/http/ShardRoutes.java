@@ -29,7 +29,12 @@ final class ShardRoutes {
         Input query = Input.ofQuery(call, "finished", "more");
         boolean isFinished = query.truth("finished").orElse(false);
         Runnable answer = () -> call.answer(200, isFinished ? lock.finishAndPromise() : lock.promise());
-        if (lock.shards().asked(query.truth("more").orElse(true))) {
+        boolean wantsMore = query.truth("more").orElse(true);
+        lock.pace().onPoll(lock.shards().elections().getFirst().now());
+        if (isFinished) {
+            lock.pace().onEarlyRelease();
+        }
+        if (lock.shards().asked(wantsMore)) {
             call.when(lock.whenJoined(), _ -> answer.run());
         } else {
             answer.run();
@@ -39,6 +44,7 @@ final class ShardRoutes {
     static void events(Call call, ShardState lock) {
         Input.ofQuery(call);
         if (call.mayWait()) {
+            lock.pace().onEarlyRelease();
             EventStream stream = new EventStream(call, new ShardStream(lock));
             lock.events().listen(call, stream::poke);
             call.atEnd(lock.shards().follow());
@@ -52,6 +58,7 @@ final class ShardRoutes {
         Optional<Long> shard = body.number("shard");
         Optional<Long> token = body.number("fencingToken");
         Optional<Duration> standDown = body.duration("standDown", Input.SHORTEST, LeaderRoutes.LONGEST_STAND_DOWN);
+        lock.pace().onEarlyRelease();
         if (shard.isPresent() && token.isPresent()) {
             release(call, lock, shard.get(), token.get(), standDown);
         } else if (shard.isEmpty() && token.isEmpty()) {

@@ -1,5 +1,6 @@
 package dev.holdfast.sidecar.http;
 
+import dev.holdfast.contract.CandidateReport;
 import dev.holdfast.redlock.NodeStatus;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Leadership;
@@ -21,10 +22,11 @@ final class ShardState {
 
     private final Shards shards;
     private final ShardEvents events;
-    private final List<String> selectors;
+    private final PollingPace pace = new PollingPace();
+    private List<String> selectors = List.of();
 
     /** For each shard, the token that the application has finished. Its release is on the way, so it gets no promise. */
-    private final long[] finished;
+    private final long[] finished = new long[Shards.MOST];
 
     private volatile CompletableFuture<Boolean> joined = new CompletableFuture<>();
 
@@ -32,13 +34,15 @@ final class ShardState {
     ShardState(Shards shards) {
         this.shards = shards;
         this.events = new ShardEvents(shards);
-        this.selectors = ShardSelectors.of(shards.elections().size());
-        this.finished = new long[selectors.size()];
         shards.observe(this::checkJoined);
     }
 
     Shards shards() {
         return shards;
+    }
+
+    PollingPace pace() {
+        return pace;
     }
 
     ShardEvents events() {
@@ -79,12 +83,16 @@ final class ShardState {
     }
 
     private JsonObject json(boolean promises, boolean finishes) {
+        List<Election> elections = shards.elections();
+        if (selectors.size() != elections.size()) {
+            selectors = ShardSelectors.of(elections.size());
+        }
         JsonArray kept = new JsonArray();
         JsonArray leaving = new JsonArray();
         long least = Long.MAX_VALUE;
         boolean isStopping = events.isStopping();
-        for (int shard = 0; shard < finished.length; shard++) {
-            Election election = shards.elections().get(shard);
+        for (int shard = 0; shard < elections.size(); shard++) {
+            Election election = elections.get(shard);
             Leadership now = promises ? election.promise() : election.leadership();
             isStopping |= now instanceof Leadership.Stopping;
             if (!(now instanceof Leadership.Leading leading) || leading.fencingToken() == finished[shard]) {
@@ -97,19 +105,28 @@ final class ShardState {
             }
             long validFor = promises ? leading.validFor().toMillis() : 0;
             least = Math.min(least, validFor);
-            JsonArray list = leading.handingOver() ? leaving : kept;
+            boolean isLeaving = leading.handingOver()
+                    && !(events.movesByPlan(shard, leading.fencingToken())
+                            && pace.allowsAnotherRound(Duration.ofMillis(validFor)));
+            JsonArray list = isLeaving ? leaving : kept;
             list.add(new JsonObject()
                     .put("shard", shard)
                     .put("fencingToken", leading.fencingToken())
                     .put("validForMs", validFor)
                     .put("shardSelector", selectors.get(shard)));
         }
-        Election any = shards.elections().getFirst();
+        if (elections.size() != shards.elections().size()) {
+            return json(promises, finishes); // These leases may belong to the new number already.
+        }
+        Election any = elections.getFirst();
         List<NodeStatus> nodes = any.nodes();
         JsonObject json = new JsonObject().put("lock", shards.lock()).put("mode", "Shards");
         putState(json, isStopping, nodes, any.quorum());
+        if (kept.isEmpty() && json.getString("state").equals("Serving")) {
+            json.put("message", whyNone());
+        }
         return json.put("held", false)
-                .put("of", finished.length)
+                .put("of", selectors.size())
                 .put("validForMs", least == Long.MAX_VALUE ? 0 : least)
                 .put("shards", kept)
                 .put("leaving", leaving)
@@ -125,11 +142,36 @@ final class ShardState {
             json.put("state", "OtherShardCount")
                     .put(
                             "message",
-                            "this pod has " + finished.length + " shards of " + shards.lock() + ", and " + other.pod()
+                            "this pod has " + selectors.size() + " shards of " + shards.lock() + ", and " + other.pod()
                                     + " has " + other.shards()
                                     + "; it takes none until all pods with another number have ended");
         } else {
             json.put("state", "Serving");
         }
+    }
+
+    private String whyNone() {
+        return switch (shards.obstacle().orElse(null)) {
+            case SUSPENDED -> "the lock is paused, by spec.suspend or for a new number of shards";
+            case RESIZING -> "the number of shards changes; this pod joins again in a moment";
+            case ENDING -> "this pod ends, so it takes no shard";
+            case RESIGNED -> "this pod has resigned; it joins again when its shards have gone and standDown has passed";
+            case WANTS_NO_MORE -> "this pod takes no shard while it asks with more=false";
+            case POLLS_TOO_SELDOM ->
+                "this pod loses its shards, because "
+                        + CandidateReport.askingTooSeldom(shards.pollTimeout()).message();
+            case MORE_PODS_THAN_SHARDS ->
+                "more pods ask than the lock has shards; raise spec.shards, or run fewer pods";
+            case null ->
+                switch (shards.participation()) {
+                    case Participation.Absent _ ->
+                        "this pod takes no part: "
+                                + CandidateReport.notAsking(shards.lock()).message();
+                    case Participation.Joining _ ->
+                        "this pod has not joined yet; if that lasts, the Redis nodes are full or its sidecar lacks CPU";
+                    default ->
+                        "this pod has joined, and waits for shards that other pods hand over or whose leases expire; keep asking";
+                };
+        };
     }
 }

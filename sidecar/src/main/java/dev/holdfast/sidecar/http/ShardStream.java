@@ -74,7 +74,7 @@ final class ShardStream implements EventStream.Source {
             return Optional.of("shards");
         }
         String state = now.getString("state");
-        return state.equals(before.getString("state"))
+        return state.equals(before.getString("state")) && now.getInteger("of").equals(before.getInteger("of"))
                 ? Optional.empty()
                 : Optional.of(state.equals("NoQuorum") ? "no-quorum" : "state");
     }

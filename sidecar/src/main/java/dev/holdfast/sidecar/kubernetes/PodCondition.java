@@ -17,6 +17,7 @@ import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -74,13 +75,15 @@ record PodCondition(
         if (!owned.isEmpty()) {
             return held(lock, report);
         }
+        if (shards.isSuspended()) {
+            return of(lock, CandidateReport.suspended()).withNoneOf(report.of());
+        }
         // All shards are on the same nodes, so the first one speaks for them.
         CandidateReport without = switch (elections.getFirst().leadership()) {
             case Leadership.NoQuorum _ -> noQuorum(elections.getFirst());
             case Leadership.Starting _ -> CandidateReport.starting();
             case Leadership.Stopping _ -> CandidateReport.stopping();
-            case Leadership.Following _, Leadership.Leading _ ->
-                withoutShard(lock, shards.participation(), report.of());
+            case Leadership.Following _, Leadership.Leading _ -> withoutShard(shards, report.of());
         };
         return of(lock, without).withNoneOf(report.of());
     }
@@ -89,9 +92,12 @@ record PodCondition(
         return new PodCondition(lock, false, report.reason(), report.message(), 0, 0);
     }
 
-    private static CandidateReport withoutShard(String lock, Participation participation, int of) {
-        return switch (participation) {
-            case Participation.Absent _ -> CandidateReport.notAsking(lock);
+    private static CandidateReport withoutShard(Shards shards, int of) {
+        if (shards.obstacle().equals(Optional.of(Shards.Obstacle.POLLS_TOO_SELDOM))) {
+            return CandidateReport.askingTooSeldom(shards.pollTimeout());
+        }
+        return switch (shards.participation()) {
+            case Participation.Absent _ -> CandidateReport.notAsking(shards.lock());
             case Participation.Joining _, Participation.Enlisted _ -> CandidateReport.withoutShard(of);
             case Participation.OtherCount(String pod, int other) -> CandidateReport.otherShardCount(pod, other, of);
         };
@@ -126,6 +132,14 @@ record PodCondition(
     /** What replaces this condition when the process stops. It removes the same annotation. */
     PodCondition atStop() {
         return shards == null ? stopping(lock) : stopping(lock).withNoneOf(shards.of());
+    }
+
+    /** @param nextShards 0 changes nothing */
+    PodCondition readyFor(int nextShards) {
+        return nextShards == 0
+                ? this
+                : new PodCondition(
+                        lock, held, reason, ShardReport.readyFor(nextShards) + message, fencingToken, slot, shards);
     }
 
     private PodCondition withNoneOf(int of) {

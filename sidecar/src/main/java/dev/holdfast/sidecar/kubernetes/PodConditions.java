@@ -81,6 +81,7 @@ public final class PodConditions implements OwnPod {
     private final Map<String, Supplier<PodCondition>> sources = new TreeMap<>();
     private final Map<String, PodCondition> wanted = new TreeMap<>();
     private final Map<String, Instant> since = new HashMap<>();
+    private final Map<String, Integer> nextShards = new HashMap<>();
 
     /** The conditions in the API server, as far as this process knows. */
     private final Map<String, PodCondition> patched = new HashMap<>();
@@ -139,15 +140,19 @@ public final class PodConditions implements OwnPod {
 
     /** Maintains one condition for all shards of a lock. Call it before {@link #start}, and before the shards start. */
     public void keep(Shards shards) {
-        keep(shards.lock(), () -> PodCondition.of(shards));
+        keep(shards.lock(), () -> PodCondition.of(shards).readyFor(nextShards.getOrDefault(shards.lock(), 0)));
         shards.observe(this::next);
-        for (Election election : shards.elections()) {
-            election.observe(event -> {
-                if (!(event instanceof ElectionEvent.HolderChanged)) {
-                    next();
-                }
-            });
-        }
+        shards.forEachElection((election, _) -> election.observe(event -> {
+            if (!(event instanceof ElectionEvent.HolderChanged)) {
+                next();
+            }
+        }));
+    }
+
+    /** Tells the operator that this pod can change to this number of shards; 0 ends that. */
+    public synchronized void confirmResize(String lock, int shards) {
+        nextShards.put(lock, shards);
+        next();
     }
 
     synchronized void keep(String lock, Supplier<PodCondition> source) {

@@ -19,10 +19,12 @@ public record PodView(
         Fate fate,
         String sidecarImage,
         boolean canResume,
-        int sidecarRestarts) {
+        int sidecarRestarts,
+        Restarts restarts) {
 
     /** The view of a pod that does not exist any more. */
-    public static final PodView GONE = new PodView(Containers.WAITING, true, new Fate.Gone(), "", true, 0);
+    public static final PodView GONE =
+            new PodView(Containers.WAITING, true, new Fate.Gone(), "", true, 0, Restarts.NONE);
 
     private static final String SIDECAR = "holdfast";
 
@@ -62,7 +64,8 @@ public record PodView(
                 fate(pod),
                 image,
                 !image.equals(JsonFields.at(pod, "metadata", "annotations").getString(CANNOT_RESUME)),
-                sidecar(JsonFields.list(pod, "status", "initContainerStatuses")).getInteger("restartCount", 0));
+                sidecar(JsonFields.list(pod, "status", "initContainerStatuses")).getInteger("restartCount", 0),
+                Restarts.of(pod));
     }
 
     private static boolean wasCreated(JsonObject status) {

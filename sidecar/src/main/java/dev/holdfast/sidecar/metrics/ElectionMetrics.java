@@ -78,18 +78,13 @@ final class ElectionMetrics {
     /** Counts the events of all shards together. They get none of the gauges, which describe a lock with holders. */
     void add(Shards shards) {
         addTransitions(shards.lock());
-        Election first = shards.elections().getFirst();
-        for (Election election : shards.elections()) {
-            boolean isFirst = election.equals(first);
-            election.observe(event -> {
-                // Each shard reports the same change of the quorum.
-                if (isFirst
-                        || !(event instanceof ElectionEvent.NoQuorum
-                                || event instanceof ElectionEvent.QuorumRegained)) {
-                    count(shards.lock(), event);
-                }
-            });
-        }
+        shards.forEachElection((election, shard) -> election.observe(event -> {
+            // Each shard reports the same change of the quorum.
+            if (shard == 0
+                    || !(event instanceof ElectionEvent.NoQuorum || event instanceof ElectionEvent.QuorumRegained)) {
+                count(shards.lock(), event);
+            }
+        }));
     }
 
     private void addTransitions(String lock) {

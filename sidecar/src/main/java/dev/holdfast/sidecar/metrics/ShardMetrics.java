@@ -14,7 +14,8 @@ import java.util.concurrent.CopyOnWriteArrayList;
 /** Metrics of this pod's part in each Shards lock. A pod has few series for each shard, and all from its start on. */
 final class ShardMetrics {
 
-    private static final List<String> STATES = List.of("Absent", "Joining", "TakesPart", "OtherShardCount", "NoQuorum");
+    private static final List<String> STATES =
+            List.of("Absent", "Joining", "TakesPart", "OtherShardCount", "NoQuorum", "Suspended");
 
     private final List<Shards> locks = new CopyOnWriteArrayList<>();
     private final Counter acquisitions;
@@ -39,8 +40,9 @@ final class ShardMetrics {
                 "holdfast_shard_held",
                 "Whether this pod owns the shard now: 1 or 0",
                 callback -> locks.forEach(lock -> {
-                    for (int shard = 0; shard < lock.elections().size(); shard++) {
-                        boolean owns = lock.elections().get(shard).leadership() instanceof Leadership.Leading;
+                    List<Election> elections = lock.elections();
+                    for (int shard = 0; shard < elections.size(); shard++) {
+                        boolean owns = elections.get(shard).leadership() instanceof Leadership.Leading;
                         callback.call(owns ? 1 : 0, lock.lock(), Integer.toString(shard));
                     }
                 }),
@@ -57,8 +59,7 @@ final class ShardMetrics {
 
     void add(Shards lock) {
         locks.add(lock);
-        for (int shard = 0; shard < lock.elections().size(); shard++) {
-            Election election = lock.elections().get(shard);
+        lock.forEachElection((election, shard) -> {
             CounterDataPoint acquired = acquisitions.labelValues(lock.lock(), Integer.toString(shard));
             CounterDataPoint abandoned = abandonments.labelValues(lock.lock(), Integer.toString(shard));
             election.observe(event -> {
@@ -69,10 +70,13 @@ final class ShardMetrics {
                     abandoned.inc();
                 }
             });
-        }
+        });
     }
 
     private static String state(Shards lock) {
+        if (lock.isSuspended()) {
+            return "Suspended";
+        }
         // A pod keeps its last plan without a quorum, so its participation does not show that.
         if (lock.elections().getFirst().leadership() instanceof Leadership.NoQuorum) {
             return "NoQuorum";

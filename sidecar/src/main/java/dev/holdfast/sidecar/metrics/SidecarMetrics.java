@@ -12,6 +12,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.LongSupplier;
+import java.util.function.ToLongFunction;
 
 /** The metrics of this process. They contain neither fencing tokens nor keys of Mutex locks. Thread-safe. */
 public final class SidecarMetrics {
@@ -138,6 +139,15 @@ public final class SidecarMetrics {
     /** Adds the states of a node set's nodes. */
     public void add(String nodeSet, Redlock redlock) {
         nodeSets.put(nodeSet, redlock);
+    }
+
+    /** Adds the number of keys of each of these locks whose caller may have died. */
+    public void addOrphanedKeys(List<String> locks, ToLongFunction<String> count) {
+        registry.gauge(
+                "holdfast_orphaned_keys",
+                "Keys with autoRenew that were not used since a container of this pod restarted",
+                callback -> locks.forEach(lock -> callback.call((double) count.applyAsLong(lock), lock)),
+                "lock");
     }
 
     /** Adds the number of failed requests for pod conditions. */

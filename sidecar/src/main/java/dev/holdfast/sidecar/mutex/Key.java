@@ -2,12 +2,14 @@ package dev.holdfast.sidecar.mutex;
 
 import java.net.URLDecoder;
 import java.nio.charset.StandardCharsets;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
 
 /**
- * A key of a Mutex lock. It can be any text that is not too long.
+ * A key of a Mutex lock. It can be any text.
  *
- * @param text as the application wrote it
+ * @param text as the application wrote it. A long one becomes {@code sha256:} and its hash in hex, as in the Java client
  */
 public record Key(String text) {
 
@@ -22,14 +24,24 @@ public record Key(String text) {
     /**
      * Checks the text.
      *
-     * @throws IllegalArgumentException if the key is empty, too long or not Unicode. The message says what is allowed
+     * @throws IllegalArgumentException if the key is empty or not Unicode. The message says what is allowed
      */
     public Key {
         requireUnicode("the key", text);
-        int length = stored(text).length();
-        if (length == 0 || length > LONGEST) {
-            throw new IllegalArgumentException("the key has " + length + " characters, counted as a URL writes them;"
-                    + " allowed: 1 to " + LONGEST);
+        if (text.isEmpty()) {
+            throw new IllegalArgumentException("the key is empty; name what you lock, such as the id of an order");
+        }
+        if (stored(text).length() > LONGEST) {
+            text = "sha256:" + sha256(text);
+        }
+    }
+
+    private static String sha256(String text) {
+        try {
+            return HexFormat.of()
+                    .formatHex(MessageDigest.getInstance("SHA-256").digest(text.getBytes(StandardCharsets.UTF_8)));
+        } catch (NoSuchAlgorithmException e) {
+            throw new IllegalStateException("every Java platform has SHA-256", e);
         }
     }
 

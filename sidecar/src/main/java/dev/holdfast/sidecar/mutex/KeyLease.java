@@ -65,6 +65,7 @@ public final class KeyLease {
     private Tick renewedAt;
     private Environment.@Nullable Timer deadline;
     private Environment.@Nullable Timer receipt;
+    private Tick usedAt;
     private boolean atRisk;
     private boolean isKnown;
     private boolean isPromisedAll;
@@ -85,6 +86,7 @@ public final class KeyLease {
         this.leaseDuration = note.leaseDuration();
         this.environment = leases.environment();
         this.renewedAt = note.renewedAt();
+        this.usedAt = environment.now();
         this.isKnown = note.isKnown();
         this.leaving = note.leaving();
     }
@@ -121,6 +123,16 @@ public final class KeyLease {
         return environment.now().mostSince(renewedAt) > time.toNanos();
     }
 
+    /** The time since the last response about this key, or since this process resumed it. */
+    public synchronized Duration idleFor() {
+        return Duration.ofNanos(environment.now().leastSince(usedAt));
+    }
+
+    /** Releases the key when its last promise has run out, because the process that acquired it has died. */
+    public void abandon() {
+        handOver(Ending.ABANDONED);
+    }
+
     /** The wall time at which the key was acquired, for people. */
     public Instant since() {
         return since;
@@ -142,6 +154,7 @@ public final class KeyLease {
      * promise.
      */
     public synchronized Duration promise() {
+        usedAt = environment.now();
         return ending == null ? lease.promise(untilDeadline()) : Duration.ZERO;
     }
 
@@ -460,7 +473,7 @@ public final class KeyLease {
         MAX_HOLD,
         /** The lock allows fewer holders now. */
         FEWER_HOLDERS,
-        /** No container of the application runs. */
+        /** No container of the application runs, or all have restarted. */
         ABANDONED,
         /** This process stops. */
         STOPPED,

@@ -15,6 +15,8 @@ info:
     A call that runs, waits or streams keeps its connection. If all have such a call, the new one is closed. A connection that is idle
     for two minutes is closed as well.
 
+    A boolean may also be `True`, `TRUE` or `1`, and a whole number `7.0` or `"7"`.
+
     Send a request within 10 seconds from its first byte. Unfinished requests and unread answers may take 3 MiB of memory together,
     and beyond that the oldest gives way. In both cases the sidecar closes the connection. If it was waiting for the body, it first
     answers with a problem of status 408 or 503. That call has not run, so you can send it again.
@@ -322,8 +324,8 @@ paths:
                   enum: [vanished]
                 autoRenew:
                   description: |
-                    true: the sidecar renews the key until it is released, `maxHold` has passed, or no container of the application
-                    runs. The death of a single process does not release it, so use `hold` for that. false, the default: the application
+                    true: the sidecar renews the key until it is released, `maxHold` has passed, or all containers of the application
+                    are down or have restarted. The death of a single process does not release it, so use `hold` for that. false, the default: the application
                     renews.
                   type: boolean
                 requestId:
@@ -451,7 +453,7 @@ paths:
           in: query
           description: |
             From 1s to 24h. No pod can acquire the key for this long. Use it for a job that must not run again soon. It is not a
-            lease. It ends by the clocks of the nodes, and nodes without storage forget it when they restart.
+            lease. It ends by the clocks of the nodes, and the operator copies it to nodes that restart.
           schema: {$ref: "#/components/schemas/Duration"}
           example: 5m
       responses:
@@ -693,10 +695,12 @@ components:
       in: path
       required: true
       description: |
-        Any text in UTF-8, encoded as in a URL (a slash is %2F), with 1 to 256 characters in that form. Keys are compared byte by byte, so
+        Any text in UTF-8, encoded as in a URL (a slash is %2F), within a request line of 4096 bytes. A key with more than 256 characters
+        stands for `sha256:` and the SHA-256 of its bytes in hex. For that, a space, `%`, `#` and each byte outside printable ASCII count as three.
+        Keys are compared byte by byte, so
         letter case counts, and `ä` differs from `a` with a combining mark. Avoid `.` and `..`, which clients remove from a path.
       example: order-7
-      schema: {type: string, minLength: 1, maxLength: 256}
+      schema: {type: string, minLength: 1}
     LeaseId:
       name: leaseId
       in: path
@@ -797,8 +801,8 @@ components:
   schemas:
     Duration:
       type: string
-      description: In the notation of Go and Kubernetes, or of ISO 8601, which Java's Duration prints.
-      pattern: "^(0|[+]?(([0-9]{1,12}([.][0-9]*)?|[.][0-9]+)(ns|us|µs|μs|ms|s|m|h))+|[Pp][0-9DTHMSdthms.,]+)$"
+      description: In the notation of Go and Kubernetes, or of ISO 8601, which Java's Duration prints, or `0:01:30` as in Python and .NET.
+      pattern: "^(0|[+]?(([0-9]{1,12}([.][0-9]*)?|[.][0-9]+)(ns|us|µs|μs|ms|s|m|h))+|[Pp][0-9DTHMSdthms.,]+|[0-9]{1,2}:[0-5][0-9]:[0-5][0-9]([.][0-9]{1,9})?)$"
       examples: [250ms, 1.5s, 10s, 1m30s, PT10S]
     LockState:
       type: object
@@ -854,7 +858,7 @@ components:
           description: With OtherShardCount this pod takes no shard, because a pod with another number of shards lives.
         message:
           type: string
-          description: Only with OtherShardCount. It names that pod and its number.
+          description: Why this pod has no shard. Only with OtherShardCount, or with Serving while `shards` is empty.
         held:
           type: boolean
           description: Always false, so that no program takes its shards for leadership.

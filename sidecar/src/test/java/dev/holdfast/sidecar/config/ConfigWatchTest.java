@@ -31,7 +31,7 @@ class ConfigWatchTest {
     }
 
     @Test
-    void takesUpLabelsAndPreferButNoOtherNumberOfShards() throws Exception {
+    void takesUpLabelsAndPreferAndAnotherNumberOfShards() throws Exception {
         write("jobs", "\"mode\":\"Shards\",\"shards\":8,\"leaseDuration\":\"10s\"");
         write("payments", "\"mode\":\"Leader\",\"leaseDuration\":\"10s\"");
         Files.writeString(directory.resolve("labels"), "size=\"small\"");
@@ -48,7 +48,10 @@ class ConfigWatchTest {
 
             // A poll reads the locks before the labels.
             assertThat(labels.take()).hasValue(Map.of("size", "large", "zone", "a"));
-            assertThat(changes).extracting(LockConfig::prefer).containsExactly(List.of(Map.of("size", "large")));
+            assertThat(changes)
+                    .extracting(LockConfig::prefer)
+                    .containsExactly(List.of(), List.of(Map.of("size", "large")));
+            assertThat(changes).extracting(LockConfig::shards).containsExactly(16, 0);
         }
     }
 }

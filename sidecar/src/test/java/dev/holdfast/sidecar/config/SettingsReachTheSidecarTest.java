@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /** The sidecar uses each setting of a lock's file. */
@@ -45,7 +46,8 @@ class SettingsReachTheSidecarTest {
                         Optional.empty()),
                 flag,
                 number + 1,
-                List.of(Map.of("size", "size-" + number)));
+                List.of(Map.of("size", "size-" + number)),
+                number + 2);
     }
 
     @Test
@@ -128,6 +130,10 @@ class SettingsReachTheSidecarTest {
                             ? value
                             : each.getAccessor().invoke(record));
         }
-        return (Record) record.getClass().getConstructors()[0].newInstance(values.toArray());
+        return (Record) Stream.of(record.getClass().getConstructors())
+                .filter(it -> it.getParameterCount() == values.size())
+                .findAny()
+                .orElseThrow()
+                .newInstance(values.toArray());
     }
 }

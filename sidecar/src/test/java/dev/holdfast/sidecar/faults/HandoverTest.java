@@ -7,6 +7,8 @@ import dev.holdfast.redlock.redis.RedisCluster;
 import io.vertx.core.json.JsonObject;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -80,6 +82,29 @@ class HandoverTest {
                 await().atMost(PATIENCE).until(() -> a.log().contains("<fencing token> <pod>"));
                 assertThat(a.state().orElseThrow().getLong("fencingToken")).isEqualTo(token);
                 assertThat(b.log()).doesNotContain("leading");
+            }
+        }
+    }
+
+    @Test
+    void podThatStartedWhenHeldHandsOverOnlyWhenItsApplicationAsks() throws Exception {
+        try (SidecarProcess a = new SidecarProcess(
+                "pod-a",
+                "payments",
+                LEASE,
+                cluster.set(),
+                cluster.set().nodes(),
+                Map.of("HOLDFAST_START", "WhenHeld"),
+                List.of())) {
+            long token = a.await(PATIENCE, state -> state.getBoolean("held")).getLong("fencingToken");
+            try (SidecarProcess b = following(sidecar("pod-b"), "pod-a")) {
+                a.annotate("payments", token + " pod-b");
+                await().during(LEASE).atMost(PATIENCE).until(() -> !b.holds());
+                assertThat(a.log()).contains("the hand-over waits").doesNotContain("HANDED_OVER");
+
+                a.state();
+
+                b.await(PATIENCE, state -> state.getBoolean("held"));
             }
         }
     }

@@ -206,6 +206,7 @@ class PodConditionFaultsTest {
         apiServer.start();
         awaitCondition(held(token));
         assertThat(failures(sidecar.metrics())).isPositive();
+        await().atMost(PATIENCE).until(() -> sidecar.log().contains("patched again"));
         // Every token of a service account is a JWT, which begins with {" in Base64.
         assertThat(sidecar.log())
                 .contains("cannot be patched", "patched again")

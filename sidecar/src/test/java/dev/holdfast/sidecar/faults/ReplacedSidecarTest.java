@@ -3,6 +3,11 @@ package dev.holdfast.sidecar.faults;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.redlock.Acquisition;
+import dev.holdfast.redlock.Lock;
+import dev.holdfast.redlock.Redlock;
+import dev.holdfast.redlock.redis.CutProxy;
+import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.redlock.redis.RedisCluster;
 import dev.holdfast.sidecar.kubernetes.NeedsApiServer;
 import dev.holdfast.sidecar.kubernetes.TestApiServer;
@@ -37,6 +42,7 @@ class ReplacedSidecarTest {
 
     private RedisCluster cluster;
     private TestPod pod;
+    private CutProxy api;
     private final List<SidecarProcess> sidecars = new ArrayList<>();
 
     @TempDir
@@ -46,12 +52,15 @@ class ReplacedSidecarTest {
     void startNodesAndPod() throws Exception {
         cluster = new RedisCluster(3, PATIENCE);
         pod = new TestPod(TestApiServer.running());
+        api = new CutProxy(new NodeSet.Endpoint(
+                TestApiServer.running().host(), TestApiServer.running().port()));
     }
 
     /** Returns when the pod's condition shows the lock as held. */
     private SidecarProcess start(Duration lease, Path directory) throws Exception {
         TestApiServer server = TestApiServer.running();
-        Map<String, String> environment = new HashMap<>(pod.environment(server.host(), server.port()));
+        Map<String, String> environment =
+                new HashMap<>(pod.environment(server.host(), api.endpoint().port()));
         environment.put("HOLDFAST_POD_UID", recreateWithSidecar(server));
         environment.put("HOLDFAST_SHARED_MEMORY", directory.toString());
         SidecarProcess sidecar = new SidecarProcess(
@@ -90,8 +99,9 @@ class ReplacedSidecarTest {
     }
 
     @AfterEach
-    void stop() {
+    void stop() throws Exception {
         sidecars.forEach(SidecarProcess::close);
+        api.close();
         cluster.close();
     }
 
@@ -194,6 +204,34 @@ class ReplacedSidecarTest {
                 .hasSize(why.endsWith(" image") ? 1 : 0);
         for (int slot = 0; slot < 3; slot++) {
             assertThat(cluster.server(slot).heldBy("shop-0")).isEmpty();
+        }
+    }
+
+    @Test
+    void slowSidecarStillLeavesItsLeaseToTheNextProcess() throws Exception {
+        SidecarProcess sidecar = start(PATIENCE, state);
+        patchImage();
+        api.delay(700);
+
+        assertThat(sidecar.terminate()).isZero();
+
+        assertThat(sidecar.log()).contains("only the sidecar is replaced").doesNotContain("handing over");
+    }
+
+    @Test
+    void lockOfADeletedPodMovesAlthoughItsSidecarIsKilledBeforeItsRelease() throws Exception {
+        SidecarProcess sidecar = start(PATIENCE, state);
+        pod.resource().withGracePeriod(5).delete();
+        sidecar.probe("/ending");
+        await().atMost(PATIENCE)
+                .during(Duration.ofSeconds(1))
+                .until(() -> sidecar.log().contains("this pod ends"));
+
+        sidecar.kill();
+
+        try (Redlock next = cluster.client("shop-1")) {
+            assertThat(next.acquire(Lock.named("payments", PATIENCE), PATIENCE.dividedBy(2)))
+                    .isInstanceOf(Acquisition.Acquired.class);
         }
     }
 }

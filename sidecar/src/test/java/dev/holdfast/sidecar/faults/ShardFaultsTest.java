@@ -183,21 +183,24 @@ class ShardFaultsTest {
     }
 
     @Test
-    void podWithAnotherNumberTakesNothingUntilTheOldPodHasEnded() throws Exception {
+    void podWithAnotherNumberTakesNothingUntilTheOldPodHasChangedToo() throws Exception {
         AskingApplication old = start("pod-a");
         Map<Integer, Long> tokens = awaitEven(old);
-        old.sidecar.change(lock -> lock.put("shards", 32));
+
         AskingApplication next = start("pod-b", 32, LEASE, cluster.set().nodes());
 
         next.sidecar.await(PATIENCE, state -> state.getString("state").equals("OtherShardCount"));
-        await().until(() -> old.sidecar.log().contains("changed from 16 to 32, and this pod keeps 16"));
         await().during(LEASE.multipliedBy(2)).until(() -> next.turns().isEmpty());
         assertThat(old.tokens()).isEqualTo(tokens);
 
-        old.sidecar.terminate();
-        await().until(() -> next.tokens().size() == 32);
+        old.sidecar.change(lock -> lock.put("shards", 32));
+        await().until(() -> next.tokens().size() == 16 && old.tokens().size() == 16);
         // The shards of two numbers divide the same work, so none of them may overlap.
-        long lastPromise = old.turns().stream().mapToLong(Turn::until).max().orElseThrow();
+        long lastPromise = old.turns().stream()
+                .filter(turn -> tokens.containsValue(turn.token()))
+                .mapToLong(Turn::until)
+                .max()
+                .orElseThrow();
         assertThat(next.turns()).allMatch(turn -> turn.from() - lastPromise >= 0);
     }
 

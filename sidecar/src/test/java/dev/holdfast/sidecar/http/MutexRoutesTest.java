@@ -300,8 +300,14 @@ class MutexRoutesTest extends TwoPods {
         assertThat(keyOf(other)).isEqualTo("a%2Fb");
         assertThat(keyOf(unicode)).isEqualTo("Rechnung Ä 🔒");
         assertProblem(acquireInB("a%2Fb", ""), 409, "pod-a");
-        assertProblem(acquireInB("%C3%84".repeat(43), ""), 400, "1 to 256");
-        assertProblem(acquireInB("x".repeat(257), ""), 400, "257 characters");
+    }
+
+    @Test
+    void longKeyIsTheKeyOfItsHash() throws Exception {
+        String hashed = keyOf(pods.take(pods.portOfA, "x".repeat(3000), ""));
+
+        assertThat(hashed).startsWith("sha256:");
+        assertProblem(acquireInB(hashed, ""), 409, "pod-a");
     }
 
     @Test
@@ -356,10 +362,9 @@ class MutexRoutesTest extends TwoPods {
         assertProblem(acquireInB("x", "{\"leaseDuration\":\"5m\"}"), 400, "\"autoRenew\":true");
         assertProblem(acquireInB("x", "{\"leaseDuration\":\"1h\"}"), 400, "/renew");
         assertProblem(acquireInB("x", "{\"leaseDuration\":\"1ms\"}"), 400, "100ms to 2s");
-        assertProblem(acquireInB("x", "{\"autoRenew\":\"true\"}"), 400, "is the text \"true\"");
         assertProblem(acquireInB("x", "{\"leaseDuration\":10}"), 400, "10s");
         assertProblem(acquireInB("x", "{\"wait\":\"10m\"}"), 400, "0ms to 300s");
-        assertProblem(acquireInB("x", "{\"autoRenew\":\"yes\"}"), 400, "true or false");
+        assertProblem(acquireInB("x", "{\"autoRenew\":\"yes\"}"), 400, "allowed: true, false");
         assertProblem(acquireInB("x", "{\"ttl\":1}"), 400, "known: leaseDuration, wait, waitFor, autoRenew, requestId");
         assertProblem(acquireInB("x", "{"), 400, "JSON object");
         assertProblem(pods.get(pods.portOfB, acquire("x")), 405, "allowed: POST");

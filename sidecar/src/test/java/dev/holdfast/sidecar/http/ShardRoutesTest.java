@@ -113,7 +113,7 @@ class ShardRoutesTest {
         assertProblem(pods.get(pod.port, pod.path + "?until=held"), 400, advice);
         assertProblem(pods.get(pod.port, "/"), 404, "no lock of mode Leader; see /v1/locks");
         assertProblem(pods.get(pod.port, "/sse"), 404, "no lock of mode Leader; see /v1/locks");
-        assertProblem(pods.get(pod.port, pod.path + "?finished=1"), 400, "finished is \"1\"; allowed: true, false");
+        assertProblem(pods.get(pod.port, pod.path + "?finished=2"), 400, "finished is \"2\"; allowed: true, false");
         assertProblem(pods.get(pod.port, pod.path + "?more"), 400, "more is \"\"; allowed: true, false");
         assertProblem(pods.get(pod.port, pod.path + "?done=true"), 400, "known: finished, more");
         assertProblem(pods.get(pod.port, pod.path + "/events?more=false"), 400, "known: none");
@@ -261,5 +261,54 @@ class ShardRoutesTest {
             pods.cluster.server(0).thaw();
             pods.cluster.server(1).thaw();
         }
+    }
+
+    @Test
+    void parametersAreAcceptedAsCommonLanguagesWriteThem() throws Exception {
+        ShardedPod pod = pod("languages", 2);
+        for (String no : List.of("False", "FALSE", "0")) {
+            assertThat(pod.ask("?finished=True&more=" + no).getString("message"))
+                    .contains("more=false");
+        }
+        long token = each(pod.await("?more=1", ShardedPod::hasAll), "shards", "fencingToken")
+                .getLast();
+
+        HttpResponse<String> resigned =
+                pod.resign("{\"shard\":1.0,\"fencingToken\":\"" + token + "\",\"standDown\":\"0:01:30.500000\"}");
+
+        assertThat(each(new JsonObject(resigned.body()), "shards", "shard")).containsExactly(0L);
+        assertProblem(pod.resign("{\"shard\":0.5,\"fencingToken\":1}"), 400, "give a whole number");
+    }
+
+    @Test
+    void pausedPodSaysSoAndGoesOnWithAnotherNumber() throws Exception {
+        ShardedPod pod = pod("resized", 2);
+        pod.awaitAll();
+
+        pod.shards.suspend(true);
+        assertThat(pod.await(
+                                "?finished=true",
+                                state -> state.getJsonArray("shards").isEmpty())
+                        .getString("message"))
+                .contains("paused");
+        pod.shards.resize(4);
+        pod.shards.suspend(false);
+
+        JsonObject state = pod.await("", now -> now.getJsonArray("shards").size() == 4);
+        assertThat(state.getInteger("of")).isEqualTo(4);
+        assertThat(state.containsKey("message")).isFalse();
+        assertThat(state.getJsonArray("shards").getJsonObject(0).getString("shardSelector"))
+                .endsWith("'0x4000000000000000')");
+    }
+
+    @Test
+    void applicationThatOnlyPollsWorksOnAMovingShardUntilItsPromiseNearlyEnds() throws Exception {
+        ShardedPod pod = pod("moving", 2);
+        pod.awaitAll();
+
+        pod.shards.suspend(true);
+
+        JsonObject told = pod.await("", state -> !state.getJsonArray("leaving").isEmpty());
+        assertThat(told.getLong("validForMs")).as("of a promise of 10 s").isLessThan(5000);
     }
 }

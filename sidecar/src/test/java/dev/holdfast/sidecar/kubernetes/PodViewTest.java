@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.holdfast.sidecar.kubernetes.PodView.Fate;
 import io.vertx.core.json.JsonObject;
 import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Collectors;
@@ -117,5 +119,18 @@ class PodViewTest {
 
         assertThat(view.sidecarImage()).isEqualTo("h");
         assertThat(view.sidecarRestarts()).isEqualTo(2);
+    }
+
+    @Test
+    void anotherNativeSidecarMayOwnKeysToo() {
+        String pod = """
+{"status":{"initContainerStatuses":[{"name":"%s","state":{"running":{"startedAt":"2026-01-01T10:00:00Z"}}}],
+"containerStatuses":[{"restartCount":1,"state":{"running":{"startedAt":"2026-01-01T12:00:00Z"}},
+"lastState":{"terminated":{"startedAt":"2026-01-01T10:00:01Z"}}}]}}""";
+        Instant acquired = Instant.parse("2026-01-01T11:00:00Z");
+
+        assertThat(List.of("holdfast", "proxy"))
+                .map(name -> Restarts.of(new JsonObject(pod.formatted(name))).haveAllRestartedSince(acquired))
+                .containsExactly(true, false);
     }
 }

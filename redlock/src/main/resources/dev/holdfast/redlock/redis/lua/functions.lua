@@ -35,6 +35,17 @@ local function full(KEYS,ARGV)
   return answers
 end
 
+-- Like lock, with a tenth more memory than maxmemory. The operator marks the sets that have filled the node, and they get none of it.
+local function reserve(KEYS,ARGV)
+  local memory=redis.call('INFO','memory')
+  local used,limit=string.match(memory,'used_memory:(%d+)'),string.match(memory,'\nmaxmemory:(%d+)')
+  if used/limit>=1.1 or #table.concat(KEYS)+#table.concat(ARGV)>131072
+    or redis.call('MGET',string.sub(KEYS[1],1,-5)..'over-quota')[1] then
+    return redis.error_reply('OOM the reserve is not available')
+  end
+  return lock(KEYS,ARGV)
+end
+
 -- The other scripts may write only the three keys of the node, and only short texts.
 local function bounded(step)
   return function(KEYS,ARGV)
@@ -51,6 +62,7 @@ local function bounded(step)
 end
 
 redis.register_function('holdfast_lock_VERSION',lock)
+redis.register_function{function_name='holdfast_reserve_VERSION',callback=reserve,flags={'allow-oom'}}
 redis.register_function{function_name='holdfast_full_VERSION',callback=full,flags={'allow-oom'}}
 redis.register_function{function_name='holdfast_status_VERSION',callback=bounded(status),flags={'allow-oom'}}
 redis.register_function{function_name='holdfast_readmit_VERSION',callback=bounded(readmit),flags={'allow-oom'}}

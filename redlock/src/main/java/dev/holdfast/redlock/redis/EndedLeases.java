@@ -1,0 +1,33 @@
+package dev.holdfast.redlock.redis;
+
+import static dev.holdfast.redlock.redis.NodeCalls.command;
+
+import java.util.Map;
+import redis.clients.jedis.CommandArguments;
+import redis.clients.jedis.Protocol.Command;
+
+/** Releases leases on behalf of a holder that could not. */
+public final class EndedLeases {
+    private static final byte[] SCRIPT = Scripts.resource("ended.lua");
+
+    private EndedLeases() {}
+
+    /**
+     * Releases those of the leases that still run. Call it only if the holder and all that rely on its promises have certainly ended.
+     * Blocks for a round trip, or until a node times out. On such a node the leases expire.
+     *
+     * @param tokens the fencing token of each slot or shard
+     * @param hasVanished whether the next holder waits for {@code lockDelay}
+     */
+    public static void release(
+            NodeSet set, String lock, String holder, Map<Integer, Long> tokens, boolean hasVanished) {
+        NodeCalls.onEach(set, (_, connection) -> {
+            CommandArguments command =
+                    new CommandArguments(Command.EVAL).add(SCRIPT).add(tokens.size());
+            tokens.keySet().forEach(slot -> command.add(set.keys().entry(NodeKeys.slot(lock, slot))));
+            command.add('@' + holder).add(hasVanished ? 1 : 0);
+            tokens.values().forEach(token -> command.add(Scripts.digits(token)));
+            return connection.call(command);
+        });
+    }
+}

@@ -1,0 +1,79 @@
+package dev.holdfast.redlock.redis;
+
+import static dev.holdfast.redlock.redis.NodeCalls.command;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import dev.holdfast.redlock.NodeStatus;
+import dev.holdfast.redlock.redis.SharedNodes.Outcome;
+import java.util.List;
+import redis.clients.jedis.CommandArguments;
+import redis.clients.jedis.Protocol.Command;
+
+/**
+ * Copies the keys that were released with {@code keepFor} to nodes that have restarted. No process renews such a key, so nodes that
+ * restart one after another would forget it.
+ */
+public final class KeptKeys {
+    private static final byte[] SCRIPT = Scripts.resource("kept.lua");
+
+    private KeptKeys() {}
+
+    /**
+     * Copies from all other nodes to each node that has restarted, or if the states have changed. A node records that, so most calls
+     * cost one round trip. Blocks for 20 seconds at most. After a failure, the next call tries again.
+     *
+     * @param states of the nodes, in order. A node that begins to answer or to vote has missed the releases until then
+     * @return for each node, whether it has the keys of all others that answer
+     */
+    public static List<Outcome<Boolean>> copy(NodeSet set, List<NodeStatus.State> states) {
+        String pattern = (set.external() ? set.keys() : new NodeKeys("*")).entry("*");
+        return NodeCalls.fanOut(
+                set,
+                NodeCalls.TIMEOUT,
+                node -> states.get(node) == NodeStatus.State.UNREACHABLE
+                        ? new Outcome.Done<>(false)
+                        : NodeCalls.on(set, node, (_, target) -> copyTo(set, states, pattern, node, target)));
+    }
+
+    private static boolean copyTo(
+            NodeSet set, List<NodeStatus.State> states, String pattern, int node, NodeConnection target) {
+        String state = Handshake.parse(target.info()).getOrDefault("run_id", "") + ' ' + states;
+        if (target.call(command(Command.GET, set.keys().copied())) instanceof byte[] known
+                && new String(known, UTF_8).equals(state)) {
+            return true;
+        }
+        boolean isComplete = true;
+        for (int other = 0; other < set.nodes().size(); other++) {
+            if (other != node && states.get(other) != NodeStatus.State.UNREACHABLE) {
+                isComplete &= NodeCalls.on(set, other, (_, source) -> copy(pattern, source, target))
+                        instanceof Outcome.Done<Boolean>;
+            }
+        }
+        if (isComplete) {
+            target.call(command(Command.SET, set.keys().copied(), state));
+        }
+        return isComplete;
+    }
+
+    private static boolean copy(String pattern, NodeConnection source, NodeConnection target) {
+        String cursor = "0";
+        do {
+            List<?> step = (List<?>) source.call(new CommandArguments(Command.EVAL)
+                    .add(SCRIPT)
+                    .add(0)
+                    .add(cursor)
+                    .add(pattern));
+            cursor = Replies.text(step, 0);
+            List<List<?>> entries =
+                    step.stream().skip(1).<List<?>>map(entry -> (List<?>) entry).toList();
+            if (!entries.isEmpty()) {
+                CommandArguments write =
+                        new CommandArguments(Command.EVAL).add(SCRIPT).add(entries.size());
+                entries.forEach(entry -> write.add(entry.getFirst()));
+                entries.forEach(entry -> write.add(entry.get(1)).add(Replies.text(entry, 2)));
+                target.call(write);
+            }
+        } while (!cursor.equals("0"));
+        return true;
+    }
+}

@@ -1,0 +1,99 @@
+package dev.holdfast.redlock.election;
+
+import static java.time.Duration.ofMinutes;
+import static java.time.Duration.ofSeconds;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.holdfast.redlock.Extent;
+import dev.holdfast.redlock.election.VirtualPod.Habit;
+import java.time.Duration;
+import java.util.List;
+import java.util.Random;
+import java.util.function.Consumer;
+import org.junit.jupiter.api.Test;
+
+/** Changes the number of shards under running pods. {@link ShardSimulation} fails if work runs under two numbers. */
+class ShardResizeSimulationTest {
+    private static final int SCHEDULES = Integer.getInteger("shards.schedules", Extent.of(20, 250));
+
+    @Test
+    void podsGetTheNewNumberWhicheverStepTheOperatorDiesAtAndWhicheverPodIsCutOff() {
+        for (int seed = 0; seed < SCHEDULES; seed++) {
+            ShardSimulation run = new ShardSimulation(seed);
+            Random random = run.nodes.random;
+            VirtualOperator operator = start(run, 8);
+            operator.fatal.add(List.of(VirtualOperator.Step.values()).get(seed % 5));
+            VirtualPod victim = run.running().getFirst();
+            Consumer<Boolean> unseen = isOn -> {
+                if (isOn) {
+                    operator.unseen.add(victim);
+                } else {
+                    operator.unseen.remove(victim);
+                }
+            };
+            Consumer<Boolean> fault = List.<Consumer<Boolean>>of(
+                            victim.process::cutOff,
+                            unseen,
+                            unseen.andThen(victim.process::cutOff),
+                            unseen.andThen(victim.process::freeze))
+                    .get(seed % 4);
+
+            operator.wanted = random.nextBoolean() ? 3 : 16;
+            run.nodes.pass(run.millis(0, random.nextBoolean() ? 1000 : 20_000));
+            fault.accept(true);
+            run.nodes.pass(run.millis(0, 90_000));
+            operator.wanted = random.nextInt(4) == 0 ? random.nextInt(2, 10) : operator.wanted;
+            fault.accept(false);
+
+            awaitNewNumber(run, operator, ofMinutes(2));
+            assertThat(run.running()).hasSize(3);
+        }
+    }
+
+    @Test
+    void olderSidecarKeepsTheOldNumberInForceWithoutAPause() {
+        ShardSimulation run = new ShardSimulation(1);
+        VirtualOperator operator = start(run, 8);
+        VirtualPod older = run.running().getFirst();
+        operator.older.add(older);
+        run.measure();
+
+        operator.wanted = 16;
+        run.nodes.pass(ofMinutes(2));
+
+        assertThat(operator.shards()).isEqualTo(8);
+        assertThat(run.moves()).isZero();
+        older.stop();
+        awaitNewNumber(run, operator, ofMinutes(1));
+    }
+
+    @Test
+    void olderSidecarThatTheOperatorMissesKeepsTheOthersOutUntilItEnds() {
+        ShardSimulation run = new ShardSimulation(1);
+        VirtualOperator operator = start(run, 8);
+        VirtualPod older = run.running().getFirst();
+        operator.unseen.add(older);
+
+        operator.wanted = 16;
+        run.nodes.pass(ofMinutes(2));
+
+        assertThat(operator.shards()).isEqualTo(16);
+        assertThat(run.running()).map(VirtualPod::held).containsExactly(8, 0, 0);
+        older.kill();
+        awaitNewNumber(run, operator, ofMinutes(1));
+    }
+
+    private static VirtualOperator start(ShardSimulation run, int shards) {
+        List.of("a", "b", "c")
+                .forEach(name -> run.start(name, shards, run.nodes.random.nextBoolean() ? Habit.FOLLOWS : Habit.POLLS));
+        run.awaitEven(ofSeconds(30));
+        return new VirtualOperator(run, shards);
+    }
+
+    private static void awaitNewNumber(ShardSimulation run, VirtualOperator operator, Duration atMost) {
+        run.await(
+                "all pods share the new number",
+                atMost,
+                () -> run.isEven() && run.running().stream().allMatch(pod -> pod.count() == operator.wanted));
+    }
+}

@@ -1,0 +1,47 @@
+package dev.holdfast.sidecar;
+
+import dev.holdfast.sidecar.kubernetes.Restarts;
+import dev.holdfast.sidecar.mutex.Caller;
+import dev.holdfast.sidecar.mutex.KeyLease;
+import dev.holdfast.sidecar.mutex.Leases;
+import java.time.Clock;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.stream.Stream;
+
+/** Finds the keys with {@code autoRenew} whose caller has died with its container. Thread-safe, and never blocks. */
+final class OrphanedKeys {
+    /** A restarted application that has saved a lease's id gets this time to use it. */
+    private static final Duration TIME_TO_RECLAIM = Duration.ofSeconds(10);
+
+    private final Leases leases;
+    private final Clock wallClock;
+    private volatile Restarts restarts = Restarts.NONE;
+
+    OrphanedKeys(Leases leases, Clock wallClock) {
+        this.leases = leases;
+        this.wallClock = wallClock;
+    }
+
+    void onRestarts(Restarts now) {
+        restarts = now;
+        if (!now.hasAnyRestartedSince(wallClock.instant().minus(TIME_TO_RECLAIM))) {
+            suspects().filter(key -> now.haveAllRestartedSince(lastUse(key))).forEach(KeyLease::abandon);
+        }
+    }
+
+    /** How many keys of a lock have not been used since a container restarted. Another container may still rely on them. */
+    long count(String lock) {
+        return suspects().filter(key -> key.lock().equals(lock)).count();
+    }
+
+    private Stream<KeyLease> suspects() {
+        return leases.held().stream()
+                .filter(key -> key.autoRenew() && key.caller().kind() != Caller.Kind.STREAM)
+                .filter(key -> restarts.hasAnyRestartedSince(lastUse(key)));
+    }
+
+    private Instant lastUse(KeyLease key) {
+        return wallClock.instant().minus(key.idleFor());
+    }
+}

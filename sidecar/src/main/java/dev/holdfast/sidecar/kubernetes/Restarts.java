@@ -1,0 +1,53 @@
+package dev.holdfast.sidecar.kubernetes;
+
+import dev.holdfast.contract.PodContract;
+import io.vertx.core.json.JsonObject;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/** When the containers that can call the sidecar have started, by the clock of this machine and in whole seconds. */
+public record Restarts(List<Run> containers) {
+    public static final Restarts NONE = new Restarts(List.of());
+
+    /**
+     * The last run of a container that has ended.
+     *
+     * @param from empty, like {@code until}, if its first run goes on
+     * @param until when its present run began
+     */
+    public record Run(Optional<Instant> from, Optional<Instant> until) {
+        private boolean hasEndedSince(Instant time) {
+            return until.filter(time::isBefore).isPresent();
+        }
+
+        private boolean includes(Instant time) {
+            return hasEndedSince(time)
+                    && from.filter(start -> !start.isAfter(time)).isPresent();
+        }
+    }
+
+    static Restarts of(JsonObject pod) {
+        Stream<JsonObject> otherSidecars = JsonFields.list(pod, "status", "initContainerStatuses").stream()
+                .filter(status -> JsonFields.has(status, "state", "running")
+                        && !PodContract.SIDECAR.equals(status.getString("name")));
+        return new Restarts(Stream.concat(JsonFields.list(pod, "status", "containerStatuses").stream(), otherSidecars)
+                .map(status -> new Run(
+                        JsonFields.time(JsonFields.at(status, "lastState", "terminated"), "startedAt"),
+                        JsonFields.time(JsonFields.at(status, "state", "running"), "startedAt")
+                                .filter(_ -> status.getInteger("restartCount", 0) > 0)))
+                .toList());
+    }
+
+    /** Whether no process is left of those that ran then. False for the time of an init container, which may acquire for later ones. */
+    public boolean haveAllRestartedSince(Instant time) {
+        return containers.stream().allMatch(run -> run.hasEndedSince(time))
+                && containers.stream().anyMatch(run -> run.includes(time));
+    }
+
+    /** Whether a process that ran then may have died with its container. */
+    public boolean hasAnyRestartedSince(Instant time) {
+        return containers.stream().anyMatch(run -> run.hasEndedSince(time));
+    }
+}

@@ -1,0 +1,60 @@
+package dev.holdfast.sidecar;
+
+import static java.time.Duration.ofMillis;
+import static java.time.Duration.ofSeconds;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import dev.holdfast.redlock.Lock;
+import dev.holdfast.redlock.Redlock;
+import dev.holdfast.redlock.redis.RedisCluster;
+import dev.holdfast.sidecar.kubernetes.Restarts;
+import dev.holdfast.sidecar.mutex.Caller;
+import dev.holdfast.sidecar.mutex.Key;
+import dev.holdfast.sidecar.mutex.Leases;
+import dev.holdfast.sidecar.mutex.Mutex;
+import java.time.Clock;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.ZoneOffset;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class OrphanedKeysTest {
+    private static final Duration LEASE = Duration.ofSeconds(10);
+
+    /** The key is acquired at second 0, and the pod is read at second 60. */
+    @ParameterizedTest
+    @CsvSource({
+        "-100, 30, false, 0, false",
+        "-100, 30, true, 1, true",
+        "-100, 58, false, 1, true",
+        "-100, -50, false, 0, true",
+        "20, 30, false, 1, true"
+    })
+    void keyIsReleasedOnlyIfItsCallerIsCertainlyDead(
+            int started, int restarted, boolean hasSecondContainer, int reported, boolean isKept) throws Exception {
+        try (RedisCluster cluster = new RedisCluster(1, LEASE);
+                Redlock redlock = cluster.client("pod")) {
+            FakeTime time = new FakeTime();
+            Leases leases = new Leases(time, Clock.systemUTC(), (_, _) -> {});
+            new Mutex(redlock, Lock.named("orders", LEASE), leases, LEASE)
+                    .acquire(new Key("k"), new Mutex.Terms(LEASE, LEASE, true), Caller.PLAIN)
+                    .get();
+            time.pass(ofSeconds(60));
+            OrphanedKeys orphans = new OrphanedKeys(leases, Clock.fixed(Instant.ofEpochSecond(60), ZoneOffset.UTC));
+            var run = new Restarts.Run(
+                    Optional.of(Instant.ofEpochSecond(started)), Optional.of(Instant.ofEpochSecond(restarted)));
+
+            orphans.onRestarts(new Restarts(
+                    hasSecondContainer
+                            ? List.of(run, new Restarts.Run(Optional.empty(), Optional.empty()))
+                            : List.of(run)));
+
+            await().during(ofMillis(200)).until(() -> leases.held().isEmpty() != isKept);
+            assertThat(orphans.count("orders")).isEqualTo(reported);
+        }
+    }
+}
