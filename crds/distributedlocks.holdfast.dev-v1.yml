@@ -276,9 +276,9 @@ spec:
                   rule: "self.all(labels, labels.all(name, labels[name].matches('^([A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?$')))"
               shards:
                 description: "How many shards the pods divide among them. Take 4 times\
-                  \ as many as you will ever have pods. Another number takes effect\
-                  \ when no pod of the lock is left. Required in mode Shards, and\
-                  \ only for it."
+                  \ as many as you will ever have pods. Another number pauses the\
+                  \ lock for some seconds, and restarts no pod. Required in mode Shards,\
+                  \ and only for it."
                 format: "int64"
                 maximum: 64.0
                 minimum: 2.0
@@ -286,7 +286,7 @@ spec:
               suspend:
                 description: "Pauses the lock: its holders hand over, and no pod acquires\
                   \ it until you remove this field. The condition Suspended says when\
-                  \ that is certain. Only for mode Leader."
+                  \ that is certain. Not for mode Mutex."
                 type: "boolean"
             type: "object"
             x-kubernetes-validations:
@@ -299,9 +299,9 @@ spec:
               rule: "has(self.nodeSet) == has(oldSelf.nodeSet)"
             - message: "appHealth is only for locks of mode Leader; remove it"
               rule: "!has(self.appHealth) || self.mode == 'Leader'"
-            - message: "suspend is only for locks of mode Leader; remove it, and stop\
-                \ the callers of this lock instead"
-              rule: "!has(self.suspend) || !self.suspend || self.mode == 'Leader'"
+            - message: "suspend is only for locks of mode Leader or Shards; remove\
+                \ it, and stop the callers of this lock instead"
+              rule: "!has(self.suspend) || !self.suspend || self.mode != 'Mutex'"
             - message: "mode Shards needs shards; take 4 times as many as you will\
                 \ ever have pods, such as shards: 16"
               rule: "has(self.shards) || !has(self.mode) || self.mode != 'Shards'"

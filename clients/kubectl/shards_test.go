@@ -14,7 +14,7 @@ ok  pay   6 of 6 shards on 2 pods  10 min  0
 	f := newFake(t, "pods want no more shards")
 	f.expect("status pay", 0, `
 pay: 2 of 4 shards on 1 pod
-!! shards 2-3 have no owner; the pods that ask probably want no more (more=false), so add pods
+!! shards 2-3 have no owner; the pods that ask send more=false, or their sidecars lack CPU; add pods, or raise the CPU limit
    kubectl -n shop describe dlock pay
 
   nodes             the cluster's Redis
@@ -86,11 +86,17 @@ func TestShardsCannotBeSteered(t *testing.T) {
 	f.expect("hand-over pay pay-b", 1, `
 error: pay has mode Shards, and its pods divide the shards themselves; to move the shards of a pod, delete that pod. See kubectl holdfast status shop/pay
 `)
-	f.expect("pause pay", 1, `
-error: pay has mode Shards, which cannot pause; scale its workloads to zero, and see kubectl holdfast status shop/pay
-`)
 	f.expect("keys pay", 1, `
 error: pay has mode Shards, and so no keys; kubectl holdfast status shop/pay shows which pod has which shards
 `)
 	f.expectCalls("patch")
+}
+
+func TestShardsPause(t *testing.T) {
+	done := seen(t, paused)
+	f := newFake(t, sharded).on("patch*", done).on(rereadLock, done)
+	f.expect("pause pay", 0, `
+pay is paused: no pod holds it or can take it. To end that, run kubectl holdfast resume shop/pay
+`)
+	f.expectCalls("patch", setSuspend)
 }

@@ -115,6 +115,8 @@ groups:
           )
           unless on (namespace, lock)
           min by (namespace, lock) (holdfast_lock_participation{state="NoQuorum"}) == 1
+          unless on (namespace, lock)
+          max by (namespace, lock) (max_over_time(holdfast_lock_participation{state="Suspended"}[1m])) == 1
         for: 30s
         labels:
           severity: critical
@@ -179,9 +181,21 @@ groups:
           summary: The pods of lock {{ $labels.namespace }}/{{ $labels.lock }} have different numbers of shards
           description: >-
             Some pods divide lock {{ $labels.lock }} in namespace {{ $labels.namespace }} into {{ $value }} shards, and others into fewer. Only
-            the pods that came first get shards, and the others do no work. Scale the workload to zero, wait until the lock is Ready, and
-            scale up.
+            the pods that came first get shards, and the others do no work. Delete the pods whose number is not that of the lock.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastshardcountsdiffer
+  - name: holdfast-keys
+    rules:
+      - alert: HoldfastOrphanedKeys
+        expr: |-
+          sum by (cluster, namespace, pod, lock) (holdfast_orphaned_keys) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: Pod {{ $labels.namespace }}/{{ $labels.pod }} may hold keys of lock {{ $labels.lock }} for a dead process
+          description: >-
+            A container of pod {{ $labels.pod }} has restarted, and {{ $value }} keys with autoRenew were not used since. The sidecar keeps
+            them, because another container may rely on them. If none does, delete the pod.
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastorphanedkeys
   - name: holdfast-nodes
     rules:
       - alert: HoldfastNoQuorum
@@ -273,6 +287,17 @@ groups:
             machine fails, all holders of the set lose their locks. The condition NodesSpread of the RedisNodeSet names the machine and the
             nodes, and says why they stay.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastmajorityononemachine
+      - alert: HoldfastNodesExhausted
+        expr: |-
+          max(holdfast_exhausted_node_sets) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: The memory or the connections of the cluster's Redis are used up
+          description: >-
+            The namespace at fault may acquire no lock, and others depend on a small reserve. The condition CapacitySufficient of the
+            RedisNodeSet cluster names that namespace. Stop its application, or make the nodes larger.
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastnodesexhausted
       - alert: HoldfastClockRecovery
         expr: |-
           sum by (namespace, node_set, node) (increase(holdfast_node_clock_recoveries_total[1h])) > 0

@@ -91,6 +91,8 @@ func (a assessed) assessment() Assessment {
 		return a.anotherNumber()
 	case ready.Status != "True":
 		return a.notReady(ready, isNew)
+	case a.Lock.Condition("Degraded").Reason == "RunsWithoutLock":
+		return Assessment{Group: NeedsYou, Why: a.Lock.Condition("Degraded").Message, Next: a.describe()}
 	case a.Lock.IsShards():
 		return a.shards()
 	case len(a.Lock.PausedBy()) > 0:

@@ -130,8 +130,7 @@ func (a assessed) endedInCrash(turn cluster.Turn) bool {
 
 func (a assessed) anotherNumber() Assessment {
 	return Assessment{Group: NeedsYou,
-		Why: fmt.Sprintf("it keeps %d shards while a pod of it lives; for %d, scale its workloads to zero, wait until it is Ready, and scale them up",
-			a.Lock.ShardCount(), a.Lock.Spec.Shards),
+		Why:  a.Lock.Condition("Ready").Message,
 		Next: "kubectl -n " + a.Lock.Metadata.Namespace + " wait --for=condition=Ready --timeout=5m dlock/" + a.Lock.Metadata.Name}
 }
 
@@ -195,12 +194,12 @@ func (a assessed) unowned(free []int) Assessment {
 		}
 		return Assessment{Group: Fine, Why: "pods are about to acquire " + Shards(free)}
 	}
-	// Nothing records more=false. But a pod that asks without it takes any number of shards.
-	why, next := lack+"; the pods that ask probably want no more (more=false), so add pods", a.describe()
+	// Nothing records more=false. But a pod that asks without it takes any number of shards, unless it is too slow.
+	why, next := lack+"; the pods that ask send more=false, or their sidecars lack CPU; add pods, or raise the CPU limit", a.describe()
 	if broken := a.in(Cannot); len(broken) > 0 {
 		var fault string
 		fault, next = a.commonest(broken)
-		why = lack + "; " + fault + "; the others probably want no more (more=false)"
+		why = lack + "; " + fault + "; the others send more=false, or their sidecars lack CPU"
 	}
 	return Assessment{Group: NeedsYou, Why: why, Next: next}
 }

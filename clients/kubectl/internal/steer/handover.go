@@ -41,7 +41,7 @@ Among equals, it takes one on another machine. You need the right to patch pods.
                       needs the operators and the right to patch DistributedLocks
   --from POD          the holder that hands over; needed if several pods hold the lock
   --timeout DURATION  how long to wait (default 2m)
-  --accept unguarded  also take the lock from a WhenHeld application that runs on without it
+  --accept unguarded  also ask a WhenHeld pod; it hands over when its application next asks for the lock
 `
 }
 

@@ -58,8 +58,6 @@ func (c *Pause) Run(ctx context.Context, client *kubectl.Client, arguments []str
 		return err
 	} else if lock.IsMutex() {
 		return fmt.Errorf("%s has mode Mutex, which cannot pause; scale its workloads to zero, and see kubectl holdfast keys %v", lock.Metadata.Name, lock)
-	} else if lock.IsShards() {
-		return fmt.Errorf("%s has mode Shards, which cannot pause; scale its workloads to zero, and see kubectl holdfast status %v", lock.Metadata.Name, lock)
 	}
 	s.Warn(out)
 	stored, err := setSuspend(api, s, lock, true)

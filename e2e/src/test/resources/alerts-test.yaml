@@ -1348,3 +1348,58 @@ tests:
         exp_samples:
           - labels: 'ALERTS{alertname="HoldfastShardChangesOwner", alertstate="firing", severity="critical", namespace="shop", lock="orders", shard="7"}'
             value: 1
+
+  - name: the nodes are full
+    interval: 15s
+    input_series:
+      - series: 'holdfast_exhausted_node_sets'
+        values: '0x11 1x4'
+    promql_expr_test:
+      - expr: 'ALERTS{alertname="HoldfastNodesExhausted", alertstate="firing"}'
+        eval_time: 3m
+        exp_samples:
+          - labels: 'ALERTS{alertname="HoldfastNodesExhausted", alertstate="firing", severity="critical"}'
+            value: 1
+
+  - name: the nodes have room again
+    interval: 15s
+    input_series:
+      - series: 'holdfast_exhausted_node_sets'
+        values: '1x4 0x11'
+    promql_expr_test:
+      - expr: 'ALERTS{alertname="HoldfastNodesExhausted", alertstate="firing"}'
+        eval_time: 3m
+
+  - name: keys outlive a container
+    interval: 15s
+    input_series:
+      - series: 'holdfast_orphaned_keys{namespace="shop", lock="orders", pod="a"}'
+        values: '0x10 2x5'
+    promql_expr_test:
+      - expr: 'ALERTS{alertname="HoldfastOrphanedKeys", alertstate="firing"}'
+        eval_time: 3m
+        exp_samples:
+          - labels: 'ALERTS{alertname="HoldfastOrphanedKeys", alertstate="firing", severity="warning", namespace="shop", lock="orders", pod="a"}'
+            value: 1
+
+  - name: the restarted application uses its keys again
+    interval: 15s
+    input_series:
+      - series: 'holdfast_orphaned_keys{namespace="shop", lock="orders", pod="a"}'
+        values: '2x4 0x11'
+    promql_expr_test:
+      - expr: 'ALERTS{alertname="HoldfastOrphanedKeys", alertstate="firing"}'
+        eval_time: 3m
+
+  - name: paused shards need no owner
+    interval: 15s
+    input_series:
+      - series: 'holdfast_lock_shards{namespace="shop", lock="orders", pod="a"}'
+        values: '2x16'
+      - series: 'holdfast_shard_held{namespace="shop", lock="orders", pod="a", shard="0"}'
+        values: '0x16'
+      - series: 'holdfast_lock_participation{namespace="shop", lock="orders", pod="a", state="Suspended"}'
+        values: '1x16'
+    promql_expr_test:
+      - expr: 'ALERTS{alertname="HoldfastShardsWithoutOwner", alertstate="firing"}'
+        eval_time: 3m

@@ -7,6 +7,9 @@ metadata:
   labels:
     {{- include "holdfast.labels" . | nindent 4 }}
     app.kubernetes.io/component: operator
+  annotations:
+    {{- /* For the policy holdfast-rollback. */}}
+    pauses-shards: "true"
 spec:
   replicas: {{ .Values.operator.replicas }}
   selector:

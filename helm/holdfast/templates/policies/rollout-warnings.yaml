@@ -1,7 +1,7 @@
 {{- include "holdfast.values" . -}}
 {{- if .Values.policies.rolloutWarnings.enabled }}
 {{- /* Makes kubectl apply warn about a Deployment or StatefulSet whose rollout cannot complete, because only the holder is
-Ready, or in which two applications with WhenHeld would run at once. */}}
+Ready, or in which the operator may evict a pod with WhenHeld. */}}
 {{- $instead := ", or use exposure.service instead of readinessGate" }}
 {{- $policies := dict "deployments" "holdfast-deployment-rollouts" "statefulsets" "holdfast-statefulset-rollouts" }}
 {{- range $resource, $name := $policies }}
@@ -53,10 +53,10 @@ spec:
         '{{ if eq $resource "deployments" }}Deployment{{ else }}StatefulSet{{ end }} ' + object.metadata.name + ' uses lock ' + params.metadata.name
     - name: name
       expression: variables.uses + ' with readinessGate Holder'
-    - name: runsTwice
+    - name: needsEviction
       expression: >-
-        variables.uses + ' with start WhenHeld: in a rollout, a new pod gets the lock while the containers of the old holder' +
-        ' still run; unless the application asks its sidecar, '
+        variables.uses + ' with start WhenHeld: in a rollout, the old holder keeps the lock until the operator' +
+        ' evicts it; unless the application asks its sidecar, '
     - name: settings
       expression: >-
         dyn(object.spec).?{{ if eq $resource "deployments" }}strategy{{ else }}updateStrategy{{ end }}.?rollingUpdate.orValue({})
@@ -87,7 +87,7 @@ spec:
         string(variables.replicas - variables.holders) + ' or 100%, or strategy.type to Recreate{{ $instead }}'
     - expression: >-
         !variables.whenHeld || !variables.exposed || object.spec.strategy.type == 'Recreate' || variables.needed <= 0
-      messageExpression: variables.runsTwice + 'set strategy.type to Recreate'
+      messageExpression: variables.needsEviction + 'set strategy.type to Recreate'
     - expression: >-
         !variables.whenHeld || variables.exposed || object.spec.strategy.type == 'Recreate' ||
         variables.needed < variables.holders
@@ -112,7 +112,7 @@ spec:
         ' field, updateStrategy.rollingUpdate.maxUnavailable to 100%{{ $instead }}'
     - expression: >-
         !variables.whenHeld || !variables.exposed || variables.replicas <= variables.holders
-      messageExpression: variables.runsTwice + 'set replicas to ' + string(variables.holders)
+      messageExpression: variables.needsEviction + 'set replicas to ' + string(variables.holders)
     {{- end }}
 ---
 apiVersion: admissionregistration.k8s.io/v1

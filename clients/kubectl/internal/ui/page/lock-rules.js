@@ -78,6 +78,9 @@ function notReady({ lock, nodeSet, now }) {
   if (!type && isNew) return { group: "idle", why: "the operator has not seen it yet" };
   if (!type) return { group: "needs-you", why: "the operator has not seen it", next: plugin(lock, "check") };
   if (reason === "ShardCountChanging" && lock.spec.shards !== shardCount(lock)) return anotherNumber(lock);
+  const degraded = condition(lock, "Degraded");
+  if (status === "True" && degraded.reason === "RunsWithoutLock")
+    return { group: "needs-you", why: degraded.message, next: describe(lock) };
   if (status === "True") return undefined;
   const isAboutNodes = ["NoQuorum", "NodeSetStarting", "ClusterNameMissing", "ClusterNameTaken"].includes(reason);
   // A shared set does not start until its clusters agree.
@@ -187,7 +190,7 @@ function wantedElsewhere(lock, isOverdue) {
 /** @param {Lock} lock @returns {Outcome} */
 const anotherNumber = (lock) => ({
   group: "needs-you",
-  why: `it keeps ${shardCount(lock)} shards while a pod of it lives; for ${lock.spec.shards}, scale its workloads to zero, wait until it is Ready, and scale them up`,
+  why: condition(lock, "Ready").message,
   next: `kubectl -n ${lock.metadata.namespace} wait --for=condition=Ready --timeout=5m dlock/${lock.metadata.name}`,
 });
 
@@ -246,16 +249,16 @@ function unowned(assessed, vacant) {
       ? { group: "idle", why: "pods are about to acquire its shards" }
       : { group: "fine", why: `pods are about to acquire ${shardsText(vacant)}` };
   }
-  // Nothing records more=false. But a pod that asks without it takes any number of shards.
+  // Nothing records more=false. But a pod that asks without it takes any number of shards, unless it is too slow.
   const broken = inState(assessed, "cannot");
   if (broken.length === 0)
     return {
       group: "needs-you",
-      why: `${lack}; the pods that ask probably want no more (more=false), so add pods`,
+      why: `${lack}; the pods that ask send more=false, or their sidecars lack CPU; add pods, or raise the CPU limit`,
       next: describe(lock),
     };
   const { why, next } = commonest(assessed, broken);
-  return { group: "needs-you", why: `${lack}; ${why}; the others probably want no more (more=false)`, next };
+  return { group: "needs-you", why: `${lack}; ${why}; the others send more=false, or their sidecars lack CPU`, next };
 }
 
 /** The lock of a Job has no pods for most of the day. @param {Assessed} assessed @returns {Outcome} */

@@ -35,8 +35,9 @@ import org.jspecify.annotations.Nullable;
         value = "!has(self.appHealth) || self.mode == 'Leader'",
         message = "appHealth is only for locks of mode Leader; remove it")
 @ValidationRule(
-        value = "!has(self.suspend) || !self.suspend || self.mode == 'Leader'",
-        message = "suspend is only for locks of mode Leader; remove it, and stop the callers of this lock instead")
+        value = "!has(self.suspend) || !self.suspend || self.mode != 'Mutex'",
+        message =
+                "suspend is only for locks of mode Leader or Shards; remove it, and stop the callers of this lock instead")
 @ValidationRule(
         value = "has(self.shards) || !has(self.mode) || self.mode != 'Shards'",
         message = "mode Shards needs shards; take 4 times as many as you will ever have pods, such as shards: 16")
@@ -127,13 +128,13 @@ public record DistributedLockSpec(
 
         @JsonPropertyDescription(
                 "Pauses the lock: its holders hand over, and no pod acquires it until you remove this field. The"
-                        + " condition Suspended says when that is certain. Only for mode Leader.")
+                        + " condition Suspended says when that is certain. Not for mode Mutex.")
         @Nullable
         Boolean suspend,
 
         @JsonPropertyDescription(
                 "How many shards the pods divide among them. Take 4 times as many as you will ever have pods. Another"
-                        + " number takes effect when no pod of the lock is left. Required in mode Shards, and only for it.")
+                        + " number pauses the lock for some seconds, and restarts no pod. Required in mode Shards, and only for it.")
         @Min(2)
         @Max(LockFile.MOST_SHARDS)
         @Nullable

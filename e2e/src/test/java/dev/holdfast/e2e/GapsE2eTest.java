@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestInstance.Lifecycle;
 
-/** Three events of the campaign, once each. Busy cores keep these bounds, and a lease that runs out does not. */
+/** Four events of the campaign, once each. Busy cores keep these bounds, and a lease that runs out does not. */
 @OnCluster
 @TestInstance(Lifecycle.PER_CLASS)
 @Tag("slice-4")
@@ -35,11 +35,12 @@ class GapsE2eTest {
         Campaign campaign = new Campaign(site);
         List<Outcome> outcomes = new ArrayList<>(campaign.run(List.of(
                 Incidents.MISSING_IMAGE.within(Figure.GAP.atMost(HALF_A_LEASE)),
-                Incidents.DEAF.within(Figure.BEYOND.atMost(HALF_A_LEASE)))));
+                Incidents.DEAF.within(Figure.BEYOND.atMost(HALF_A_LEASE)),
+                Incidents.deafWithGrace(2).within(Figure.BEYOND.atMost(HALF_A_LEASE)))));
         // Alone, because a sidecar requests little CPU. On two cores, other new pods would starve its start.
         outcomes.addAll(campaign.run(List.of(Incidents.SIDECAR_KILLED.within(Figure.GAP.atMost(HALF_A_LEASE)))));
 
-        CampaignReport report = new CampaignReport("Three events, with " + site.describe());
+        CampaignReport report = new CampaignReport("Four events, with " + site.describe());
         report.add(outcomes);
         System.out.println(report.table());
         assertThat(outcomes).flatMap(Outcome::complaints).isEmpty();

@@ -213,23 +213,22 @@ class OutboxE2eTest {
     @Test
     @Order(10)
     @Tag("slice-3")
-    void anotherNumberOfShardsWaitsUntilNoPodIsLeft() {
-        outbox.scale(1);
-        outbox.awaitEven(1, SHARDS);
+    void anotherNumberOfShardsIsOneApplyAndRestartsNothing() {
+        outbox.scale(2);
+        outbox.awaitEven(2, SHARDS);
+        List<String> pods = outbox.names();
+        long before = outbox.newestMessage();
 
         kube.apply(
                 Project.read(Project.ROOT.resolve("examples/outbox/lock.yaml")).replace("shards: 16", "shards: 32"));
-        soon("Ready says why").untilAsserted(() -> assertThat(reasons()).contains("ShardCountChanging"));
-        outbox.scale(2);
-        outbox.awaitEven(2, SHARDS);
-        outbox.awaitSent();
-        assertThat(outbox.number("SELECT count(*) FROM fence")).isEqualTo(SHARDS);
 
-        outbox.scale(0);
-        soon("the new number").until(() -> outbox.status().path("shards").asInt() == 32);
-        outbox.scale(2);
         outbox.awaitEven(2, 32);
         outbox.awaitSent();
+        System.out.println("longest wait of a message, from 16 shards to 32: " + outbox.longestWaitAfter(before));
+        assertThat(outbox.names()).isEqualTo(pods);
+        assertThat(outbox.senders())
+                .flatMap(pod -> pod.getStatus().getContainerStatuses())
+                .allMatch(container -> container.getRestartCount() == 0);
         assertThat(reasons()).doesNotContain("ShardCountChanging");
     }
 

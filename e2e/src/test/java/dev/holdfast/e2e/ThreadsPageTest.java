@@ -22,7 +22,8 @@ class ThreadsPageTest {
             "clients/spring");
 
     /** The first text after the creation of a thread is its name, or the beginning of its name. */
-    private static final Pattern NAME = Pattern.compile("(?:Thread\\.of\\w+|new Thread)\\([^\";]*\"([^\"]+)\"");
+    private static final Pattern NAME =
+            Pattern.compile("(?:Thread\\.of\\w+|new Thread|new Poller)\\([^\";]*\"([^\"]+)\"");
 
     private static final Pattern NAMELESS =
             Pattern.compile("startVirtualThread|newVirtualThreadPerTaskExecutor|Thread\\.of\\w+\\(\\)\\s*\\.start");

@@ -52,6 +52,17 @@ final class Incidents {
 
     private Incidents() {}
 
+    /** With less than 10 s, a promise from before the deletion outlasts the application. */
+    static Incident deafWithGrace(int seconds) {
+        return Incident.of(
+                        "grace-" + seconds,
+                        "the holder ignores SIGTERM, and has a grace period of " + seconds + " s",
+                        Incidents::deleteHolder)
+                .with(Trait.DEAF, Trait.valueOf("GRACE_" + seconds))
+                .within(BEYOND.atMost(1))
+                .checking(Incidents::nextBeginsAfterTheKill);
+    }
+
     /** All events. Those of one list happen at the same time, each to a lock of its own. */
     static List<List<Incident>> all() {
         return Stream.of(
@@ -68,6 +79,19 @@ final class Incidents {
         return List.of(
                 Incident.of("rollout", "a good release is rolled out", Incidents::rollOut)
                         .within(BEYOND.atMost(0.5)),
+                deafWithGrace(1),
+                deafWithGrace(2),
+                deafWithGrace(5),
+                deafWithGrace(30),
+                Incident.of(
+                                "applied-again",
+                                "lock and workload are deleted and applied again, with a grace period of 2 s",
+                                trial -> {
+                                    trial.applyAgain();
+                                    trial.awaitNextHolder();
+                                })
+                        .with(Trait.DEAF, Trait.GRACE_2)
+                        .within(BEYOND.atMost(1)),
                 MISSING_IMAGE,
                 Incident.of("crashing", "a release crashes, then the holder's pod is deleted", Incidents::deleteHolder)
                         .after(trial -> trial.releaseBadly(Revision.CRASHING))

@@ -85,6 +85,19 @@ final class Trial implements AutoCloseable {
         kube.apply(app.deployment(revision, REPLICAS, victim));
     }
 
+    /** As {@code kubectl delete -f} and {@code kubectl apply -f} do. */
+    void applyAgain() {
+        kube.client()
+                .apps()
+                .deployments()
+                .inNamespace(kube.namespace())
+                .withName(name())
+                .delete();
+        kube.delete("DistributedLock", name());
+        kube.apply(app.lock());
+        release(Revision.NEXT);
+    }
+
     /** Begins a rollout that gets stuck, and replaces the pods that wait. So the new pod has waited longest. */
     void releaseBadly(Revision revision) {
         release(revision);

@@ -1,5 +1,6 @@
 package dev.holdfast.e2e;
 
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 
@@ -17,6 +18,10 @@ record TrialApp(String name, Set<Trait> traits) {
         SLOW_PRE_STOP,
         /** Has a grace period of 3 s instead of 12 s. */
         SHORT_GRACE,
+        GRACE_1,
+        GRACE_2,
+        GRACE_5,
+        GRACE_30,
         /** Its lock checks its health once a second. */
         HEALTH_CHECK,
         /** Has limits for memory and disk, which protect this computer. */
@@ -97,8 +102,7 @@ record TrialApp(String name, Set<Trait> traits) {
                         revision.canStart() ? 0 : 60,
                         revision,
                         traits.contains(Trait.WHEN_HELD) ? "WhenHeld" : "Always",
-                        // Longer than a lease, so that no promise from before the deletion lasts beyond it.
-                        traits.contains(Trait.SHORT_GRACE) ? 3 : 12,
+                        graceSeconds(),
                         victim.map(machine -> affinity(revision, machine)).orElse(""),
                         revision == Revision.WITHOUT_IMAGE ? "holdfast-e2e/missing:local" : Images.app(),
                         revision == Revision.WITHOUT_IMAGE ? "Never" : "IfNotPresent",
@@ -108,6 +112,16 @@ record TrialApp(String name, Set<Trait> traits) {
                         with(Trait.LIMITS, "limits: {memory: 32Mi, ephemeral-storage: 4Mi}"),
                         with(Trait.SLOW_PRE_STOP, "preStop: {exec: {command: [sleep, \"60\"]}}"),
                         folder());
+    }
+
+    private int graceSeconds() {
+        Map<Trait, Integer> seconds =
+                Map.of(Trait.SHORT_GRACE, 3, Trait.GRACE_1, 1, Trait.GRACE_2, 2, Trait.GRACE_5, 5, Trait.GRACE_30, 30);
+        return traits.stream()
+                .filter(seconds::containsKey)
+                .findAny()
+                .map(seconds::get)
+                .orElse(12);
     }
 
     private static String affinity(Revision revision, String victim) {

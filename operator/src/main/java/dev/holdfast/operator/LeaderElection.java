@@ -157,6 +157,7 @@ final class LeaderElection implements AutoCloseable {
                     log.atInfo().addKeyValue("identity", identity).log("this replica reconciles");
                 }
                 if (leading) {
+                    started.guardRollbacks();
                     started.applyClusterNodeSet();
                 }
                 if (!awaitNews(VACANT) && !won.get() && isVacant()) {

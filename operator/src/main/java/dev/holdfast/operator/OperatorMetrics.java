@@ -11,6 +11,7 @@ import io.micrometer.prometheusmetrics.PrometheusConfig;
 import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.function.BooleanSupplier;
 import java.util.function.ToDoubleFunction;
 import java.util.stream.Stream;
@@ -21,8 +22,12 @@ final class OperatorMetrics {
     /** The metrics of the operator SDK. */
     private static final String LOOPS = "operator.sdk.";
 
-    /** The loops report this gauge through the SDK. */
-    private static final String CROWDED = "holdfast.crowded.node.sets";
+    /** The loops report these gauges through the SDK. Their descriptions, by their names. */
+    private static final Map<String, String> OF_LOOPS = Map.of(
+            "holdfast." + NodeSetReconciler.CROWDED_METRIC,
+            "Node sets with a majority on one machine",
+            "holdfast." + NodeSetReconciler.EXHAUSTED_METRIC,
+            "Node sets whose memory or connections are used up");
 
     /** Retries never end, so each number would be a new series. */
     private static final String[] UNBOUNDED_OR_CONSTANT = {
@@ -86,7 +91,7 @@ final class OperatorMetrics {
         List<Meter> gauges = registry.getMeters().stream()
                 .filter(meter -> meter instanceof Gauge)
                 .filter(meter -> meter.getId().getName().startsWith(LOOPS)
-                        || meter.getId().getName().equals(CROWDED))
+                        || OF_LOOPS.containsKey(meter.getId().getName()))
                 .toList();
         gauges.forEach(registry::remove);
         return registry;
@@ -101,9 +106,9 @@ final class OperatorMetrics {
     private static final class OwnName implements MeterFilter {
         @Override
         public Meter.Id map(Meter.Id id) {
-            return id.getName().equals(LOOPS + NodeSetReconciler.CROWDED_METRIC + ".size")
-                    ? new Meter.Id(
-                            CROWDED, Tags.empty(), null, "Node sets with a majority on one machine", id.getType())
+            String own = id.getName().replace(LOOPS, "holdfast.").replace(".size", "");
+            return OF_LOOPS.containsKey(own)
+                    ? new Meter.Id(own, Tags.empty(), null, OF_LOOPS.get(own), id.getType())
                     : id;
         }
     }

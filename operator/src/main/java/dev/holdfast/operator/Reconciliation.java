@@ -5,6 +5,7 @@ import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.access.NamespaceNodeSets;
 import dev.holdfast.operator.access.TenantDirectory;
 import dev.holdfast.operator.api.EventRecorder;
+import dev.holdfast.operator.api.Poller;
 import dev.holdfast.operator.lock.HolderSweep;
 import dev.holdfast.operator.lock.LockReconciler;
 import dev.holdfast.operator.nodeset.ClusterNodeSet;
@@ -50,6 +51,7 @@ final class Reconciliation implements AutoCloseable {
     private final NodeSetReconciler.Settings settings;
     private final Operator operator;
     private final SharedSets sharedSets;
+    private final Poller rollbackGuard;
     private final LockReconciler lockReconciler;
     private final Controller<DistributedLock> locks;
     private final Controller<RedisNodeSet> nodeSets;
@@ -105,6 +107,18 @@ final class Reconciliation implements AutoCloseable {
                 sharedSets);
         this.locks = register(lockReconciler, served);
         this.nodeSets = register(setReconciler, served.isEmpty() ? served : settings.watched(served));
+        this.rollbackGuard = new Poller(
+                "rollback-guard",
+                Duration.ofSeconds(1),
+                new RollbackGuard(
+                        client,
+                        settings.operatorNamespace(),
+                        () -> locks.getEventSourceManager()
+                                .getControllerEventSource()
+                                .list(),
+                        () -> nodeSets.getEventSourceManager()
+                                .getControllerEventSource()
+                                .list()));
     }
 
     private boolean mayRead(String namespace) {
@@ -168,6 +182,11 @@ final class Reconciliation implements AutoCloseable {
         return new HolderSweep(locks, lockReconciler);
     }
 
+    /** Only the leader does this. */
+    void guardRollbacks() {
+        rollbackGuard.start();
+    }
+
     /** Applies the cluster's node set. Only the leader does this. */
     void applyClusterNodeSet() {
         settings.clusterNodeSet()
@@ -177,8 +196,10 @@ final class Reconciliation implements AutoCloseable {
 
     @Override
     public void close() {
+        rollbackGuard.close();
         operator.stop();
         sharedSets.close();
+        namespaces.stop();
         // If some event sources cannot start, the SDK does not stop the others.
         Stream.of(locks, nodeSets)
                 .flatMap(controller -> controller.getEventSourceManager().allEventSources().stream())

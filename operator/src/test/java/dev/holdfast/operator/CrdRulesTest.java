@@ -111,7 +111,6 @@ class CrdRulesTest {
                     {mode: Shards, shards: 65}          | should be less than or equal to 64
                     {mode: Shards, shards: 4, holders: 2} | each shard has one holder; remove holders
                     {mode: Shards, shards: 4, maxHold: 1h} | maxHold is not for locks of mode Shards
-                    {mode: Shards, shards: 4, suspend: true} | suspend is only for locks of mode Leader
                     {mode: Shards, shards: 4, exposure: {readinessGate: Holder}} | exposure is only for locks of mode Leader
                     {mode: Shards, shards: 4, exposure: {service: {ports: [{port: 1}]}}} | exposure is only for locks of mode Leader
                     {mode: Shards, shards: 4, appHealth: {httpGet: {path: /, port: 1}}} | appHealth is only for locks of mode Leader

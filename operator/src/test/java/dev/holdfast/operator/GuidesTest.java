@@ -60,6 +60,9 @@ class GuidesTest {
             "OnDelete",
             "ContainersReady",
             "ReadinessGatesNotReady",
+            // reasons of containers
+            "ContainerCreating",
+            "PodInitializing",
             // phases of pods
             "Failed",
             "Pending",

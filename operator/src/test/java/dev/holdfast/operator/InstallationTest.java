@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.awaitility.Awaitility.await;
 
+import io.fabric8.kubernetes.api.model.HasMetadata;
 import io.fabric8.kubernetes.api.model.admissionregistration.v1.ValidatingAdmissionPolicyBinding;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import java.nio.file.Path;
@@ -95,5 +96,37 @@ class InstallationTest {
                 "-l",
                 "holdfast.dev/inject=true",
                 "--dry-run=server")));
+    }
+
+    @Test
+    void afterAnUninstallOnlyPodsThatWouldWorkWithoutAnExistingLockAreRefused() {
+        namespace.apply("apiVersion: v1\nkind: ServiceAccount\nmetadata: {name: default}");
+        namespace.createLockOnCluster("plain", "{}");
+        namespace.createLockOnCluster("gated", "{exposure: {readinessGate: Holder}}");
+
+        chart.ofKind(HasMetadata.class).stream()
+                .filter(object -> !object.getMetadata().getAnnotations().containsKey("helm.sh/resource-policy"))
+                .forEach(object -> server.client().resource(object).delete());
+
+        await().atMost(SOON).untilAsserted(() -> {
+            assertThat(refusal("plain", "Always")).isNull();
+            assertThat(refusal("deleted", "WhenHeld")).isNull();
+            assertThat(refusal("plain", "WhenHeld")).hasMessageContaining("would work without the lock plain");
+            assertThat(refusal("gated", "Always")).hasMessageContaining("would work without the lock gated");
+        });
+    }
+
+    private Throwable refusal(String lock, String start) {
+        return catchThrowable(() -> server.kubectl(
+                "-n",
+                namespace.name(),
+                "run",
+                "x",
+                "--image=x",
+                "-l",
+                "holdfast.dev/inject=true",
+                "--dry-run=server",
+                "--annotations=holdfast.dev/locks=" + lock,
+                "--annotations=holdfast.dev/start=" + start));
     }
 }

@@ -171,11 +171,15 @@ class NodeSecretsChangeTest {
 
     /** The operator's own password is lost too, and a node reads a new one only at its start. */
     @Test
-    void aSecretLostDuringARestartReplacesNodesAndSidecarsKeepTheirPassword(ApiServer server) {
+    void aSecretLostWithItsBackupDuringARestartReplacesNodesAndSidecarsKeepTheirPassword(ApiServer server) {
         bringUp("{}");
         String password = text(CREDENTIALS, "password");
         Set<String> templates = templates();
         loops.close();
+        namespace
+                .client()
+                .resource(Objects.requireNonNull(namespace.secret(NODES.replace("-nodes", "-backup"))))
+                .delete();
 
         namespace
                 .client()

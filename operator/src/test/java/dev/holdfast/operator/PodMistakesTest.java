@@ -169,7 +169,7 @@ class PodMistakesTest {
 
     @ParameterizedTest
     @FieldSource("KINDS")
-    void keysOutsideTheTemplateCauseAWarning(String kind) {
+    void keysOutsideTheTemplateCauseAWarningOrARefusal(String kind) {
         String template = kind.equals("CronJob") ? "spec.jobTemplate.spec.template.metadata" : "spec.template.metadata";
         String both = "labels: {" + LABEL + "}, annotations: {" + LOCKS + "}";
 
@@ -178,11 +178,11 @@ class PodMistakesTest {
                         first -> assertThat(first).contains("pods will be refused", NO_LABEL),
                         second -> assertThat(second)
                                 .contains("label holdfast.dev/inject outside its pod template", template));
-        assertThat(warnings(apply(kind, both, "", "")))
-                .singleElement()
-                .asString()
-                .contains("label holdfast.dev/inject and the annotation holdfast.dev/locks outside");
-        assertThat(warnings(apply(kind, "annotations: {holdfast.dev/start: WhenHeld}", LABEL, LOCKS)))
+        assertThat(refusal(apply(kind, both, "", ""))).contains("annotation holdfast.dev/locks outside", template);
+        String start = "annotations: {holdfast.dev/start: WhenHeld}";
+        assertThat(refusal(apply(kind, start, LABEL, LOCKS))).contains("annotation holdfast.dev/start outside");
+        String controller = ", ownerReferences: [{apiVersion: v1, kind: Older, name: older, uid: u, controller: true}]";
+        assertThat(warnings(apply(kind, start + controller, LABEL, LOCKS)))
                 .singleElement()
                 .asString()
                 .contains("annotation holdfast.dev/start outside");
@@ -190,13 +190,11 @@ class PodMistakesTest {
     }
 
     @Test
-    void keysOnTheJobTemplateOfACronJobCauseAWarning() {
+    void keysOnTheJobTemplateOfACronJobAreRefused() {
         String yaml = workload("CronJob", "nightly", "", "", "")
                 .replace("jobTemplate: {", "jobTemplate: {metadata: {annotations: {" + LOCKS + "}}, ");
 
-        assertThat(warnings(send("CronJob", "nightly", yaml)))
-                .singleElement()
-                .asString()
+        assertThat(refusal(send("CronJob", "nightly", yaml)))
                 .contains("CronJob nightly has the annotation holdfast.dev/locks outside");
     }
 
@@ -476,5 +474,14 @@ class PodMistakesTest {
                 .filter(warning -> warning.contains("ValidatingAdmissionPolicy"))
                 .map(warning -> warning.replace("\\\"", "\""))
                 .toList();
+    }
+
+    @Test
+    void aWorkloadThatHasTheMistakeAlreadyCanStillBeChanged() {
+        String start = "annotations: {holdfast.dev/start: WhenHeld}";
+        namespace.apply(workload("Deployment", "older", start, "holdfast.dev/inject: 'false'", LOCKS));
+
+        assertThat(warnings(send("Deployment", "older", workload("Deployment", "older", start, LABEL, LOCKS))))
+                .hasSize(1);
     }
 }

@@ -141,9 +141,9 @@ class RolloutWarningsTest {
 
     @ParameterizedTest
     @CsvSource(delimiter = '|', textBlock = """
-            {exposure: {service: {ports: [{port: 80}]}}} | Deployment  | replicas: 2                                                    | still run; unless the application asks its sidecar, set strategy.type to Recreate
-            {exposure: {readinessGate: Holder}}          | Deployment  | replicas: 1                                                    | still run; unless the application asks its sidecar, set strategy.type to Recreate
-            {exposure: {service: {ports: [{port: 80}]}}} | StatefulSet | replicas: 2                                                    | still run; unless the application asks its sidecar, set replicas to 1
+            {exposure: {service: {ports: [{port: 80}]}}} | Deployment  | replicas: 2                                                    | evicts it; unless the application asks its sidecar, set strategy.type to Recreate
+            {exposure: {readinessGate: Holder}}          | Deployment  | replicas: 1                                                    | evicts it; unless the application asks its sidecar, set strategy.type to Recreate
+            {exposure: {service: {ports: [{port: 80}]}}} | StatefulSet | replicas: 2                                                    | evicts it; unless the application asks its sidecar, set replicas to 1
             {}                                           | Deployment  | replicas: 1                                                    | that pod waits for the lock; set strategy.type to Recreate
             {holders: 2}                                 | Deployment  | replicas: 2                                                    | that pod waits for the lock; set strategy.type to Recreate
             {holders: 2}                                 | Deployment  | replicas: 2; strategy: {rollingUpdate: {maxUnavailable: 1}}    |

@@ -119,7 +119,7 @@ class ShardedLockTest {
     }
 
     @Test
-    void anotherNumberWaitsUntilNoPodLives() {
+    void withOlderSidecarsAnotherNumberWaitsUntilNoPodLives() {
         createLock(2);
         pods.create("a", "10.1.1.1", LOCK);
         pods.create("b", "10.1.1.2", LOCK);
@@ -130,7 +130,7 @@ class ShardedLockTest {
         namespace.createLock(LOCK, "{mode: Shards, shards: 8, leaseDuration: 1s, lockDelay: 3s}");
 
         namespace.awaitLock(LOCK, "Ready", "ShardCountChanging");
-        assertThat(ready()).contains("keeps 2 shards while these pods live: a, b, c; to get 8, scale its pods to zero");
+        assertThat(ready()).contains("keeps 2 shards until the sidecars of these pods are ready for 8: a, b, c;");
         assertThat(configuration().get("shards")).isEqualTo(2);
         assertThat(configuration().get("lockDelay")).isEqualTo("3s");
         assertThat(status().shards()).isEqualTo(2);

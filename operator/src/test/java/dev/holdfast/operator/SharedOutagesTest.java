@@ -182,45 +182,126 @@ class SharedOutagesTest {
     }
 
     @Test
-    void whileOneTeamFillsTheNodesAnotherKeepsAndReleasesItsLockButAcquiresNone() throws Exception {
+    void whileOneTeamFillsTheNodesAnotherAcquiresAndTheStatusNamesTheFirst() throws Exception {
         try (Redlock sidecar = b.nodes("payments").open("app");
+                Redlock atFault = a.nodes("payments").open("app");
                 Filler filler = new Filler(a.nodes("payments"))) {
             Lease lease = acquire(sidecar, "payments");
             Lease released = acquire(sidecar, "report");
+            Lease own = acquire(atFault, "own");
 
             filler.fill();
-            lowerMemoryLimit(b.nodes("payments"));
+            // A little below 6 MiB. Otherwise each connection that ends would make room for some keys again.
+            configure("maxmemory", "5900kb");
 
-            assertThat(tryToAcquire(sidecar, "another")).isInstanceOf(NoQuorum.class);
-            await().atMost(SOON)
-                    .until(() -> tryToAcquire(sidecar, "another").toString().contains("out of memory"));
+            acquire(sidecar, "another").close();
+            cluster.system.awaitNodeSet("cluster", "CapacitySufficient", "NodesFull");
+            a.own.awaitLock("payments", "Ready", "NoQuorum");
+            assertThat(a.own.lockCondition("payments", "Ready").getMessage()).contains("namespace " + a.name());
+            assertThat(cluster.system
+                            .nodeSetCondition("cluster", "CapacitySufficient")
+                            .getMessage())
+                    .contains(a.name())
+                    .doesNotContain(b.name());
+            assertThat(tryToAcquire(atFault, "another")).asString().contains("out of memory");
+            awaitRenewal(own);
+            assertThat(b.own.lockCondition("payments", "Ready").getStatus()).isEqualTo("True");
+
+            // When the reserve is gone too
+            configure("maxmemory", "5mb");
+
+            assertThat(tryToAcquire(sidecar, "another")).asString().contains("out of memory");
+            b.own.awaitLock("payments", "Ready", "NoQuorum");
             awaitRenewal(lease);
             assertThat(released.release().get()).isTrue();
-            cluster.inspectNodes();
-            await().atMost(SOON)
-                    .until(() -> cluster.system.nodeSet("cluster").getStatus().nodes().stream()
-                            .allMatch(node -> String.valueOf(node.reason()).contains("it refuses to write: OOM")));
-            assertThat(cluster.system.nodeSetCondition("cluster", "Ready").getReason())
-                    .isEqualTo("NoQuorum");
-            assertThat(b.own.lockCondition("payments", "Ready").getStatus()).isEqualTo("True");
 
             filler.empty();
             acquire(sidecar, "report").close();
             awaitRenewal(lease);
             lease.close();
+            a.own.awaitLock("payments", "Ready", "Ready");
+        } finally {
+            configure("maxmemory", "6mb");
         }
         awaitAllVotesForAll();
     }
 
-    /** From 6 MiB to 5. Otherwise each connection that ends would make room for some keys again. */
-    private void lowerMemoryLimit(NodeSet set) {
+    @Test
+    void aTeamThatUsesUpTheConnectionsLosesSomeAndIsNamed() throws Exception {
+        NodeSet ofA = a.nodes("payments");
+        List<NodeLogin> leaked = new ArrayList<>();
+        configure("maxmemory", "200mb");
+        try {
+            for (int node = 0; node < NODES.size(); node++) {
+                int at = node;
+                assertThatThrownBy(() -> IntStream.range(0, 10_000).forEach(_ -> leaked.add(new NodeLogin(ofA, at))))
+                        .isInstanceOf(RuntimeException.class);
+            }
+
+            try (Redlock sidecar = b.nodes("payments").open("late")) {
+                acquire(sidecar, "late").close();
+            }
+            cluster.system.awaitNodeSet("cluster", "CapacitySufficient", "TooManyConnections");
+            assertThat(cluster.system
+                            .nodeSetCondition("cluster", "CapacitySufficient")
+                            .getMessage())
+                    .contains(a.name());
+        } finally {
+            leaked.forEach(NodeLogin::close);
+            configure("maxmemory", "6mb");
+        }
+        awaitAllVotesForAll();
+    }
+
+    @Test
+    void aKeyThatIsKeptOutlastsTheRestartOfOneNodeAfterAnother() throws Exception {
+        Lock key = Lock.key("jobs/nightly", LEASE);
+        try (Redlock job = a.nodes("payments").open("job")) {
+            assertThat(((Acquired) job.acquire(key, SOON))
+                            .lease()
+                            .releaseAndKeep(Duration.ofHours(1))
+                            .get())
+                    .isTrue();
+        }
+
+        for (String node : NODES) {
+            cluster.redis.replace(node);
+            awaitAllVotesForAll();
+        }
+
+        try (Redlock next = a.nodes("payments").open("next")) {
+            awaitAllVotes(next);
+            assertThat(next.acquire(key, Duration.ZERO))
+                    .isInstanceOfSatisfying(
+                            Acquisition.Kept.class,
+                            kept -> assertThat(kept.left()).isBetween(Duration.ofMinutes(55), Duration.ofHours(1)));
+        }
+    }
+
+    @Test
+    void theNodesSecretReturnsUnchangedIfItIsDeletedWhileTheOperatorIsDown() throws Exception {
+        Secret record = Objects.requireNonNull(cluster.system.secret(SharedInstallation.RECORD));
+        cluster.stopOperator();
+
+        server.client().resource(record).delete();
+        cluster.startOperator();
+
+        await().atMost(SOON).until(() -> cluster.system.exists(Secret.class, SharedInstallation.RECORD));
+        assertThat(Objects.requireNonNull(cluster.system.secret(SharedInstallation.RECORD))
+                        .getData())
+                .isEqualTo(record.getData());
+        awaitAllVotesForAll();
+    }
+
+    private void configure(String setting, String value) {
+        NodeSet set = b.nodes("payments");
         Secret record = Objects.requireNonNull(cluster.system.secret(SharedInstallation.RECORD));
         Credentials operator = new Credentials("operator", SecretStore.value(record, "operator-password"));
         Security security = new Security(() -> Optional.of(operator), Optional.empty());
         NodeSet all = NodeSet.managed("cluster", "any", set.nodes(), LEASE, false, security);
         for (int node = 0; node < NODES.size(); node++) {
             try (NodeLogin login = new NodeLogin(all, node)) {
-                assertThat(login.call("CONFIG", "SET", "maxmemory", "5mb")).isInstanceOf(byte[].class);
+                assertThat(login.call("CONFIG", "SET", setting, value)).isInstanceOf(byte[].class);
             }
         }
     }

@@ -3,6 +3,7 @@ package dev.holdfast.operator;
 import static dev.holdfast.operator.SharedInstallation.NODES;
 import static dev.holdfast.operator.TestNamespace.SOON;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.crds.DistributedLock;
@@ -16,7 +17,11 @@ import dev.holdfast.redlock.NodeStatus.State;
 import dev.holdfast.redlock.Redlock;
 import io.fabric8.kubernetes.api.model.Condition;
 import io.fabric8.kubernetes.api.model.Event;
+import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.Secret;
+import io.fabric8.kubernetes.api.model.apiextensions.v1.JSONSchemaPropsBuilder;
+import io.fabric8.kubernetes.client.dsl.base.PatchContext;
+import io.fabric8.kubernetes.client.dsl.base.PatchType;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -260,5 +265,162 @@ class SuspensionTest {
                 .filter(event -> event.getInvolvedObject().getName().equals(lock))
                 .map(Event::getReason)
                 .toList();
+    }
+
+    @Test
+    void aResumedLockWaitsForItsPreferredPod() throws Exception {
+        team.createReadyLock("ranked", "{leaseDuration: 3s, suspend: true, prefer: [{size: large}]}");
+        team.own.awaitLock("ranked", "Suspended", "Suspended");
+        try (Redlock small = start("small", "ranked");
+                Redlock large = start("large", "ranked")) {
+            team.change(Pod.class, "large", "{\"metadata\":{\"labels\":{\"size\":\"large\"}}}");
+            pods.report("large", "ranked", "Suspended", "the lock is suspended");
+            pods.report("small", "ranked", "Campaigning", "no pod holds it");
+
+            suspend("ranked", false);
+
+            assertThat(small.acquire(Lock.named("ranked", LEASE), LEASE)).isInstanceOf(Acquisition.Kept.class);
+            pods.report("large", "ranked", "Campaigning", "no pod holds it");
+            acquire(large, "ranked").close();
+        }
+    }
+
+    @Test
+    void aNewNumberOfShardsWaitsForEachSidecarAndEachLeaseWhileTheOperatorRestartsAtEachStep() throws Exception {
+        team.createReadyLock("rows", "{mode: Shards, shards: 64, leaseDuration: 3s}");
+        Lock shard = Lock.named("rows", LEASE).shard(63);
+        try (Redlock owner = start("rows-1", "rows");
+                Redlock older = start("rows-2", "rows")) {
+            Lease lease = ((Acquired) owner.acquire(shard, SOON)).lease();
+            pods.report("rows-1", "rows", "Campaigning", "ready for 8 shards; takes part");
+            pods.report("rows-2", "rows", "Campaigning", "takes part");
+
+            team.change(DistributedLock.class, "rows", "{\"spec\":{\"shards\":8}}");
+            await().atMost(SOON)
+                    .until(() ->
+                            team.own.lockCondition("rows", "Ready").getMessage().contains("ready for 8: rows-2;"));
+            assertThat(team.own.configuration("rows"))
+                    .containsIgnoringWhitespaces("\"nextShards\":8")
+                    .doesNotContain("suspend");
+
+            cluster.stopOperator();
+            pods.report("rows-2", "rows", "Campaigning", "ready for 8 shards; takes part");
+            cluster.startOperator();
+            await().atMost(SOON)
+                    .until(() -> older.inspect(Lock.named("rows", LEASE), 0).get() instanceof Redlock.Inspection.Kept);
+            await().during(LEASE)
+                    .untilAsserted(() -> assertThat(team.own.configuration("rows"))
+                            .containsIgnoringWhitespaces("\"shards\":64", "suspend"));
+
+            cluster.stopOperator();
+            lease.close();
+            cluster.startOperator();
+            await().atMost(SOON).until(() -> !team.own.configuration("rows").contains("suspend"));
+            cluster.stopOperator();
+            cluster.startOperator();
+
+            team.own.awaitLock("rows", "Ready", "Ready");
+            assertThat(team.own.configuration("rows"))
+                    .containsIgnoringWhitespaces("\"shards\":8")
+                    .doesNotContain("nextShards");
+            acquire(older, "rows").close();
+        }
+    }
+
+    @Test
+    void aRollbackThatCouldNotResumeALockOrShareASetIsRefused() {
+        var client = cluster.system.client();
+        var operator = client.resource(Chart.deployment());
+        operator.serverSideApply();
+        var definition = client.apiextensions().v1().customResourceDefinitions().withName("redisnodesets.holdfast.dev");
+        Runnable toOlder = () -> operator.dryRun().edit(it -> {
+            it.getMetadata().getAnnotations().clear();
+            return it;
+        });
+        Runnable toOldest = () -> operator.dryRun().edit(it -> {
+            it.getSpec()
+                    .getTemplate()
+                    .getSpec()
+                    .getContainers()
+                    .getFirst()
+                    .getEnv()
+                    .clear();
+            return it;
+        });
+        try {
+            team.createReadyLock("parts", "{mode: Shards, shards: 4, leaseDuration: 3s, suspend: true}");
+            team.own.awaitLock("parts", "Suspended", "Suspended");
+            awaitRefusal(toOlder, "/parts is paused");
+            awaitRefusal(toOldest, "could never resume it");
+            suspend("parts", false);
+            await().atMost(SOON).ignoreExceptions().untilAsserted(toOlder::run);
+
+            team.administered.createNodeSet(
+                    "eu",
+                    "{external: {clusters: [fra, dub], endpoints: ['"
+                            + team.nodes("parts").nodes().getFirst() + "']}}");
+            awaitRefusal(toOldest, "second holder");
+            awaitRefusal(
+                    () -> definition.dryRun().edit(it -> {
+                        var schema = it.getSpec()
+                                .getVersions()
+                                .getFirst()
+                                .getSchema()
+                                .getOpenAPIV3Schema();
+                        schema.setXKubernetesValidations(List.of());
+                        schema.getProperties()
+                                .put(
+                                        "spec",
+                                        new JSONSchemaPropsBuilder()
+                                                .withType("object")
+                                                .addToProperties(
+                                                        "nodes",
+                                                        new JSONSchemaPropsBuilder()
+                                                                .withType("integer")
+                                                                .build())
+                                                .build());
+                        return it;
+                    }),
+                    "second holder");
+            toOlder.run();
+        } finally {
+            operator.delete();
+        }
+    }
+
+    private static void awaitRefusal(Runnable step, String why) {
+        await().atMost(SOON).untilAsserted(() -> assertThatThrownBy(step::run).hasMessageContaining(why));
+    }
+
+    @Test
+    void aLockIsDegradedWhileAPodWithWhenHeldDoesNotRunExactlyWhileItHolds() {
+        team.createReadyLock("blind", SPEC);
+        team.run("blind-1", "blind", "10.1.1.9");
+        pods.annotate("blind-1", "holdfast.dev/start", "WhenHeld");
+        pods.hold("blind-1", "blind", 7);
+
+        showContainer("blind-1", "{\"waiting\":{\"reason\":\"ImagePullBackOff\"}}");
+        team.own.awaitLock("blind", "Degraded", "HolderNotRunning");
+        assertThat(team.own.lockCondition("blind", "Degraded").getMessage()).contains("blind-1", "ImagePullBackOff");
+
+        showContainer("blind-1", "{\"running\":{\"startedAt\":\"2026-01-01T12:00:00Z\"}}");
+        await().atMost(SOON)
+                .until(() ->
+                        team.own.lockCondition("blind", "Degraded").getStatus().isEmpty());
+
+        pods.loseQuorum("blind-1", "blind");
+        team.own.awaitLock("blind", "Degraded", "RunsWithoutLock");
+    }
+
+    private void showContainer(String pod, String state) {
+        team.administered
+                .client()
+                .pods()
+                .inNamespace(team.name())
+                .withName(pod)
+                .subresource("status")
+                .patch(
+                        PatchContext.of(PatchType.JSON_MERGE),
+                        "{\"status\":{\"containerStatuses\":[{\"name\":\"app\",\"state\":" + state + "}]}}");
     }
 }

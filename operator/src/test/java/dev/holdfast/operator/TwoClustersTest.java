@@ -8,6 +8,7 @@ import dev.holdfast.contract.ResignRequest;
 import dev.holdfast.crds.DistributedLockStatus;
 import dev.holdfast.crds.DistributedLockStatus.ClusterShare;
 import dev.holdfast.crds.DistributedLockStatus.Turn;
+import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Leadership;
 import dev.holdfast.redlock.redis.ExternalServers;
@@ -274,6 +275,48 @@ class TwoClustersTest {
         await().atMost(SOON)
                 .untilAsserted(
                         () -> assertThat(fra.shop.configuration("payments")).doesNotContain("suspend"));
+    }
+
+    @Test
+    @Order(3)
+    void ofTwoLocksThatNameDifferentSetsAtTheSameTimeOnlyOneStarts() {
+        List<String> names = List.of("twin-1", "twin-2", "twin-3");
+        names.forEach(name -> {
+            fra.shop.createLock(name, "{nodeSet: eu}");
+            dub.shop.createLock(name, "{nodeSet: old}");
+        });
+
+        await().atMost(SOON)
+                .during(Duration.ofSeconds(6))
+                .untilAsserted(() -> assertThat(names)
+                        .allMatch(name ->
+                                (fra.shop.configuration(name) == null) != (dub.shop.configuration(name) == null)));
+    }
+
+    @Test
+    @Order(100)
+    void lockThatComesAfterItsSharedSetWasDeletedWaitsForAPerson() {
+        dub.run("dub");
+        dub.deleteLock("payments");
+        dub.shop.client().pods().inNamespace(dub.shop.name()).withGracePeriod(0).delete();
+        dub.shop.list(RedisNodeSet.class).stream()
+                .map(set -> set.getMetadata().getName())
+                .filter(set -> !set.equals("old"))
+                .forEach(dub::deleteSet);
+
+        dub.shop.createLock("payments", "{nodeSet: old}");
+        dub.shop.createLock("unrelated", "{nodeSet: old}");
+
+        awaitLock(dub, "payments", "Ready", "SharedSetDeleted", "delete the Secret holdfast-payments-shared");
+        assertThat(dub.shop.configuration("payments")).isNull();
+        await().atMost(SOON).until(() -> dub.shop.configuration("unrelated") != null);
+        dub.shop
+                .client()
+                .secrets()
+                .inNamespace(dub.shop.name())
+                .withName("holdfast-payments-shared")
+                .delete();
+        await().atMost(SOON).until(() -> dub.shop.configuration("payments") != null);
     }
 
     @Test

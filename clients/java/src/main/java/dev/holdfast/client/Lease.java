@@ -146,7 +146,7 @@ public final class Lease implements AutoCloseable {
      * Releases a key, but lets no process acquire it for a while. Use this for work that must not run again soon. For a
      * leadership, {@code keepFor} has no effect.
      *
-     * @param keepFor from one second to 24 hours, or zero. Redis nodes without storage forget it when they restart.
+     * @param keepFor from one second to 24 hours, or zero. Redis nodes without storage forget it if all restart at once.
      * @return whether the sidecar has confirmed the release
      */
     public boolean release(Duration keepFor) {

@@ -394,6 +394,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: holdfast-VERSION
     app.kubernetes.io/component: operator
+  annotations:
+    pauses-shards: "true"
 spec:
   replicas: 2
   selector:
@@ -647,6 +649,58 @@ spec:
         check that the operator runs (kubectl -n holdfast-system get deployment holdfast-operator)
         and that the API server reaches its pods on port 9443.
         Pods in kube-system and holdfast-system never get a sidecar
+      reason: Forbidden
+---
+# Source: holdfast/templates/policies/misplaced.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: holdfast-workload-mistakes
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "VERSION"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-VERSION
+spec:
+  failurePolicy: Ignore
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [apps]
+        apiVersions: [v1]
+        operations: [CREATE, UPDATE]
+        resources: [deployments, statefulsets, daemonsets, replicasets]
+        scope: Namespaced
+      - apiGroups: [batch]
+        apiVersions: [v1]
+        operations: [CREATE, UPDATE]
+        resources: [jobs, cronjobs]
+        scope: Namespaced
+  matchConditions:
+    - name: mentions-holdfast
+      expression: >-
+        [dyn(object), dyn(object).spec.?jobTemplate.orValue(dyn(object))].exists(around,
+          around.?metadata.?annotations.orValue({}).exists(key, key.startsWith('holdfast.dev/')))
+    - name: has-no-controller
+      expression: "!object.metadata.?ownerReferences.orValue([]).exists(owner, owner.?controller.orValue(false))"
+  variables:
+    # The annotations that are missing in the template, after the change and before it.
+    - name: misplaced
+      expression: >-
+        [dyn(object), dyn(oldObject)].map(it, it == null ? [] :
+          [['holdfast.dev/start', '^WhenHeld$'], ['holdfast.dev/on-lost', '^Stop$'], ['holdfast.dev/locks', '[a-z0-9]']].filter(key,
+            [it, it.spec.?jobTemplate.orValue(it)].exists(around, around.?metadata.?annotations[?key[0]].orValue('').matches(key[1])) &&
+            !it.spec.?jobTemplate.orValue(it).spec.template.?metadata.?annotations[?key[0]].hasValue()).map(key, key[0]))
+    - name: added
+      expression: variables.misplaced[0].filter(key, !(key in variables.misplaced[1]))
+  validations:
+    - expression: >-
+        size(variables.added) == 0 ||
+        !(dyn(object).spec.?jobTemplate.orValue(dyn(object)).spec.template.?metadata.?labels[?'holdfast.dev/inject'].orValue('') in ['', 'true'])
+      messageExpression: >-
+        request.kind.kind + ' ' + object.metadata.name + ' has the annotation ' + variables.added[0] +
+        ' outside its pod template, so its pods could work without their lock; move it to spec.' +
+        (request.kind.kind == 'CronJob' ? 'jobTemplate.spec.' : '') + 'template.metadata'
       reason: Forbidden
 ---
 # Source: holdfast/templates/policies/mistakes.yaml
@@ -1576,6 +1630,64 @@ spec:
       message: the operator would open a node to all networks; you need the right to create NetworkPolicies
       reason: Forbidden
 ---
+# Source: holdfast/templates/policies/rollback.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: holdfast-rollback
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "VERSION"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-VERSION
+spec:
+  failurePolicy: Ignore
+  paramKind:
+    apiVersion: coordination.k8s.io/v1
+    kind: Lease
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [apps]
+        apiVersions: [v1]
+        operations: [UPDATE]
+        resources: [deployments]
+        resourceNames: [holdfast-operator]
+      - apiGroups: [apiextensions.k8s.io]
+        apiVersions: [v1]
+        operations: [UPDATE]
+        resources: [customresourcedefinitions]
+        resourceNames: [distributedlocks.holdfast.dev, redisnodesets.holdfast.dev]
+  matchConditions:
+    - name: is-of-this-release
+      expression: request.kind.kind != 'Deployment' || request.namespace == 'holdfast-system'
+  variables:
+    - name: inUse
+      expression: params.metadata.?annotations.orValue({})
+    - name: fields
+      expression: dyn(object).spec.versions[0].schema.openAPIV3Schema.properties.spec.properties
+    # Versions before 0.0.3 know neither pauses nor clusters. Their charts have no number of their own.
+    - name: isOld
+      expression: >-
+        request.kind.kind == 'Deployment'
+        ? !dyn(object).spec.template.spec.containers.exists(c, c.?env.orValue([]).exists(e, e.name == 'HOLDFAST_OWN_NODE_SET'))
+        : !(has(variables.fields.suspend) || variables.fields.?external.?properties.?clusters.hasValue())
+    - name: paused
+      expression: >-
+        variables.isOld ? string(variables.inUse[?'holdfast.dev/paused-lock'].orValue(''))
+        : request.kind.kind == 'Deployment' && !('pauses-shards' in object.metadata.?annotations.orValue({}))
+        ? string(variables.inUse[?'holdfast.dev/paused-shards'].orValue('')) : ''
+  validations:
+    - expression: "!variables.isOld || !('holdfast.dev/shared-set' in variables.inUse)"
+      messageExpression: >-
+        'clusters share the RedisNodeSet ' + variables.inUse['holdfast.dev/shared-set'] +
+        ', and this older version would give its locks a second holder; delete the shared locks and sets here, and roll back again'
+      reason: Forbidden
+    - expression: variables.paused == ''
+      messageExpression: >-
+        'the lock ' + variables.paused + ' is paused, and this older version could never resume it; resume it, and roll back again'
+      reason: Forbidden
+---
 # Source: holdfast/templates/policies/rollout-warnings.yaml
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
@@ -1628,10 +1740,10 @@ spec:
         'Deployment ' + object.metadata.name + ' uses lock ' + params.metadata.name
     - name: name
       expression: variables.uses + ' with readinessGate Holder'
-    - name: runsTwice
+    - name: needsEviction
       expression: >-
-        variables.uses + ' with start WhenHeld: in a rollout, a new pod gets the lock while the containers of the old holder' +
-        ' still run; unless the application asks its sidecar, '
+        variables.uses + ' with start WhenHeld: in a rollout, the old holder keeps the lock until the operator' +
+        ' evicts it; unless the application asks its sidecar, '
     - name: settings
       expression: >-
         dyn(object.spec).?strategy.?rollingUpdate.orValue({})
@@ -1661,7 +1773,7 @@ spec:
         string(variables.replicas - variables.holders) + ' or 100%, or strategy.type to Recreate, or use exposure.service instead of readinessGate'
     - expression: >-
         !variables.whenHeld || !variables.exposed || object.spec.strategy.type == 'Recreate' || variables.needed <= 0
-      messageExpression: variables.runsTwice + 'set strategy.type to Recreate'
+      messageExpression: variables.needsEviction + 'set strategy.type to Recreate'
     - expression: >-
         !variables.whenHeld || variables.exposed || object.spec.strategy.type == 'Recreate' ||
         variables.needed < variables.holders
@@ -1721,10 +1833,10 @@ spec:
         'StatefulSet ' + object.metadata.name + ' uses lock ' + params.metadata.name
     - name: name
       expression: variables.uses + ' with readinessGate Holder'
-    - name: runsTwice
+    - name: needsEviction
       expression: >-
-        variables.uses + ' with start WhenHeld: in a rollout, a new pod gets the lock while the containers of the old holder' +
-        ' still run; unless the application asks its sidecar, '
+        variables.uses + ' with start WhenHeld: in a rollout, the old holder keeps the lock until the operator' +
+        ' evicts it; unless the application asks its sidecar, '
     - name: settings
       expression: >-
         dyn(object.spec).?updateStrategy.?rollingUpdate.orValue({})
@@ -1752,7 +1864,49 @@ spec:
         ' field, updateStrategy.rollingUpdate.maxUnavailable to 100%, or use exposure.service instead of readinessGate'
     - expression: >-
         !variables.whenHeld || !variables.exposed || variables.replicas <= variables.holders
-      messageExpression: variables.runsTwice + 'set replicas to ' + string(variables.holders)
+      messageExpression: variables.needsEviction + 'set replicas to ' + string(variables.holders)
+---
+# Source: holdfast/templates/policies/uninstalled.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: holdfast-uninstalled.holdfast.holdfast-system
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "VERSION"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-VERSION
+  annotations:
+    helm.sh/resource-policy: keep
+spec:
+  # Without the definition of locks, the policy does nothing.
+  failurePolicy: Ignore
+  paramKind:
+    apiVersion: holdfast.dev/v1alpha1
+    kind: DistributedLock
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [""]
+        apiVersions: [v1]
+        operations: [CREATE]
+        resources: [pods]
+        scope: Namespaced
+    objectSelector:
+      matchLabels:
+        holdfast.dev/inject: "true"
+  matchConditions:
+    - name: has-no-sidecar
+      expression: "!object.spec.?initContainers.orValue([]).exists(c, c.name == 'holdfast')"
+  validations:
+    - expression: >-
+        !object.metadata.?annotations[?'holdfast.dev/locks'].orValue('').split(',').exists(lock, lock.trim() == params.metadata.name) ||
+        object.metadata.?annotations[?'holdfast.dev/start'].orValue('') != 'WhenHeld' &&
+        params.spec.?exposure.?readinessGate.orValue('') != 'Holder'
+      messageExpression: >-
+        'this pod has the label holdfast.dev/inject but no Holdfast sidecar, so it would work without the lock ' + params.metadata.name +
+        '; check that the operator runs, or install Holdfast again, or delete the lock'
+      reason: Forbidden
 ---
 # Source: holdfast/templates/policies/injected.yaml
 apiVersion: admissionregistration.k8s.io/v1
@@ -1767,6 +1921,21 @@ metadata:
     helm.sh/chart: holdfast-VERSION
 spec:
   policyName: holdfast-injected
+  validationActions: [Deny]
+---
+# Source: holdfast/templates/policies/misplaced.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: holdfast-workload-mistakes
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "VERSION"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-VERSION
+spec:
+  policyName: holdfast-workload-mistakes
   validationActions: [Deny]
 ---
 # Source: holdfast/templates/policies/mistakes.yaml
@@ -1939,6 +2108,25 @@ spec:
   policyName: holdfast-readable-credentials
   validationActions: [Deny]
 ---
+# Source: holdfast/templates/policies/rollback.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: holdfast-rollback
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "VERSION"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-VERSION
+spec:
+  policyName: holdfast-rollback
+  validationActions: [Deny]
+  paramRef:
+    name: holdfast-rollback
+    namespace: holdfast-system
+    parameterNotFoundAction: Allow
+---
 # Source: holdfast/templates/policies/rollout-warnings.yaml
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
@@ -1974,6 +2162,26 @@ spec:
     selector: {}
     parameterNotFoundAction: Allow
   validationActions: [Warn]
+---
+# Source: holdfast/templates/policies/uninstalled.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: holdfast-uninstalled.holdfast.holdfast-system
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "VERSION"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-VERSION
+  annotations:
+    helm.sh/resource-policy: keep
+spec:
+  policyName: holdfast-uninstalled.holdfast.holdfast-system
+  validationActions: [Deny]
+  paramRef:
+    selector: {}
+    parameterNotFoundAction: Allow
 ---
 # Source: holdfast/templates/policies/injected.yaml
 # The API server loads new policies only once a second, but new webhooks at once. So right after an installation, this

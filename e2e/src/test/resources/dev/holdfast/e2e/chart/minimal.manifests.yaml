@@ -351,6 +351,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: holdfast-VERSION
     app.kubernetes.io/component: operator
+  annotations:
+    pauses-shards: "true"
 spec:
   replicas: 1
   selector:

@@ -4,6 +4,7 @@ import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.crds.RedisNodeSetStatus.Node;
 import dev.holdfast.operator.api.ApplyErrors;
+import dev.holdfast.operator.nodeset.Capacity;
 import dev.holdfast.operator.nodeset.NodeFiles;
 import dev.holdfast.operator.nodeset.Tenants;
 import io.javaoperatorsdk.operator.processing.event.source.informer.InformerEventSource;
@@ -16,7 +17,8 @@ record AllNamespaces(
         RedisNodeSet set,
         NodeSetSecrets secrets,
         InformerEventSource<DistributedLock, RedisNodeSet> locks,
-        NamespaceNodeSets namespaces)
+        NamespaceNodeSets namespaces,
+        Runnable reconcile)
         implements Tenants {
 
     /** Collects no error, because a namespace may refuse its Secret forever. */
@@ -46,8 +48,11 @@ record AllNamespaces(
     }
 
     @Override
-    public Optional<Boolean> fit() {
-        return Optional.of(namespaces.connections() <= set.getSpec().pods());
+    public Optional<Capacity> fit() {
+        return Optional.of(namespaces
+                .watchLoad(reconcile)
+                .orElseGet(() ->
+                        Capacity.ofPods(namespaces.connections(), set.getSpec().pods())));
     }
 
     @Override

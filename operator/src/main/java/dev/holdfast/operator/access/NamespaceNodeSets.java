@@ -6,6 +6,7 @@ import dev.holdfast.crds.RedisNodeSetStatus.Node;
 import dev.holdfast.operator.api.ApplyErrors;
 import dev.holdfast.operator.api.LeaseExpiryWait;
 import dev.holdfast.operator.api.SecretStore.Place;
+import dev.holdfast.operator.nodeset.Capacity;
 import dev.holdfast.operator.nodeset.LockNodes;
 import dev.holdfast.operator.nodeset.LockNodes.Waiting;
 import dev.holdfast.operator.nodeset.NodeBootstrap;
@@ -66,6 +67,7 @@ public final class NamespaceNodeSets {
     /** Namespaces that wait for a logical set. The first thread that gets the lock creates the sets of all of them. */
     private final Set<String> wanted = ConcurrentHashMap.newKeySet();
 
+    private final LoadWatch load = new LoadWatch();
     private final CountDownLatch looked = new CountDownLatch(1);
     /** Null before the first inspection. */
     private volatile @Nullable Cluster latest;
@@ -148,7 +150,8 @@ public final class NamespaceNodeSets {
                     "the operator cannot write Secret \"" + PodContract.CLUSTER_CREDENTIALS + "\"; see its log");
         }
         String uid = user.get().uid();
-        return LockNodes.ready(cluster.set, uid, true, cluster.votes.on(uid));
+        LockNodes.Ready ready = LockNodes.ready(cluster.set, uid, true, cluster.votes.on(uid));
+        return load.shortage().map(it -> it.addTo(ready, namespace)).orElse(ready);
     }
 
     /**
@@ -363,5 +366,23 @@ public final class NamespaceNodeSets {
                 .mapToInt(outcome -> outcome instanceof Outcome.Done(var connections) ? connections : 0)
                 .max()
                 .orElse(0);
+    }
+
+    /** Returns what the nodes lack, and calls back whenever that changes. */
+    Optional<Capacity> watchLoad(Runnable onChange) {
+        Cluster cluster = Objects.requireNonNull(latest);
+        load.watch(
+                nodes.shared(
+                        cluster.set,
+                        cluster.files.credentials(),
+                        it -> it.set(cluster.set.getMetadata().getUid())),
+                cluster.files.users(),
+                onChange);
+        return load.shortage().map(Shortage::condition);
+    }
+
+    /** Closes the connections to the nodes. */
+    public void stop() {
+        load.close();
     }
 }

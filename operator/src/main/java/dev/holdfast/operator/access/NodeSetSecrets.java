@@ -94,7 +94,12 @@ final class NodeSetSecrets {
         NodeSetNames names = NodeSetNames.of(set);
         // The cache may not have a user that another replica has just added, and nodes would remove that user.
         Optional<Secret> record = store.read(names.namespace(), names.nodeFiles());
-        NodeFiles stored = stored(set, record);
+        Optional<Secret> backup = store.find(names.namespace(), names.backup());
+        Optional<Secret> intact = record.filter(NodeFiles::isIntact)
+                .or(() -> backup.filter(it -> it.hasOwnerReferenceFor(set)
+                        && !latest.containsKey(set.getMetadata().getUid())))
+                .or(() -> record);
+        NodeFiles stored = stored(set, intact);
         NodeFiles wanted = change.apply(stored);
         List<SidecarPassword> before =
                 wanted.users().stream().map(user -> login(names, user)).toList();
@@ -108,7 +113,7 @@ final class NodeSetSecrets {
                 after.stream().map(SidecarPassword::user).toList(),
                 wanted.functions(),
                 NodeSetNames.usesTls(set)
-                        ? Optional.of(NodeCertificates.current(set, store, trusted(set, record, before), now))
+                        ? Optional.of(NodeCertificates.current(set, store, trusted(set, intact, before), now))
                         : Optional.empty());
 
         String uid = set.getMetadata().getUid();
@@ -120,6 +125,20 @@ final class NodeSetSecrets {
         outdated.add(uid); // Before the write, because its answer may be lost.
         store.write(record, owned(set, files.nodes(set)));
         latest.put(uid, files);
+        // Before any sidecar learns of a new user. A quota that refuses the copy must not stop the set.
+        new ApplyErrors()
+                .collect(
+                        "Secret",
+                        () -> store.write(
+                                backup,
+                                owned(
+                                        set,
+                                        files.nodes(set)
+                                                .edit()
+                                                .editMetadata()
+                                                .withName(names.backup())
+                                                .endMetadata()
+                                                .build())));
         // Users can create and delete sets again and again.
         Set<String> present = sets.get().map(it -> it.getMetadata().getUid()).collect(Collectors.toSet());
         latest.keySet().retainAll(present);

@@ -4,6 +4,7 @@ import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.crds.RedisNodeSetStatus.Node;
 import dev.holdfast.operator.api.ApplyErrors;
+import dev.holdfast.operator.nodeset.Capacity;
 import dev.holdfast.operator.nodeset.NodeFiles;
 import dev.holdfast.operator.nodeset.Tenants;
 import dev.holdfast.redlock.redis.NodeUser;
@@ -57,7 +58,7 @@ record OneNamespace(RedisNodeSet set, NodeSetSecrets secrets, InformerEventSourc
     }
 
     @Override
-    public Optional<Boolean> fit() {
+    public Optional<Capacity> fit() {
         return Optional.empty();
     }
 

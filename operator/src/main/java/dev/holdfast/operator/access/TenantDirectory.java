@@ -4,6 +4,7 @@ import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.nodeset.NodeClient;
 import dev.holdfast.operator.nodeset.NodeSetReconciler;
 import dev.holdfast.operator.nodeset.Tenants;
+import io.javaoperatorsdk.operator.processing.event.ResourceID;
 import java.time.Clock;
 
 /** Decides whether a node set is the cluster's Redis, which all namespaces use, or belongs to one. Thread-safe. */
@@ -36,7 +37,12 @@ public final class TenantDirectory implements Tenants.Directory {
     @Override
     public Tenants of(RedisNodeSet set) {
         return settings.isForAll(set)
-                ? new AllNamespaces(set, secrets, sources.locks(), namespaces)
+                ? new AllNamespaces(
+                        set,
+                        secrets,
+                        sources.locks(),
+                        namespaces,
+                        () -> sources.reconcile().accept(ResourceID.fromResource(set)))
                 : new OneNamespace(set, secrets, sources.locks());
     }
 }

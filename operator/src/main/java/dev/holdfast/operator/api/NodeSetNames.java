@@ -56,6 +56,11 @@ public record NodeSetNames(String set, String namespace) {
         return "holdfast-" + set + "-nodes";
     }
 
+    /** A copy of {@link #nodeFiles}, from which the operator restores it. */
+    public String backup() {
+        return "holdfast-" + set + "-backup";
+    }
+
     /** The Secret with the CA and the nodes' certificate. */
     public String certificates() {
         return "holdfast-" + set + "-tls";

@@ -59,6 +59,7 @@ record HolderStatus(
                     "Held", true, "Held", hasSlots() ? slots : holds(holders().getFirst()));
         }
         preferred.ifPresent(it -> it.addTo(conditions));
+        DegradedCondition.of(pods).ifPresent(it -> it.addTo(conditions));
     }
 
     @Override

@@ -7,6 +7,7 @@ import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.api.TidyEventSource;
 import dev.holdfast.operator.lock.clusters.LockNotes;
 import dev.holdfast.operator.lock.handover.CordonedMachines;
+import dev.holdfast.operator.lock.pods.EndedPods;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.nodeset.NodeSetReconciler;
 import dev.holdfast.operator.nodeset.SharedSets;
@@ -32,6 +33,7 @@ import org.jspecify.annotations.Nullable;
 final class LockEventSources {
 
     final CordonedMachines cordoned;
+    final EndedPods ended = new EndedPods();
     private final NodeSetReconciler.Settings nodeSets;
     private final NodeSetChoice choice;
     private final SharedSets sharedSets;
@@ -60,6 +62,11 @@ final class LockEventSources {
                         .withLabelSelector(PodContract.INJECT_LABEL + "=true")
                         .withInformerListLimit(NodeSetReconciler.PAGE_SIZE)
                         .withSecondaryToPrimaryMapper(LockEventSources::locksOf)
+                        // An ended pod is deleted before a reconciliation could see it.
+                        .withOnUpdateFilter((now, before) -> {
+                            ended.onUpdate(before, now);
+                            return true;
+                        })
                         .build(),
                 context);
         injectedPods = pods;

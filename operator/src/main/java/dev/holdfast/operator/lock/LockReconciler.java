@@ -77,6 +77,8 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
                 sharedSets,
                 new ShardMigration(nanoClock),
                 new Suspension(bars, patches, nanoClock),
+                bars,
+                sources.ended,
                 new LockObjects(ownNodeSet, patches),
                 new Handover(client, patches, events, sources.cordoned::of, wallClock),
                 new PodNudges(patches, wallClock),

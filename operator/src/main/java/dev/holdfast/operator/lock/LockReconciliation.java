@@ -15,10 +15,12 @@ import dev.holdfast.operator.lock.clusters.SharingRules;
 import dev.holdfast.operator.lock.handover.Handover;
 import dev.holdfast.operator.lock.handover.PreferredCondition;
 import dev.holdfast.operator.lock.handover.Succession;
+import dev.holdfast.operator.lock.pods.EndedPods;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.lock.pods.ShardClaims;
 import dev.holdfast.operator.nodeset.LockNodes;
 import dev.holdfast.operator.nodeset.LockNodes.Waiting;
+import dev.holdfast.operator.nodeset.NodeBars;
 import dev.holdfast.operator.nodeset.NodeBars.Finding;
 import dev.holdfast.operator.nodeset.SharedLock;
 import dev.holdfast.operator.nodeset.SharedSets;
@@ -33,6 +35,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Supplier;
 
 /**
  * One reconciliation of one lock. {@link #run} lists its steps. Their order keeps three rules:
@@ -58,6 +61,8 @@ final class LockReconciliation {
             SharedSets sharedSets,
             ShardMigration shardMigration,
             Suspension suspension,
+            NodeBars bars,
+            EndedPods ended,
             LockObjects objects,
             Handover handover,
             PodNudges nudges,
@@ -102,25 +107,32 @@ final class LockReconciliation {
         LockHolders earlier = LockHolders.of(name, readPods());
         Division division = chooseNodes(earlier, notNamed);
         LockNodes nodes = division.nodes();
+        releaseEnded(nodes);
+        boolean isPaused = lock.getSpec().suspends() || division.resize().pauses();
+        Optional<Finding> pause = tools.suspension.bar(lock, isPaused, set, nodes, earlier);
         if (lock.getSpec().mode() == Mode.Shards) {
-            // The sidecars move shards by themselves. Such a lock has no Service, no pause and no other cluster.
-            LockHolders owners = ShardClaims.of(lock, division.shards(), readPods());
+            // The sidecars move shards by themselves. Such a lock has no Service and no other cluster.
+            Division now = pause.filter(Finding::isBarred).isPresent() ? division.whileBarred() : division;
+            LockHolders owners = ShardClaims.of(lock, now.shards(), readPods());
             AcrossClusters across = AcrossClusters.of(lock, Optional.empty(), Optional.empty(), owners, notNamed);
-            configure(division, owners, across);
-            writeStatus(nodes, owners, across, new ShardStatus(lock, owners, division));
+            configure(now, owners, across);
+            pause.ifPresent(it -> errors.applyOrThrow("Pod", () -> tools.suspension.withdrawExpiredShards(it, owners)));
+            nudgeSidecars(nodes, () -> tools.nudges.send(lock, owners, now.resize()));
+            Suspension.Shown shown = tools.suspension.shown(lock, isPaused, nodes, pause, owners);
+            boolean isWritten = writeStatus(nodes, owners, across, new ShardStatus(lock, owners, now, shown));
+            resume(nodes, owners, isPaused, pause, isWritten);
         } else {
-            Optional<Finding> pause = pause(nodes, earlier);
             LockHolders holders = LockHolders.of(name, readPods()).supersededBy(AcrossClusters.tokenElsewhere(shared));
             AcrossClusters across = AcrossClusters.of(lock, tools.choice.clusterIn(set), shared, holders, notNamed);
             configure(division, holders, across);
             expose(holders, across);
             Optional<PreferredCondition> preferred = handOver(holders, across, pause);
-            nudgeSidecars(nodes, holders, across);
-            Suspension.Shown shown = tools.suspension.shown(lock, nodes, pause, holders);
+            nudgeSidecars(nodes, () -> tools.nudges.send(lock, holders, across.isPausedElsewhere()));
+            Suspension.Shown shown = tools.suspension.shown(lock, isPaused, nodes, pause, holders);
             boolean isWritten =
                     writeStatus(nodes, holders, across, new HolderStatus(lock, holders, across, shown, preferred));
             tellWaitingPods(holders);
-            resume(nodes, holders, pause, isWritten);
+            resume(nodes, holders, isPaused, pause, isWritten);
         }
         return requeues.stream().min(Comparator.naturalOrder());
     }
@@ -134,15 +146,21 @@ final class LockReconciliation {
         LockNodes nodes = tools.choice.nodes(lock, set, pods, configuration);
         nodes = SharingRules.checkNamed(nodes, notNamed, configuration);
         nodes = SharingRules.check(lock, nodes, shared, configuration);
+        nodes = SharingRules.isFirstOn(nodes, configuration) ? tools.choice.beforeFirst(lock, nodes) : nodes;
         Division division = tools.shardMigration.check(
                 lock, configuration, secret.flatMap(LockResources::longestLease), nodes, pods);
         division.again().ifPresent(requeues::add);
         return division;
     }
 
-    /** Makes the nodes refuse a suspended lock. */
-    private Optional<Finding> pause(LockNodes nodes, LockHolders pods) {
-        return tools.suspension.bar(lock, set, nodes, pods);
+    /** Frees what the sidecars of ended pods could not release. */
+    private void releaseEnded(LockNodes nodes) {
+        if (nodes instanceof LockNodes.Ready ready && ready.quorum() && set.isPresent()) {
+            tools.ended
+                    .take(lock.getMetadata().getNamespace(), name)
+                    .forEach(ended -> tools.bars.release(
+                            set.get(), ready.nodes(), name, ended.pod(), ended.tokens(), ended.hasVanished()));
+        }
     }
 
     private void configure(Division division, LockHolders holders, AcrossClusters across) {
@@ -184,13 +202,9 @@ final class LockReconciliation {
                 .forEach(hold -> tools.suspension.ask(holders.lock(), hold.pod(), asked.get()));
     }
 
-    private void nudgeSidecars(LockNodes nodes, LockHolders holders, AcrossClusters across) {
+    private void nudgeSidecars(LockNodes nodes, Supplier<Optional<Duration>> nudges) {
         if (nodes instanceof LockNodes.Ready) {
-            errors.applyOrThrow(
-                    "Pod",
-                    () -> tools.nudges
-                            .send(lock, holders, across.isPausedElsewhere())
-                            .ifPresent(requeues::add));
+            errors.applyOrThrow("Pod", () -> nudges.get().ifPresent(requeues::add));
         }
     }
 
@@ -223,8 +237,9 @@ final class LockReconciliation {
     }
 
     /** Lets the nodes grant the lock again, unless it is still suspended. */
-    private void resume(LockNodes nodes, LockHolders holders, Optional<Finding> pause, boolean isStatusWritten) {
-        if (lock.getSpec().suspends()) {
+    private void resume(
+            LockNodes nodes, LockHolders holders, boolean isPaused, Optional<Finding> pause, boolean isStatusWritten) {
+        if (isPaused) {
             requeues.add(Suspension.untilNextStep(nodes, pause, holders));
         } else if (isStatusWritten) {
             tools.suspension.lift(lock, set, nodes, holders, shared).ifPresent(requeues::add);

@@ -63,7 +63,8 @@ final class LockResources {
 
     /** The Secret with the configuration of the lock's sidecars. */
     Secret configuration(LockFile.Nodes nodes, Division division, boolean isPausedElsewhere) {
-        LockFile file = spec.file(name, namespace, nodes).withShards(division.shards());
+        LockFile file = spec.file(name, namespace, nodes)
+                .withShards(division.shards(), division.resize().next());
         return new SecretBuilder()
                 .withNewMetadata()
                 .withName(PodContract.lockObject(name))
@@ -77,7 +78,8 @@ final class LockResources {
                 .withType("Opaque")
                 .addToData(
                         LockFile.name(name),
-                        SecretStore.encode(Json.indented((isPausedElsewhere ? file.suspended() : file).toJson())))
+                        SecretStore.encode(Json.indented(
+                                (isPausedElsewhere || division.resize().pauses() ? file.suspended() : file).toJson())))
                 .build();
     }
 

@@ -12,6 +12,7 @@ import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.nodeset.LockNodes;
 import dev.holdfast.operator.nodeset.NodeSetReconciler;
 import dev.holdfast.operator.nodeset.OwnNodeSet;
+import dev.holdfast.operator.nodeset.SharedLockRecords;
 import dev.holdfast.operator.nodeset.SharedSets;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import io.javaoperatorsdk.operator.api.reconciler.ResourceCache;
@@ -119,6 +120,33 @@ final class NodeSetChoice {
                 : known.list(namespace, _ -> true).toList();
         return SharingRules.notNamed(
                 lock, sets, set -> sharedSets.notes(set, lock.getMetadata().getName()));
+    }
+
+    /** Rules 3 and 4 of {@link SharingRules}, before the first configuration of a lock. Blocks for the API server. */
+    LockNodes beforeFirst(DistributedLock lock, LockNodes nodes) {
+        if (nodeSets.clusterName().isEmpty()
+                || SharingRules.isForThisCluster(lock)
+                || !(nodes instanceof LockNodes.Ready ready)
+                || ready.nodes().sharing().isPresent()) {
+            return nodes;
+        }
+        String namespace = lock.getMetadata().getNamespace();
+        String name = lock.getMetadata().getName();
+        List<RedisNodeSet> shared =
+                client.resources(RedisNodeSet.class).inNamespace(namespace).list().getItems().stream()
+                        .filter(set -> clusterIn(Optional.of(set)).isPresent())
+                        .toList();
+        return shared.stream()
+                .flatMap(set -> SharingRules.unpublished(set, sharedSets.published(set, name)).stream())
+                .<LockNodes>map(waiting -> waiting)
+                .findFirst()
+                .or(() -> SharingRules.notNamed(lock, shared, set -> sharedSets.notes(set, name)))
+                .or(() -> new SharedLockRecords(client)
+                        .setOf(namespace, name)
+                        .filter(former -> shared.stream()
+                                .noneMatch(set -> set.getMetadata().getName().equals(former)))
+                        .map(former -> SharingRules.afterDeletion(name, former)))
+                .orElse(nodes);
     }
 
     ResourceID nodeSetOf(DistributedLock lock) {

@@ -9,7 +9,9 @@ import java.time.Clock;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
+import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -40,8 +42,29 @@ record PodNudges(PodPatches patches, Clock wallClock) {
         boolean isPaused = lock.getSpec().suspends() || isPausedElsewhere;
         // Another cluster's pause changes no generation here.
         long generation = isPausedElsewhere ? 0 : lock.getMetadata().getGeneration();
+        return send(pods, pod -> isPaused ? pods.isCampaigning(pod) : pods.isSuspended(pod), generation);
+    }
+
+    /** The same for shards, whose owners also learn of a pause from their files. Each step of a resize has its own tries. */
+    Optional<Duration> send(DistributedLock lock, LockHolders pods, ShardResize resize) {
+        boolean isPaused = lock.getSpec().suspends() || resize.pauses();
+        int step = resize.pauses() ? 2 : resize.next() > 0 ? 1 : 0;
+        Predicate<Pod> isBehind = step == 1
+                ? resize.awaited()::contains
+                : pod -> LockHolders.condition(pods.lock(), pod).isPresent()
+                        && (isPaused != pods.isSuspended(pod)
+                                || (step == 0
+                                        && ShardResize.hasConfirmed(
+                                                Objects.requireNonNullElse(
+                                                        lock.getSpec().shards(), 0),
+                                                pods.lock(),
+                                                pod)));
+        return send(pods, isBehind, lock.getMetadata().getGeneration() * 10 + step);
+    }
+
+    private Optional<Duration> send(LockHolders pods, Predicate<Pod> isBehind, long generation) {
         List<Pod> behind = pods.living().stream()
-                .filter(pod -> isPaused ? pods.isCampaigning(pod) : pods.isSuspended(pod))
+                .filter(isBehind)
                 .sorted(Comparator.comparing(pod -> pod.getMetadata().getName()))
                 .limit(AT_A_TIME)
                 .toList();

@@ -31,6 +31,7 @@ import java.util.stream.Stream;
  * Keeps a lock's work divided in one way while pods do it. Pods with 16 and with 32 shards would process the same rows, each
  * with valid leases. So would a leader beside the owner of a shard, after the lock was deleted and applied again with
  * another mode. Therefore such a change takes effect only when the old pods are gone and their leases have expired.
+ * A {@link ShardResize} changes the number while pods run.
  * Thread-safe for different locks.
  */
 final class ShardMigration {
@@ -54,7 +55,15 @@ final class ShardMigration {
      * @param change why the lock is not ready, although its pods work
      * @param longestLease the longest that a pod with this number may hold, because a held lease keeps its length
      */
-    record Division(LockNodes nodes, int shards, Optional<Waiting> change, Duration longestLease) {
+    record Division(LockNodes nodes, int shards, Optional<Waiting> change, Duration longestLease, ShardResize resize) {
+        Division(LockNodes nodes, int shards, Optional<Waiting> change, Duration longestLease) {
+            this(nodes, shards, change, longestLease, ShardResize.NONE);
+        }
+
+        /** The division after the nodes have shown that no lease with the old number runs, or can begin. */
+        Division whileBarred() {
+            return resize.pauses() ? new Division(nodes, resize.next(), change, longestLease) : this;
+        }
 
         /** When to look again, because no event tells that the old leases have expired. */
         Optional<Duration> again() {
@@ -109,10 +118,16 @@ final class ShardMigration {
             waits.end(lock.getMetadata().getUid());
             return new Division(nodes, wanted, isSharded ? strays(wanted, pods) : Optional.empty(), longest);
         }
-        Waiting change = new Waiting(COUNT_CHANGING, countChange(used, wanted, pods.living(), longest));
+        ShardResize resize = ShardResize.of(wanted, pods);
+        Waiting change = new Waiting(
+                COUNT_CHANGING,
+                resize.pauses()
+                        ? "the lock pauses until no pod owns one of its " + used + " shards, and then resumes with "
+                                + wanted
+                        : countChange(used, wanted, resize.awaited(), longest));
         return haveExpired(lock, pods.living(), longest)
                 ? new Division(nodes, wanted, Optional.empty(), lease)
-                : new Division(nodes, used, Optional.of(change), longest);
+                : new Division(nodes, used, Optional.of(change), longest, resize);
     }
 
     /** Other reasons come first, because {@link NodeSetMigration} reads its own in the status. */
@@ -222,8 +237,9 @@ final class ShardMigration {
     private static String countChange(int used, int wanted, List<Pod> left, Duration lease) {
         return left.isEmpty()
                 ? "the lock gets " + wanted + " shards" + whenExpired(lease) + "; scale up when it is Ready"
-                : "the lock keeps " + used + " shards while these pods live: " + names(left) + "; to get " + wanted
-                        + ", scale its pods to zero, wait until it is Ready, and scale up";
+                : "the lock keeps " + used + " shards until the sidecars of these pods are ready for " + wanted + ": "
+                        + names(left)
+                        + "; if that lasts, they are cut off or of an older version, so upgrade or restart them";
     }
 
     private static String modeChange(DistributedLock lock, List<Pod> left, Duration lease) {

@@ -21,7 +21,8 @@ import java.util.stream.IntStream;
  * The status of a lock of mode Shards. It has one Event for each pod that has got shards, and one for each pod whose shards
  * have no owner now.
  */
-record ShardStatus(DistributedLock lock, LockHolders pods, Division division) implements ModeStatus {
+record ShardStatus(DistributedLock lock, LockHolders pods, Division division, Suspension.Shown pause)
+        implements ModeStatus {
 
     /** So many of the longest names fit into {@code heldBy}. */
     private static final int NAMED = 7;
@@ -78,7 +79,11 @@ record ShardStatus(DistributedLock lock, LockHolders pods, Division division) im
         }
         String message = "no pod owns " + (owners.isEmpty() ? "any shard" : named(free) + " of " + count);
         int candidates = pods.candidates();
-        if (candidates == 0) {
+        if (lock.getSpec().suspends()) {
+            message += ", because the lock has spec.suspend";
+        } else if (division.resize().pauses()) {
+            message += ", because the number of shards changes";
+        } else if (candidates == 0) {
             message += "; " + pods.howToGetCandidates();
         } else if (owners.isEmpty()) {
             message += "; a pod gets shards only while its application asks for them; candidates: " + candidates;

@@ -1,8 +1,10 @@
 package dev.holdfast.operator.lock;
 
 import dev.holdfast.contract.PodContract;
+import dev.holdfast.contract.Preference;
 import dev.holdfast.contract.ResignRequest;
 import dev.holdfast.crds.DistributedLock;
+import dev.holdfast.crds.DistributedLockSpec;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.lock.pods.PodPatches;
@@ -16,12 +18,14 @@ import java.time.Duration;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.IntSummaryStatistics;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.LongSupplier;
+import java.util.function.ToIntFunction;
 import java.util.stream.Collectors;
 
 /**
@@ -45,6 +49,9 @@ final class Suspension {
     private static final Duration AT_ONCE = Duration.ofMillis(1);
     private static final Duration LONGEST_REST = Duration.ofSeconds(20);
     private static final Duration LIFT_AGAIN = Duration.ofSeconds(10);
+
+    /** How long a resumed lock waits for its preferred pods. They get three {@link PodNudges} in this time. */
+    private static final Duration PREFERRED_PODS = Duration.ofSeconds(12);
 
     /** Pods acquire a free lock much sooner, and the call to the nodes must not delay their Service. */
     private static final Duration SUSPICIOUS = Duration.ofSeconds(3);
@@ -93,8 +100,9 @@ final class Suspension {
     }
 
     /** Takes the next step on the nodes of a suspended lock. Blocks for a second while a holder may release. */
-    Optional<Finding> bar(DistributedLock lock, Optional<RedisNodeSet> set, LockNodes nodes, LockHolders pods) {
-        if (!lock.getSpec().suspends()) {
+    Optional<Finding> bar(
+            DistributedLock lock, boolean isPaused, Optional<RedisNodeSet> set, LockNodes nodes, LockHolders pods) {
+        if (!isPaused) {
             pauses.remove(uid(lock));
             return Optional.empty();
         }
@@ -104,7 +112,9 @@ final class Suspension {
         }
         long now = nanoClock.getAsLong();
         pauses.values().removeIf(other -> now - other.seen > FORGET.toNanos());
-        Pause pause = pauses.computeIfAbsent(uid(lock), _ -> new Pause(bars.of(pods.lock()), now));
+        Pause pause = pauses.computeIfAbsent(
+                uid(lock),
+                _ -> new Pause(bars.of(pods.lock(), lock.getSpec().mode() == DistributedLockSpec.Mode.Shards), now));
         pause.seen = now;
         Set<String> displaced = pause.leases.entrySet().stream()
                 .filter(lease -> now - lease.getValue() >= PATIENCE.toNanos()
@@ -143,6 +153,15 @@ final class Suspension {
                 .ifPresent(pod -> ask(pods.lock(), pod, new ResignRequest(token, PodContract.SUSPENDING_SUCCESSOR))));
     }
 
+    /** Sidecars hand their shards over by themselves, so this only corrects the conditions. */
+    void withdrawExpiredShards(Finding finding, LockHolders owners) {
+        owners.holds().stream()
+                .filter(hold -> SuspendedCondition.isOver(hold, finding))
+                .map(LockHolders.Hold::pod)
+                .distinct()
+                .forEach(pod -> patches.withdraw(owners.lock(), pod));
+    }
+
     /** Asks a pod to hand over, unless its containers would run on. */
     void ask(String lock, Pod pod, ResignRequest request) {
         String annotation = PodContract.resignAnnotation(lock);
@@ -153,13 +172,13 @@ final class Suspension {
     }
 
     /** What the lock's next status says. */
-    Shown shown(DistributedLock lock, LockNodes nodes, Optional<Finding> finding, LockHolders pods) {
+    Shown shown(DistributedLock lock, boolean isPaused, LockNodes nodes, Optional<Finding> finding, LockHolders pods) {
         if (lock.getSpec().suspends()) {
             return new Shown(
                     Optional.of(SuspendedCondition.of(nodes, finding, pods, SuspendedCondition.isProven(lock))), true);
         }
         Lift lift = lifts.get(uid(lock));
-        return new Shown(Optional.empty(), isBarred(lock) && (lift == null || !lift.isDone));
+        return new Shown(Optional.empty(), isPaused || (isBarred(lock) && (lift == null || !lift.isDone)));
     }
 
     /** When to take the next step for a suspended lock. */
@@ -205,9 +224,25 @@ final class Suspension {
         if (due - now > 0) {
             return Optional.of(Duration.ofNanos(due - now).plus(AT_ONCE));
         }
+        if (now - due < PREFERRED_PODS.toNanos() && isPreferredPodStillPaused(lock, pods)) {
+            return Optional.of(STEP);
+        }
         boolean isDone = bars.lift(set.get(), ready.nodes(), pods.lock());
         lifts.put(uid(lock), new Lift(now + LIFT_AGAIN.toNanos(), isDone));
         return Optional.of(isDone && isBarred(lock) ? LockStatus.CACHE_DELAY : LIFT_AGAIN);
+    }
+
+    /** Sidecars learn of the end of a pause one after another, and the first would get the lock. */
+    private static boolean isPreferredPodStillPaused(DistributedLock lock, LockHolders pods) {
+        ToIntFunction<Pod> rank = pod ->
+                Preference.rank(lock.getSpec().preferred(), pod.getMetadata().getLabels());
+        IntSummaryStatistics ranks = pods.living().stream()
+                .filter(pod -> pods.isSuspended(pod) || pods.isCampaigning(pod))
+                .mapToInt(rank)
+                .summaryStatistics();
+        return ranks.getMin() < ranks.getMax()
+                && pods.living().stream()
+                        .noneMatch(pod -> pods.isCampaigning(pod) && rank.applyAsInt(pod) == ranks.getMin());
     }
 
     private static boolean keeps(String pod, LockHolders pods) {

@@ -34,6 +34,8 @@ record TurnEnds(DistributedLockSpec spec, LockHolders pods, Instant now) {
     private static final Ending SILENT = new Ending("Vanished", "it reported no release");
     private static final Ending CRASHED = new Ending("Vanished", "its sidecar ended without a release");
 
+    private static final Ending UNSEEN =
+            new Ending("Unknown", "the operator saw the end late; later turns may be missing");
     private static final Ending MOVED = new Ending("Released", "the pod kept other shards");
 
     private record Ending(String word, @Nullable String message) {
@@ -69,9 +71,7 @@ record TurnEnds(DistributedLockSpec spec, LockHolders pods, Instant now) {
         }
         Optional<Ending> requested = pod.flatMap(it -> requested(it, turn));
         if (until.plus(LATE).isBefore(now)) {
-            return requested
-                    .orElse(new Ending("Unknown", "the operator saw the end late; later turns may be missing"))
-                    .of(turn, until);
+            return requested.orElse(UNSEEN).of(turn, until);
         }
         if (pod.isEmpty() || (requested.isEmpty() && pod.get().getMetadata().getDeletionTimestamp() != null)) {
             return new Ending("PodDeleted", null).of(turn, until);
@@ -107,12 +107,22 @@ record TurnEnds(DistributedLockSpec spec, LockHolders pods, Instant now) {
 
     private Ending ending(Pod pod, Turn turn, String reportedSince, Instant until) {
         if (keepsOnlyOtherShards(pod, turn)) {
-            return MOVED;
+            // The pod may have got those shards after a crash.
+            String lastRenewal =
+                    until.minus(spec.leaseDuration()).minus(ROUNDING).toString();
+            return !now.isAfter(until.plus(SHARD_REPORT))
+                    ? MOVED
+                    : LockHolders.hasSidecarEndedSince(lastRenewal, pod) ? CRASHED : UNSEEN;
         }
         Optional<PodCondition> report = report(pod);
         Cause cause =
                 report.flatMap(it -> Cause.of(it.getReason(), it.getMessage())).orElse(null);
-        if (cause == Cause.STOPPING) {
+        // A pod that releases says so at once. One that was frozen or down says so when it returns, after its successor
+        // has begun.
+        boolean isReported = report.filter(
+                        it -> !time(it.getLastTransitionTime()).isAfter(until.plus(ROUNDING)))
+                .isPresent();
+        if (cause == Cause.STOPPING && isReported) {
             return requested(pod, turn).orElse(new Ending("Released", "its pod or its sidecar ended"));
         }
         if (LockHolders.isOver(pod)
@@ -123,7 +133,7 @@ record TurnEnds(DistributedLockSpec spec, LockHolders pods, Instant now) {
         if (cause == Cause.NO_QUORUM) {
             return new Ending("LostQuorum", "too few nodes renewed its lease");
         }
-        return requested(pod, turn).orElseGet(() -> report.isEmpty() ? SILENT : unrequested(turn, cause, until));
+        return requested(pod, turn).orElseGet(() -> isReported ? unrequested(turn, cause, until) : SILENT);
     }
 
     /** The sidecar has reported the end. An unknown cause only gives a vaguer end. */

@@ -7,16 +7,18 @@ import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.redlock.Environment;
 import dev.holdfast.redlock.SystemEnvironment;
+import dev.holdfast.redlock.redis.EndedLeases;
 import dev.holdfast.redlock.redis.LockBar;
 import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.redlock.redis.SharedNodes;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 
-/** Makes the nodes refuse suspended locks. {@link LockBar} says how. Calls block for round trips. Thread-safe. */
+/** Makes the nodes refuse suspended locks, as {@link LockBar} says, and frees the locks of ended pods. Calls block for round trips. Thread-safe. */
 public final class NodeBars {
 
     private final NodeClient nodes;
@@ -47,8 +49,8 @@ public final class NodeBars {
     public final class Bar {
         private final LockBar bar;
 
-        private Bar(String lock) {
-            this.bar = new LockBar(lock, PodContract.SUSPENDING_SUCCESSOR, environment);
+        private Bar(LockBar bar) {
+            this.bar = bar;
         }
 
         /**
@@ -95,8 +97,27 @@ public final class NodeBars {
     }
 
     /** Changes nothing on the nodes yet. */
-    public Bar of(String lock) {
-        return new Bar(lock);
+    public Bar of(String lock, boolean hasShards) {
+        String successor = PodContract.SUSPENDING_SUCCESSOR;
+        return new Bar(
+                hasShards ? LockBar.ofShards(lock, successor, environment) : new LockBar(lock, successor, environment));
+    }
+
+    /** See {@link EndedLeases#release}. Returns at once, because a silent node must not delay the next holder's Service. */
+    public void release(
+            RedisNodeSet set,
+            LockFile.Nodes told,
+            String lock,
+            String pod,
+            Map<Integer, Long> tokens,
+            boolean hasVanished) {
+        String holder = told.sharing()
+                .map(sharing -> Sharing.holder(pod, sharing.cluster()))
+                .orElse(pod);
+        NodeSet on = nodes.shared(set, credentials.apply(set), it -> nodesOf(it, told));
+        Thread.ofVirtual()
+                .name("release-ended")
+                .start(() -> EndedLeases.release(on, lock, holder, tokens, hasVanished));
     }
 
     /** Lets pods acquire a lock again. Returns whether all nodes have confirmed that. */

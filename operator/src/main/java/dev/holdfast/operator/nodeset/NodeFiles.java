@@ -18,7 +18,7 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * What the nodes of a set read when they start. The nodes' Secret is the only record of their users.
+ * What the nodes of a set read when they start. The nodes' Secret is the record of their users.
  *
  * @param password of the operator's own user
  * @param users all other users
@@ -94,6 +94,11 @@ public record NodeFiles(String password, List<NodeUser> users, String functions,
         String functions =
                 nodes.map(Secret::getData).map(data -> data.get(FUNCTIONS)).orElse("");
         return new NodeFiles(password.isEmpty() ? newPassword() : password, users, functions, Optional.empty());
+    }
+
+    /** False for a Secret that somebody has emptied. */
+    public static boolean isIntact(Secret nodes) {
+        return nodes.getData().keySet().containsAll(List.of(PASSWORD, USERS));
     }
 
     /** The same with other users and functions. */

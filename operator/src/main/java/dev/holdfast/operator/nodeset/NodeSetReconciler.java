@@ -18,11 +18,12 @@ import dev.holdfast.operator.api.TidyEventSource;
 import dev.holdfast.operator.api.UnknownValues;
 import dev.holdfast.operator.nodeset.NodeBootstrap.Progress;
 import dev.holdfast.operator.nodeset.NodeReplacement.ReplacementPlan;
-import dev.holdfast.operator.nodeset.placement.CrowdedSets;
 import dev.holdfast.operator.nodeset.placement.NodeSpread;
 import dev.holdfast.operator.nodeset.placement.NodeSpread.Survey;
 import dev.holdfast.operator.nodeset.placement.Placement;
 import dev.holdfast.operator.nodeset.placement.SpreadCondition;
+import dev.holdfast.redlock.NodeStatus;
+import dev.holdfast.redlock.redis.KeptKeys;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.Secret;
 import io.fabric8.kubernetes.api.model.Service;
@@ -50,6 +51,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
@@ -75,6 +77,9 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
     /** The SDK's name for the gauge of node sets with a majority on one machine. */
     public static final String CROWDED_METRIC = "crowded.node.sets";
 
+    /** The same for node sets that lack memory or connections. */
+    public static final String EXHAUSTED_METRIC = "exhausted.node.sets";
+
     /** The API group that only OpenShift has. Every account may look for it. */
     private static final String SECURITY_CONTEXT_CONSTRAINTS = "security.openshift.io";
 
@@ -93,7 +98,8 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
     private final EventRecorder events;
     private final NodeReplacement replacement;
     private final NodeSpread spread;
-    private final CrowdedSets crowded = new CrowdedSets();
+    private final MatchingSets crowded = new MatchingSets(SpreadCondition::showsMajorityOnOneMachine);
+    private final MatchingSets exhausted = new MatchingSets(Capacity::isExhaustedIn);
     private final NodeBootstrap bootstrap;
     private final boolean assignsUsers;
     private final LocalNodes localNodes;
@@ -198,12 +204,13 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
                         .build(),
                 context);
         sources.add(locks);
-        SimpleInboundEventSource<RedisNodeSet> otherClusters = new SimpleInboundEventSource<>("other-clusters");
-        sources.add(otherClusters);
-        sharedSets.follow(context.getPrimaryCache()::get, otherClusters::propagateEvent);
+        SimpleInboundEventSource<RedisNodeSet> watches = new SimpleInboundEventSource<>("other-clusters");
+        sources.add(watches);
+        sharedSets.follow(context.getPrimaryCache()::get, watches::propagateEvent);
         SecretStore opened = new SecretStore(client, secrets, settings.operatorNamespace());
         store = opened;
-        directory = openDirectory.apply(new Tenants.Sources(context.getPrimaryCache()::list, locks, opened, events));
+        directory = openDirectory.apply(
+                new Tenants.Sources(context.getPrimaryCache()::list, locks, opened, events, watches::propagateEvent));
         sources.add(new TidyEventSource<>(
                 InformerEventSourceConfiguration.from(Pod.class, RedisNodeSet.class)
                         .withLabelSelector(Labels.SELECTOR + ',' + Labels.NODE_SET)
@@ -218,10 +225,10 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
                                 (now, before) -> !Placement.machineOf(now).equals(Placement.machineOf(before)))
                         .build(),
                 context));
-        context.getControllerConfiguration()
-                .getConfigurationService()
-                .getMetrics()
-                .monitorSizeOf(crowded, CROWDED_METRIC);
+        var metrics =
+                context.getControllerConfiguration().getConfigurationService().getMetrics();
+        metrics.monitorSizeOf(crowded, CROWDED_METRIC);
+        metrics.monitorSizeOf(exhausted, EXHAUSTED_METRIC);
         return sources;
     }
 
@@ -244,6 +251,7 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
     public UpdateControl<RedisNodeSet> reconcile(RedisNodeSet set, Context<RedisNodeSet> context) {
         // Only here, because the cache cannot be read before it has started.
         crowded.follow(context.getPrimaryCache()::list);
+        exhausted.follow(context.getPrimaryCache()::list);
         Optional<String> unknown = UnknownValues.in(set);
         if (unknown.isPresent()) {
             events.warning(set, "UnknownValue", "", unknown.get() + "; until then, it leaves this node set as it is");
@@ -280,6 +288,9 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
         Progress admitted = NodeBootstrap.external(set);
         List<Node> seen =
                 nodes.inspect(set, credentials).stream().map(login::explain).toList();
+        if (!NodeSetNames.isDurable(set)) {
+            copyKeptKeys(set, credentials, seen);
+        }
         if (NodeSetNames.clusters(set).isEmpty()) {
             watchQuarantine(set, tenants, seen, credentials);
         }
@@ -314,6 +325,8 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
         // Before the bootstrap, no node votes. So the operator can replace a node that does not start.
         Supplier<List<Node>> inspection = () -> admitted.isOver() ? inspect(set, tenants, files, before) : List.of();
         List<Node> seen = inspection.get();
+        // Before a pod is Ready, because the next node may be evicted then.
+        copyKeptKeys(set, files.credentials(), seen);
         errors.applyOrThrow("Pod", () -> replacement.showVotes(before, seen));
         Optional<Instant> heldUntil =
                 NodeCertificates.heldUntil(files, settings.secretPropagationTimeout(), wallClock.instant());
@@ -340,6 +353,15 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
                 placed,
                 Optional.empty(),
                 Optional.empty());
+    }
+
+    private void copyKeptKeys(RedisNodeSet set, NodeClient.Credentials credentials, List<Node> seen) {
+        if (seen.stream().filter(node -> node.state() != State.Unreachable).count() > 1) {
+            List<NodeStatus.State> states = seen.stream()
+                    .map(node -> NodeStatus.State.valueOf(node.state().name().toUpperCase(Locale.ROOT)))
+                    .toList();
+            nodes.shared(set, credentials, it -> KeptKeys.copy(it.set(NodeSetNames.uid(set)), states));
+        }
     }
 
     private Survey survey(RedisNodeSet set, Context<RedisNodeSet> context) {

@@ -23,7 +23,7 @@ import java.util.Optional;
  * @param usage the locks that use the set, in words; empty if there are none
  * @param isPasswordChanging whether nodes accept an old password beside a new one
  * @param refused the objects that the API server refused; empty if there are none
- * @param isLargeEnough whether no more pods than planned connect to the cluster's Redis; absent for other sets
+ * @param capacity of the cluster's Redis; absent for other sets
  * @param spread whether nodes share machines; absent for external nodes, and for a set of one node
  * @param secretDefect why pods cannot mount the Secret of external nodes; absent if they can
  * @param localNode absent unless this cluster runs one of the set's external nodes
@@ -36,7 +36,7 @@ record NodeSetStatus(
         String usage,
         boolean isPasswordChanging,
         String refused,
-        Optional<Boolean> isLargeEnough,
+        Optional<Capacity> capacity,
         Optional<SpreadCondition> spread,
         Optional<String> secretDefect,
         Optional<LocalNodeCondition> localNode) {
@@ -134,14 +134,7 @@ record NodeSetStatus(
                 !usage.isEmpty(),
                 usage.isEmpty() ? "NoLock" : "Locks",
                 usage.isEmpty() ? "no lock uses it" : usage);
-        isLargeEnough.ifPresent(isEnough -> conditions.set(
-                "CapacitySufficient",
-                isEnough,
-                isEnough ? "Sufficient" : "TooManyPods",
-                isEnough
-                        ? "the nodes support up to " + set.getSpec().pods() + " pods"
-                        : "more than " + set.getSpec().pods()
-                                + " pods take part in locks; raise clusterNodeSet.pods of the chart"));
+        capacity.ifPresent(it -> it.addTo(conditions));
         return new RedisNodeSetStatus(
                 conditions.list(), seen, voting(), quorum, set.getMetadata().getGeneration());
     }

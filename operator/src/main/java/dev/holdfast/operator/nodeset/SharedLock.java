@@ -10,7 +10,7 @@ import java.util.Set;
  * What the nodes of a shared set showed of one lock, a few seconds ago at most.
  *
  * @param refusal why this cluster may not use the set
- * @param hasName whether a quorum of nodes knows this cluster under its name
+ * @param hasName whether a quorum of nodes knows this cluster under its name, and had its note on the lock before {@code notes} were read
  * @param notes what the operator of each other cluster has said about the lock, however long ago; an empty text for
  *     nothing. A cluster that has never reported is absent
  * @param silent the other clusters that have not reported lately

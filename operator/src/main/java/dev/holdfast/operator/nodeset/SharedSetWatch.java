@@ -15,6 +15,7 @@ import io.javaoperatorsdk.operator.processing.event.ResourceID;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -45,8 +46,14 @@ final class SharedSetWatch implements AutoCloseable {
     private volatile Map<String, ClusterReport> reports = Map.of();
     private volatile boolean over;
 
+    /** The notes that a quorum had before {@link #reports} was read. Of two clusters that wait for that, one sees the other's. */
+    private volatile Map<String, String> published = Map.of();
+
     // Only the thread uses these fields.
     private final Map<String, LockSightings> sightings = new HashMap<>();
+    private final Set<String> recorded = new HashSet<>();
+    private Map<String, String> written = Map.of();
+    private boolean hadName;
     private @Nullable ClusterBoard board;
     private @Nullable Signing signing;
 
@@ -60,6 +67,7 @@ final class SharedSetWatch implements AutoCloseable {
             Supplier<String> identity,
             Supplier<Optional<RedisNodeSet>> set,
             SharedSets.LocalLocks locks,
+            SharedLockRecords records,
             Runnable onChange) {}
 
     /** An engine, and what it logs in with. */
@@ -109,7 +117,8 @@ final class SharedSetWatch implements AutoCloseable {
             surroundings.set.get().ifPresent(this::tryRound);
             for (var set = surroundings.set.get(); set.isPresent() && !over; set = surroundings.set.get()) {
                 tryRound(set.get());
-                Thread.sleep(PAUSE);
+                // A new lock waits until its note is published.
+                Thread.sleep(published.keySet().containsAll(written.keySet()) ? PAUSE : PAUSE.dividedBy(10));
             }
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
@@ -147,12 +156,14 @@ final class SharedSetWatch implements AutoCloseable {
                 nodes.shared(set, login, it -> it.set(NodeSetNames.uid(set))).sharedBy(sharing.ownFirst());
         Set<String> names = surroundings.locks.on(set);
         String replaces = set.getMetadata().getAnnotations().getOrDefault(ClusterAgreement.REPLACES_ANNOTATION, "");
-        Reading reading = board.exchange(shared, surroundings.locks.notes(set), names, replaces.strip());
+        Map<String, String> notes = surroundings.locks.notes(set);
+        Reading reading = board.exchange(shared, notes, names, replaces.strip());
         sign(shared, login, reading.name());
         show(ClusterAgreement.of(set, sharing, reading));
         Map<String, ClusterReport> others = new HashMap<>(reading.reports());
         others.remove(sharing.cluster());
         reports = Map.copyOf(others);
+        publish(set, notes, reading);
         sightings.keySet().retainAll(names);
         Map<String, SharedLock> before = locks;
         locks = names.stream()
@@ -161,6 +172,36 @@ final class SharedSetWatch implements AutoCloseable {
                 .filter(name -> !find(name).equals(Optional.ofNullable(before.get(name))))
                 .forEach(name -> surroundings.locks.changed(
                         new ResourceID(name, set.getMetadata().getNamespace())));
+        recordSharedLocks(set, names);
+    }
+
+    private void publish(RedisNodeSet set, Map<String, String> notes, Reading reading) {
+        boolean hasName = reading.name() instanceof Name.Own
+                && reading.servers().stream().flatMap(Optional::stream).count()
+                        > reading.servers().size() / 2;
+        Set<String> before = published.keySet();
+        published = hasName ? written : Map.of();
+        written = hasName && hadName ? notes : Map.of();
+        hadName = hasName;
+        published.keySet().stream()
+                .filter(lock -> !before.contains(lock))
+                .forEach(lock -> surroundings.locks.changed(
+                        new ResourceID(lock, set.getMetadata().getNamespace())));
+    }
+
+    private void recordSharedLocks(RedisNodeSet set, Set<String> own) {
+        Set<String> shared = new HashSet<>(own);
+        reports.values().forEach(report -> shared.addAll(surroundings.locks.sharedIn(report.notes())));
+        recorded.retainAll(shared);
+        shared.stream().filter(recorded::add).forEach(lock -> {
+            if (!surroundings.records.write(set, lock)) {
+                recorded.remove(lock);
+            }
+        });
+    }
+
+    Optional<String> published(String lock) {
+        return Optional.ofNullable(published.get(lock));
     }
 
     /** Only after the report, so that the other clusters know this one's locks before the set starts. */
@@ -198,7 +239,7 @@ final class SharedSetWatch implements AutoCloseable {
                 Optional.of(agreement)
                         .filter(ClusterAgreement::keepsThisClusterOut)
                         .map(it -> new LockNodes.Waiting(it.reason(), it.message())),
-                reading.name() instanceof Name.Own,
+                surroundings.locks.sharedIn(published).contains(name),
                 reports.entrySet().stream()
                         .collect(Collectors.toUnmodifiableMap(
                                 Map.Entry::getKey,

@@ -49,6 +49,9 @@ public final class SharedSets implements AutoCloseable {
         /** What the other clusters must know of the locks in the set's namespace, by their names; without spaces. */
         Map<String, String> notes(RedisNodeSet set);
 
+        /** The names of the locks that these notes show on the set. */
+        Set<String> sharedIn(Map<String, String> notes);
+
         /** {@link #find} has another result for this lock now. */
         void changed(ResourceID lock);
     }
@@ -85,6 +88,7 @@ public final class SharedSets implements AutoCloseable {
                         .filter(it -> it.getMetadata().getUid().equals(uid))
                         .filter(it -> NodeSetNames.clusters(it).contains(cluster)),
                 Objects.requireNonNull(locks),
+                new SharedLockRecords(client),
                 () -> onSetChange.accept(id));
         return new SharedSetWatch(nodes, surroundings, credentials).start();
     }
@@ -116,6 +120,11 @@ public final class SharedSets implements AutoCloseable {
     /** What other clusters have said about a lock of this name. Here, it may be on other nodes. */
     public Stream<String> notes(RedisNodeSet set, String lock) {
         return watchOf(set).stream().flatMap(watch -> watch.notes(lock));
+    }
+
+    /** This cluster's note on a lock, if the other clusters could read it before their {@link #notes} were read. */
+    public Optional<String> published(RedisNodeSet set, String lock) {
+        return watchOf(set).flatMap(watch -> watch.published(lock));
     }
 
     private Optional<SharedSetWatch> watchOf(RedisNodeSet set) {

@@ -6,10 +6,12 @@ import dev.holdfast.crds.RedisNodeSetStatus.Node;
 import dev.holdfast.operator.api.ApplyErrors;
 import dev.holdfast.operator.api.EventRecorder;
 import dev.holdfast.operator.api.SecretStore;
+import io.javaoperatorsdk.operator.processing.event.ResourceID;
 import io.javaoperatorsdk.operator.processing.event.source.informer.InformerEventSource;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
@@ -45,8 +47,8 @@ public interface Tenants {
     /** The uids of the tenants' own logical sets on which a node that answers has no vote. */
     Set<String> withoutAllVotes();
 
-    /** Whether no more pods than planned connect to the nodes; empty if the operator does not count them. */
-    Optional<Boolean> fit();
+    /** Whether the nodes are large enough; empty if the operator does not check that. */
+    Optional<Capacity> fit();
 
     /** The locks that use the set, in words; empty if there are none. */
     String usage();
@@ -69,5 +71,6 @@ public interface Tenants {
             Supplier<Stream<RedisNodeSet>> sets,
             InformerEventSource<DistributedLock, RedisNodeSet> locks,
             SecretStore secrets,
-            EventRecorder events) {}
+            EventRecorder events,
+            Consumer<ResourceID> reconcile) {}
 }

@@ -9,6 +9,7 @@ import static dev.holdfast.operator.trimming.Shape.text;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.holdfast.contract.PodContract;
+import dev.holdfast.contract.Start;
 import dev.holdfast.crds.DistributedLockStatus;
 import dev.holdfast.operator.api.Labels;
 import dev.holdfast.operator.api.SecretView;
@@ -258,7 +259,19 @@ final class Kinds {
                                 .with(start(128), "containerID")
                                 .with(state, "state", "lastState"))
                 .where((container, _) -> container.path("name").asText().equals(PodContract.SIDECAR));
+        // Only these pods need them, and all pods are cached.
+        Shape application = items(
+                        8,
+                        fields().with(WORD, "name", "restartCount")
+                                .with(state.with(fields().with(WORD, "reason"), "waiting"), "state"))
+                .where((container, pod) -> pod.at("/metadata/annotations")
+                                .path(PodContract.START_ANNOTATION)
+                                .asText()
+                                .equals(Start.WhenHeld.name())
+                        || (pod.at("/status/phase").asText().equals("Failed")
+                                && container.path("state").has("running")));
         return fields().with(WORD, "phase", "podIP")
+                .with(application, "containerStatuses")
                 .with(conditions, "conditions")
                 .with(sidecar, "initContainerStatuses");
     }

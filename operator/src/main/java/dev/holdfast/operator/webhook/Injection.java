@@ -35,6 +35,7 @@ sealed interface Injection {
             UNKNOWN_LOCK,
             UNKNOWN_NODE_SET,
             UNKNOWN_VALUE,
+            RESTORED_LOCK,
             BAD_START,
             BAD_ON_LOST,
             BAD_PORT,

@@ -8,6 +8,7 @@ import dev.holdfast.crds.DistributedLockSpec.Mode;
 import dev.holdfast.crds.DistributedLockSpec.ReadinessGate;
 import dev.holdfast.crds.DistributedLockStatus;
 import dev.holdfast.crds.RedisNodeSet;
+import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.api.UnknownValues;
 import dev.holdfast.operator.nodeset.OwnNodeSet;
 import dev.holdfast.operator.webhook.AdmissionHandler.Lookup;
@@ -19,6 +20,7 @@ import io.fabric8.kubernetes.api.model.Container;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.PodReadinessGate;
 import io.fabric8.kubernetes.api.model.PodSpec;
+import io.fabric8.kubernetes.api.model.Secret;
 import io.fabric8.kubernetes.api.model.Volume;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -102,6 +104,12 @@ final class PodInjector {
                 if (unknown.isPresent()) {
                     throw Refusals.withUnknownValue(pod, "RedisNodeSet", lock.nodeSet(), unknown.get());
                 }
+                if (!NodeSetNames.clusters(nodeSet.get()).isEmpty()) {
+                    Refusals.checkNotRestored(
+                            found.get(),
+                            nodeSet.get(),
+                            lookup.find(Secret.class, namespace, PodContract.lockObject(name)));
+                }
                 WantedCredentials.of(nodeSet.get()).ifPresent(credentials::add);
             }
             wanted.add(lock);
@@ -135,7 +143,11 @@ final class PodInjector {
         }
         patch.addAll(new Environments(ports, new ProxyBypass(lookup, namespace)).additions(pod.getSpec()));
         patch.addAll(Patch.to(pod, sidecar, volumes, wanted));
-        return patch.isEmpty() ? new Skip(Skip.Reason.ALREADY_INJECTED) : new Inject(patch, ports.warnings(declared));
+        List<String> warnings = new ArrayList<>(ports.warnings(declared));
+        SidecarResources.warningFor(
+                        sidecar, wanted.stream().mapToInt(WantedLock::shards).sum())
+                .ifPresent(warnings::add);
+        return patch.isEmpty() ? new Skip(Skip.Reason.ALREADY_INJECTED) : new Inject(patch, warnings);
     }
 
     /**

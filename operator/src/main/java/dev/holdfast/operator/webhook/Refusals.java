@@ -2,14 +2,18 @@ package dev.holdfast.operator.webhook;
 
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.contract.Start;
+import dev.holdfast.crds.DistributedLock;
+import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.webhook.Injection.Deny.Reason;
 import dev.holdfast.operator.webhook.PodInjector.WantedLock;
 import io.fabric8.kubernetes.api.model.Container;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.PodSpec;
+import io.fabric8.kubernetes.api.model.Secret;
 import io.fabric8.kubernetes.api.model.Volume;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -263,5 +267,25 @@ final class Refusals {
                         "; the " + kind + " tries again within 17 minutes, and at once after kubectl rollout restart")
                 .findFirst()
                 .orElse("");
+    }
+
+    /**
+     * The operator keeps a copy of a cluster from a shared lock by withholding its Secret, but a backup has that Secret. Such a Secret does
+     * not belong to the restored lock, unless the tool has changed its owner. Then the set has no status at first.
+     */
+    static void checkNotRestored(DistributedLock lock, RedisNodeSet set, Optional<Secret> configuration)
+            throws Refusal {
+        boolean mayBeTaken = set.getStatus() == null
+                || set.getStatus().conditions().stream().anyMatch(it -> "ClusterNameTaken".equals(it.getReason()));
+        if (configuration
+                .filter(secret -> mayBeTaken || !secret.hasOwnerReferenceFor(lock))
+                .isPresent()) {
+            throw new Refusal(
+                    Reason.RESTORED_LOCK,
+                    "clusters share the lock \"" + lock.getMetadata().getName() + "\", and its Secret "
+                            + PodContract.lockObject(lock.getMetadata().getName())
+                            + " comes from a backup or an earlier lock; delete that Secret, and see whether the RedisNodeSet \""
+                            + set.getMetadata().getName() + "\" says ClusterNameTaken");
+        }
     }
 }

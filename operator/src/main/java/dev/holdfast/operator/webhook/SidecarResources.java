@@ -171,4 +171,14 @@ final class SidecarResources {
     private Optional<Long> limitIn(@Nullable ResourceRequirements requirements) {
         return Optional.ofNullable(requirements).flatMap(given -> resource.in(given.getLimits()));
     }
+
+    /** Warns of a CPU limit under which a new sidecar misses the timeouts of so many shards. */
+    static Optional<String> warningFor(Container sidecar, int shards) {
+        int millicores = Math.min(4 * shards, 500);
+        return Optional.ofNullable(sidecar.getResources())
+                .map(resources -> resources.getLimits().get("cpu"))
+                .filter(limit -> limit.getNumericalAmount().doubleValue() * 1000 < millicores)
+                .map(limit -> "with its CPU limit of " + limit + ", the Holdfast sidecar acquires " + shards
+                        + " shards slowly; set holdfast.dev/sidecar-cpu-limit to " + millicores + "m or more");
+    }
 }

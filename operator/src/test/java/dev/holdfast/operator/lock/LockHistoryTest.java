@@ -231,4 +231,17 @@ class LockHistoryTest {
     private static DistributedLockSpec spec(String yaml) {
         return Serialization.unmarshal("---\n" + yaml, DistributedLockSpec.class);
     }
+
+    @ParameterizedTest
+    @CsvSource({"Campaigning, follows pod b", "NotHeld, stopping"})
+    void aCrashIsNoReleaseAlthoughTheOperatorSeesOnlyTheLaterReport(String reason, String said) {
+        hold("a", 100, 0);
+        fold();
+        now = now.plusSeconds(30);
+        hold("b", 200, 0);
+        now = now.plusSeconds(15);
+        report("a", "False", reason, said);
+
+        assertThat(fold().getFirst().ended()).isEqualTo("Vanished");
+    }
 }

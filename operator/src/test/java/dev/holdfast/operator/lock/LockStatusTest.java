@@ -98,7 +98,13 @@ class LockStatusTest {
 
         LockHolders owners = LockHolders.of("late", pods);
         var division = new ShardMigration.Division(nodes, pods.size(), Optional.empty(), Duration.ZERO);
-        status(client).write(lock, nodes, owners, oneCluster(lock, owners), new ShardStatus(lock, owners, division));
+        status(client)
+                .write(
+                        lock,
+                        nodes,
+                        owners,
+                        oneCluster(lock, owners),
+                        new ShardStatus(lock, owners, division, Suspension.Shown.NOTHING));
 
         DistributedLockStatus shown = client.resource(lock).get().getStatus();
         assertThat(shown.holders()).hasSize(64);

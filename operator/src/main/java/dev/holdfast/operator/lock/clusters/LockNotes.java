@@ -89,6 +89,14 @@ public record LockNotes(
     }
 
     @Override
+    public Set<String> sharedIn(Map<String, String> notes) {
+        return notes.entrySet().stream()
+                .filter(note -> LockNote.parse(note.getValue()) instanceof LockNote.Inside)
+                .map(Map.Entry::getKey)
+                .collect(Collectors.toSet());
+    }
+
+    @Override
     public void changed(ResourceID lock) {
         onChange.accept(lock);
     }

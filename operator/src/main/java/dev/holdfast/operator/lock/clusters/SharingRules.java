@@ -13,6 +13,7 @@ import dev.holdfast.operator.nodeset.LockNodes;
 import dev.holdfast.operator.nodeset.LockNodes.Ready;
 import dev.holdfast.operator.nodeset.LockNodes.Waiting;
 import dev.holdfast.operator.nodeset.SharedLock;
+import dev.holdfast.operator.nodeset.SharedLockRecords;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
@@ -21,13 +22,15 @@ import java.util.stream.Stream;
 
 /**
  * Keeps a lock from running on a shared set in one cluster and on other nodes in another. No node could see that, and
- * each cluster would have a holder. Both rules withhold a lock's first configuration, without which no pod starts:
+ * each cluster would have a holder. The rules withhold a lock's first configuration, without which no pod starts:
  *
  * <ol>
  *   <li>A lock that comes after the shared set of its namespace must name a set. It must be a shared one if another
  *       cluster has the lock there.
  *   <li>A lock on the shared set waits while another cluster reports one of its name on other nodes. This covers the locks
  *       that came before the set.
+ *   <li>Each lock tells the other clusters where it runs, before it reads what they say. This covers locks that come at the same time.
+ *   <li>A name that was shared stays so after the set is deleted here, because the other clusters go on.
  * </ol>
  */
 public final class SharingRules {
@@ -60,7 +63,7 @@ public final class SharingRules {
                         .anyMatch(set -> set.getMetadata()
                                 .getName()
                                 .equals(lock.getSpec().nodeSet()))
-                || "true".equals(lock.getMetadata().getAnnotations().get(PodContract.THIS_CLUSTER_ONLY_ANNOTATION));
+                || isForThisCluster(lock);
         return shared.stream()
                 .filter(_ -> !isSettled)
                 .filter(set -> namesNoSet(lock)
@@ -74,6 +77,34 @@ public final class SharingRules {
                                 + " each cluster could have a holder; scale its pods to zero, delete it, and apply it with"
                                 + " nodeSet: " + set + "; if it is for this cluster alone, annotate it with "
                                 + PodContract.THIS_CLUSTER_ONLY_ANNOTATION + "=true"));
+    }
+
+    public static boolean isForThisCluster(DistributedLock lock) {
+        return "true".equals(lock.getMetadata().getAnnotations().get(PodContract.THIS_CLUSTER_ONLY_ANNOTATION));
+    }
+
+    /** Rule 3, for a lock on other nodes than this shared set. */
+    public static Optional<Waiting> unpublished(RedisNodeSet set, Optional<String> published) {
+        return published
+                        .map(LockNote::parse)
+                        .filter(LockNote.Outside.class::isInstance)
+                        .isPresent()
+                ? Optional.empty()
+                : Optional.of(new Waiting(
+                        "NodeSetStarting",
+                        "the operator checks that no other cluster has this lock on "
+                                + NodeSetNames.inMessages(set.getMetadata().getName())
+                                + "; if that lasts, see the status of that set, or annotate the lock with "
+                                + PodContract.THIS_CLUSTER_ONLY_ANNOTATION + "=true"));
+    }
+
+    /** Rule 4. */
+    public static Waiting afterDeletion(String lock, String set) {
+        return new Waiting(
+                "SharedSetDeleted",
+                "clusters shared this lock on " + NodeSetNames.inMessages(set)
+                        + ", and another cluster may still hold it; apply that set and name it in nodeSet, or, if no other cluster runs this lock, delete the Secret "
+                        + SharedLockRecords.secretOf(lock));
     }
 
     /** A lock that runs already keeps its nodes. A lock that waits to move keeps that reason. */
@@ -93,14 +124,20 @@ public final class SharingRules {
         if (!(nodes instanceof Ready ready) || ready.nodes().sharing().isEmpty()) {
             return nodes;
         }
-        boolean isFirst = !configuration
-                .flatMap(text -> LockFile.uidIn(Json.fieldsOf(text)))
-                .equals(Optional.of(ready.nodes().uid()));
+        boolean isFirst = isFirstOn(nodes, configuration);
         return unfit(lock)
                 .or(() -> seen.flatMap(SharedLock::refusal))
                 .or(() -> isFirst ? beforeFirst(ready, seen) : Optional.empty())
                 .<LockNodes>map(refusal -> refusal)
                 .orElse(nodes);
+    }
+
+    /** Whether the lock is about to get its first configuration for these nodes. */
+    public static boolean isFirstOn(LockNodes nodes, Optional<String> configuration) {
+        return nodes instanceof Ready ready
+                && !configuration
+                        .flatMap(text -> LockFile.uidIn(Json.fieldsOf(text)))
+                        .equals(Optional.of(ready.nodes().uid()));
     }
 
     private static Optional<Waiting> unfit(DistributedLock lock) {

@@ -1,10 +1,13 @@
 package dev.holdfast.operator.lock.handover;
 
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.contract.ResignRequest;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.operator.api.ApplyErrors;
 import dev.holdfast.operator.api.EventRecorder;
+import dev.holdfast.operator.api.LeaseExpiryWait;
 import dev.holdfast.operator.lock.handover.Succession.Transfer;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.lock.pods.LockHolders.Hold;
@@ -31,6 +34,7 @@ public final class Handover {
     private final EventRecorder events;
     private final Function<Pod, Cordon> cordons;
     private final Clock wallClock;
+    private final IgnoredHandovers ignored;
 
     public Handover(
             KubernetesClient client,
@@ -43,6 +47,8 @@ public final class Handover {
         this.events = events;
         this.cordons = cordons;
         this.wallClock = wallClock;
+        this.ignored = new IgnoredHandovers(
+                client, events, new LeaseExpiryWait(() -> MILLISECONDS.toNanos(wallClock.millis())));
     }
 
     /**
@@ -71,7 +77,13 @@ public final class Handover {
                 .filter(hold -> isOnTrial(succession, hold))
                 .map(hold -> succession.heldSince(hold).plus(Succession.SETTLING));
         Optional<Instant> message = PreferredCondition.of(succession).flatMap(PreferredCondition::changes);
-        return Stream.concat(proven, Stream.of(succession.nextDue(), message).flatMap(Optional::stream))
+        Optional<Instant> eviction = succession.transfers().stream()
+                .filter(transfer -> IgnoredHandovers.mayBeIgnored(succession, transfer))
+                .findAny()
+                .map(_ -> succession.now().plus(IgnoredHandovers.POLL_INTERVAL));
+        return Stream.concat(
+                        proven,
+                        Stream.of(succession.nextDue(), message, eviction).flatMap(Optional::stream))
                 .filter(succession.now()::isBefore)
                 .min(Comparator.naturalOrder())
                 .map(time -> Duration.between(succession.now(), time));
@@ -84,6 +96,9 @@ public final class Handover {
         ResignRequest request =
                 new ResignRequest(hold.token(), transfer.successor().name());
         if (succession.request(hold).equals(Optional.of(request))) {
+            if (IgnoredHandovers.mayBeIgnored(succession, transfer)) {
+                ignored.onPending(lock, hold);
+            }
             return;
         }
         // The successor first, so that no attempt goes uncounted.

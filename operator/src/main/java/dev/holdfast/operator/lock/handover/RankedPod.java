@@ -78,8 +78,7 @@ record RankedPod(Pod pod, Cordon cordon, boolean isOutdated, String workload, in
     }
 
     /**
-     * Why it would do harm to take the lock from this pod while it lives on, as the end of a sentence. A rollout does so
-     * all the same, because it ends the pod next.
+     * Why it would do harm to take the lock from this pod while it lives on, as the end of a sentence. A rollout asks all the same. See {@link IgnoredHandovers}.
      */
     Optional<String> bond() {
         boolean stops = PodContract.STOP_ON_LOSS.equals(annotation(PodContract.ON_LOST_ANNOTATION));
@@ -95,7 +94,7 @@ record RankedPod(Pod pod, Cordon cordon, boolean isOutdated, String workload, in
                 : Optional.empty();
     }
 
-    private boolean waitsToStart() {
+    boolean waitsToStart() {
         return Start.WhenHeld.name().equals(annotation(PodContract.START_ANNOTATION));
     }
 

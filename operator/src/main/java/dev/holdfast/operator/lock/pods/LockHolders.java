@@ -220,7 +220,7 @@ public record LockHolders(String lock, List<Hold> holds, List<Pod> claims, List<
                 .findAny();
     }
 
-    private static Optional<Hold> hold(String lock, Pod pod) {
+    static Optional<Hold> hold(String lock, Pod pod) {
         return condition(lock, pod)
                 .filter(condition -> condition.getStatus().equals("True"))
                 .map(condition -> hold(lock, pod, condition))
@@ -268,6 +268,23 @@ public record LockHolders(String lock, List<Hold> holds, List<Pod> claims, List<
     public static boolean isOver(Pod pod) {
         String phase = pod.getStatus() == null ? "" : pod.getStatus().getPhase();
         return "Succeeded".equals(phase) || "Failed".equals(phase);
+    }
+
+    /** Whether the kubelet has seen all containers end. The phase alone is also set for the pods of a machine that is cut off. */
+    static boolean hasStopped(Pod pod) {
+        return isOver(pod)
+                && sidecar(pod).anyMatch(container -> endedSince(Instant.EPOCH.toString(), container.getState()))
+                && pod.getStatus().getContainerStatuses().stream().noneMatch(LockHolders::runs);
+    }
+
+    /** Whether a container runs. */
+    public static boolean runs(ContainerStatus container) {
+        return container.getState() != null && container.getState().getRunning() != null;
+    }
+
+    /** Whether the kubelet has restarted the pod's sidecar. */
+    public static boolean hasRestartedSidecar(Pod pod) {
+        return sidecar(pod).anyMatch(container -> endedSince(Instant.EPOCH.toString(), container.getLastState()));
     }
 
     private static Stream<ContainerStatus> sidecar(Pod pod) {

@@ -84,7 +84,7 @@ public record SpreadCondition(String reason, String message, boolean awaitsMachi
     }
 
     /** Whether the status of a set says that its quorum depends on one of several machines. */
-    static boolean showsMajorityOnOneMachine(RedisNodeSet set) {
+    public static boolean showsMajorityOnOneMachine(RedisNodeSet set) {
         return set.getStatus() != null
                 && Conditions.find(set.getStatus().conditions(), TYPE)
                         .filter(condition -> condition.getReason().equals(MAJORITY))

@@ -1,0 +1,71 @@
+{{- include "holdfast.values" . -}}
+{{- if .Values.policies.injected.enabled }}
+{{- /* Refuses an operator or a definition that is too old for a resource in use. Helm deletes this policy only after all its updates
+have succeeded. The operator names those resources in a Lease. */}}
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: holdfast-rollback
+  labels:
+    {{- include "holdfast.labels" . | nindent 4 }}
+spec:
+  failurePolicy: Ignore
+  paramKind:
+    apiVersion: coordination.k8s.io/v1
+    kind: Lease
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [apps]
+        apiVersions: [v1]
+        operations: [UPDATE]
+        resources: [deployments]
+        resourceNames: [holdfast-operator]
+      - apiGroups: [apiextensions.k8s.io]
+        apiVersions: [v1]
+        operations: [UPDATE]
+        resources: [customresourcedefinitions]
+        resourceNames: [distributedlocks.holdfast.dev, redisnodesets.holdfast.dev]
+  matchConditions:
+    - name: is-of-this-release
+      expression: request.kind.kind != 'Deployment' || request.namespace == '{{ .Release.Namespace }}'
+  variables:
+    - name: inUse
+      expression: params.metadata.?annotations.orValue({})
+    - name: fields
+      expression: dyn(object).spec.versions[0].schema.openAPIV3Schema.properties.spec.properties
+    # Versions before 0.0.3 know neither pauses nor clusters. Their charts have no number of their own.
+    - name: isOld
+      expression: >-
+        request.kind.kind == 'Deployment'
+        ? !dyn(object).spec.template.spec.containers.exists(c, c.?env.orValue([]).exists(e, e.name == 'HOLDFAST_OWN_NODE_SET'))
+        : !(has(variables.fields.suspend) || variables.fields.?external.?properties.?clusters.hasValue())
+    - name: paused
+      expression: >-
+        variables.isOld ? string(variables.inUse[?'holdfast.dev/paused-lock'].orValue(''))
+        : request.kind.kind == 'Deployment' && !('pauses-shards' in object.metadata.?annotations.orValue({}))
+        ? string(variables.inUse[?'holdfast.dev/paused-shards'].orValue('')) : ''
+  validations:
+    - expression: "!variables.isOld || !('holdfast.dev/shared-set' in variables.inUse)"
+      messageExpression: >-
+        'clusters share the RedisNodeSet ' + variables.inUse['holdfast.dev/shared-set'] +
+        ', and this older version would give its locks a second holder; delete the shared locks and sets here, and roll back again'
+      reason: Forbidden
+    - expression: variables.paused == ''
+      messageExpression: >-
+        'the lock ' + variables.paused + ' is paused, and this older version could never resume it; resume it, and roll back again'
+      reason: Forbidden
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: holdfast-rollback
+  labels:
+    {{- include "holdfast.labels" . | nindent 4 }}
+spec:
+  policyName: holdfast-rollback
+  validationActions: [Deny]
+  paramRef:
+    name: holdfast-rollback
+    namespace: {{ .Release.Namespace }}
+    parameterNotFoundAction: Allow
+{{- end }}

@@ -1,0 +1,56 @@
+{{- include "holdfast.values" . -}}
+{{- if .Values.policies.injected.enabled }}
+{{- /* Outlasts helm uninstall, as the locks do. It refuses the pods that would work without their lock, and only while that lock
+exists. Its name is that of the release, because Helm lets no other release take it over. */}}
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: holdfast-uninstalled.{{ .Release.Name }}.{{ .Release.Namespace | default "default" }}
+  labels:
+    {{- include "holdfast.labels" . | nindent 4 }}
+  annotations:
+    helm.sh/resource-policy: keep
+spec:
+  # Without the definition of locks, the policy does nothing.
+  failurePolicy: Ignore
+  paramKind:
+    apiVersion: holdfast.dev/v1alpha1
+    kind: DistributedLock
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [""]
+        apiVersions: [v1]
+        operations: [CREATE]
+        resources: [pods]
+        scope: Namespaced
+    objectSelector:
+      matchLabels:
+        holdfast.dev/inject: "true"
+  matchConditions:
+    - name: has-no-sidecar
+      expression: "!object.spec.?initContainers.orValue([]).exists(c, c.name == 'holdfast')"
+  validations:
+    - expression: >-
+        !object.metadata.?annotations[?'holdfast.dev/locks'].orValue('').split(',').exists(lock, lock.trim() == params.metadata.name) ||
+        object.metadata.?annotations[?'holdfast.dev/start'].orValue('') != 'WhenHeld' &&
+        params.spec.?exposure.?readinessGate.orValue('') != 'Holder'
+      messageExpression: >-
+        'this pod has the label holdfast.dev/inject but no Holdfast sidecar, so it would work without the lock ' + params.metadata.name +
+        '; check that the operator runs, or install Holdfast again, or delete the lock'
+      reason: Forbidden
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: holdfast-uninstalled.{{ .Release.Name }}.{{ .Release.Namespace | default "default" }}
+  labels:
+    {{- include "holdfast.labels" . | nindent 4 }}
+  annotations:
+    helm.sh/resource-policy: keep
+spec:
+  policyName: holdfast-uninstalled.{{ .Release.Name }}.{{ .Release.Namespace | default "default" }}
+  validationActions: [Deny]
+  paramRef:
+    selector: {}
+    parameterNotFoundAction: Allow
+{{- end }}

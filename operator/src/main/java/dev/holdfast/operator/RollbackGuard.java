@@ -1,0 +1,87 @@
+package dev.holdfast.operator;
+
+import dev.holdfast.crds.DistributedLock;
+import dev.holdfast.crds.DistributedLockSpec;
+import dev.holdfast.crds.RedisNodeSet;
+import dev.holdfast.operator.api.NodeSetNames;
+import io.fabric8.kubernetes.api.model.HasMetadata;
+import io.fabric8.kubernetes.api.model.coordination.v1.Lease;
+import io.fabric8.kubernetes.api.model.coordination.v1.LeaseBuilder;
+import io.fabric8.kubernetes.client.KubernetesClient;
+import java.util.Comparator;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Tells the chart's policy {@code holdfast-rollback} which resources an older operator would break. A policy cannot read other
+ * namespaces, so the annotations of a Lease name one resource of each kind. Not thread-safe.
+ */
+final class RollbackGuard implements Runnable {
+    private static final String NAME = "holdfast-rollback";
+
+    private final KubernetesClient client;
+    private final String namespace;
+    private final Supplier<Stream<DistributedLock>> locks;
+    private final Supplier<Stream<RedisNodeSet>> sets;
+    private @Nullable Map<String, String> written;
+
+    RollbackGuard(
+            KubernetesClient client,
+            String namespace,
+            Supplier<Stream<DistributedLock>> locks,
+            Supplier<Stream<RedisNodeSet>> sets) {
+        this.client = client;
+        this.namespace = namespace;
+        this.locks = locks;
+        this.sets = sets;
+    }
+
+    @Override
+    public void run() {
+        Map<String, String> wanted = new TreeMap<>();
+        first(sets.get().filter(set -> !NodeSetNames.clusters(set).isEmpty()))
+                .ifPresent(set -> wanted.put("holdfast.dev/shared-set", set));
+        first(paused()).ifPresent(lock -> wanted.put("holdfast.dev/paused-lock", lock));
+        first(paused().filter(lock -> lock.getSpec().mode() == DistributedLockSpec.Mode.Shards))
+                .ifPresent(lock -> wanted.put("holdfast.dev/paused-shards", lock));
+        if (!wanted.equals(written)) {
+            write(wanted);
+            written = wanted;
+        }
+    }
+
+    private Stream<DistributedLock> paused() {
+        return locks.get()
+                .filter(lock -> lock.getSpec().suspends()
+                        || (lock.getStatus() != null
+                                && Boolean.TRUE.equals(lock.getStatus().barred())));
+    }
+
+    private static Optional<String> first(Stream<? extends HasMetadata> resources) {
+        return resources
+                .map(it ->
+                        it.getMetadata().getNamespace() + '/' + it.getMetadata().getName())
+                .min(Comparator.naturalOrder());
+    }
+
+    private void write(Map<String, String> annotations) {
+        Lease found = client.leases().inNamespace(namespace).withName(NAME).get();
+        if (found == null && !annotations.isEmpty()) {
+            client.resource(new LeaseBuilder()
+                            .withNewMetadata()
+                            .withNamespace(namespace)
+                            .withName(NAME)
+                            .withAnnotations(annotations)
+                            .endMetadata()
+                            .build())
+                    .create();
+        } else if (found != null && !found.getMetadata().getAnnotations().equals(annotations)) {
+            found.getMetadata().setAnnotations(annotations);
+            client.resource(found).update();
+        }
+    }
+}

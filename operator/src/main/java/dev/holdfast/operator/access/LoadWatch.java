@@ -1,0 +1,55 @@
+package dev.holdfast.operator.access;
+
+import dev.holdfast.operator.api.Poller;
+import dev.holdfast.operator.nodeset.Capacity;
+import dev.holdfast.redlock.redis.NodeLoad;
+import dev.holdfast.redlock.redis.NodeSet;
+import dev.holdfast.redlock.redis.NodeUser;
+import java.time.Duration;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/** Checks the memory and the connections of the cluster's Redis, more often than that set is reconciled. Thread-safe. */
+final class LoadWatch implements AutoCloseable {
+    private static final Duration POLL_INTERVAL = Duration.ofSeconds(5);
+
+    /** Connections that were closed end the shortage at once. It is shown for two minutes, so that people and alerts see it. */
+    private static final int POLLS_TO_REMEMBER = 24;
+
+    private final NodeLoad load = new NodeLoad();
+    private final Poller poller = new Poller("node-load", POLL_INTERVAL, this::poll);
+    private volatile @Nullable Watched watched;
+    private volatile Optional<Shortage> shortage = Optional.empty();
+    private int calmPolls;
+
+    private record Watched(NodeSet nodes, List<NodeUser> users, Runnable onChange) {}
+
+    void watch(NodeSet nodes, List<NodeUser> users, Runnable onChange) {
+        watched = new Watched(nodes, users, onChange);
+        poller.start();
+    }
+
+    Optional<Shortage> shortage() {
+        return shortage;
+    }
+
+    private void poll() {
+        Watched now = Objects.requireNonNull(watched);
+        Optional<Shortage> found = Shortage.of(load.check(now.nodes), now.users);
+        calmPolls = found.isPresent() ? 0 : calmPolls + 1;
+        Optional<Shortage> shown = found.or(() -> shortage.filter(
+                last -> last.condition().reason().equals(Capacity.NO_CONNECTIONS) && calmPolls < POLLS_TO_REMEMBER));
+        if (!shown.equals(shortage)) {
+            shortage = shown;
+            now.onChange.run();
+        }
+    }
+
+    @Override
+    public void close() {
+        poller.close();
+        load.close();
+    }
+}

@@ -1,0 +1,62 @@
+package dev.holdfast.operator.access;
+
+import dev.holdfast.operator.nodeset.Capacity;
+import dev.holdfast.operator.nodeset.LockNodes;
+import dev.holdfast.redlock.redis.NodeLoad.Load;
+import dev.holdfast.redlock.redis.NodeUser;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Predicate;
+
+/**
+ * What the cluster's Redis lacks, and who has used it up.
+ *
+ * @param blocked the namespaces that acquire nothing, because they have filled a majority of the nodes
+ * @param blocksAll whether the reserve for the other namespaces is used up too
+ */
+record Shortage(Capacity condition, List<String> blocked, boolean blocksAll) {
+    static Optional<Shortage> of(List<Load> loads, List<NodeUser> users) {
+        List<Load> full = loads.stream().filter(Load::isFull).toList();
+        if (!full.isEmpty()) {
+            List<String> large = namespaces(
+                    users,
+                    user -> full.stream().anyMatch(load -> load.overQuota().contains(user.uid())));
+            boolean blocksAll = full.stream().filter(Load::isExhausted).count() * 2 >= loads.size();
+            String message = "the memory of the cluster's Redis is used up" + by(large)
+                    + (blocksAll ? ", and no lock can be acquired" : ", and other locks use its reserve")
+                    + "; write fewer keys, or raise clusterNodeSet.resources.limits.memory of the chart";
+            return Optional.of(new Shortage(
+                    new Capacity(Capacity.FULL, message),
+                    full.size() * 2 >= loads.size() ? large : List.of(),
+                    blocksAll));
+        }
+        List<String> busy = namespaces(
+                users,
+                user -> loads.stream().anyMatch(load -> load.busiestUser().equals(Optional.of(user.name()))));
+        String message = "the connections of the cluster's Redis are used up" + by(busy)
+                + "; stop the pods that open them, or raise clusterNodeSet.pods of the chart";
+        return loads.stream()
+                .filter(Load::lacksConnections)
+                .findAny()
+                .map(_ -> new Shortage(new Capacity(Capacity.NO_CONNECTIONS, message), List.of(), false));
+    }
+
+    private static List<String> namespaces(List<NodeUser> users, Predicate<NodeUser> isAtFault) {
+        return users.stream()
+                .filter(isAtFault)
+                .flatMap(user -> NodeSetSecrets.namespace(user).stream())
+                .sorted()
+                .toList();
+    }
+
+    private static String by(List<String> namespaces) {
+        return namespaces.isEmpty() ? "" : ", mostly by namespace " + String.join(" and ", namespaces);
+    }
+
+    /** What the locks of a namespace show. */
+    LockNodes.Ready addTo(LockNodes.Ready nodes, String namespace) {
+        return blocksAll || blocked.contains(namespace)
+                ? new LockNodes.Ready(nodes.nodes(), false, condition.message())
+                : new LockNodes.Ready(nodes.nodes(), nodes.quorum(), nodes.summary() + "; " + condition.message());
+    }
+}

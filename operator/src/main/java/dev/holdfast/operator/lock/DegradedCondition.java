@@ -1,0 +1,68 @@
+package dev.holdfast.operator.lock;
+
+import dev.holdfast.operator.api.Conditions;
+import dev.holdfast.operator.lock.pods.LockHolders;
+import io.fabric8.kubernetes.api.model.ContainerState;
+import io.fabric8.kubernetes.api.model.ContainerStateWaiting;
+import io.fabric8.kubernetes.api.model.ContainerStatus;
+import io.fabric8.kubernetes.api.model.Pod;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Stream;
+
+/**
+ * The condition {@code Degraded}, which a lock has only while it is true. Holdfast can neither stop the containers of a {@code WhenHeld}
+ * pod nor keep them from restarting, so it reports when they do not run exactly while the pod holds the lock.
+ */
+record DegradedCondition(String reason, String message) {
+    private static final Set<String> STARTING = Set.of("ContainerCreating", "PodInitializing");
+
+    static Optional<DegradedCondition> of(LockHolders pods) {
+        List<String> withoutLock = pods.living().stream()
+                .filter(pod -> SuspendedCondition.keepsItsLocks(pod)
+                        && pod.getMetadata().getDeletionTimestamp() == null)
+                .filter(pod -> containers(pod).anyMatch(LockHolders::runs)
+                        && !pods.pods().contains(pod))
+                .map(pod -> pod.getMetadata().getName())
+                .sorted()
+                .toList();
+        if (!withoutLock.isEmpty()) {
+            return Optional.of(new DegradedCondition(
+                    "RunsWithoutLock",
+                    "these pods have holdfast.dev/start: WhenHeld, and run without the lock: "
+                            + ShardStatus.some(withoutLock)
+                            + "; delete them, unless their application asks its sidecar before it works"));
+        }
+        return pods.pods().stream()
+                .flatMap(pod -> containers(pod)
+                        .flatMap(container -> failure(container).stream())
+                        .map(failure -> new DegradedCondition(
+                                "HolderNotRunning",
+                                "pod " + pod.getMetadata().getName() + " holds the lock, but " + failure
+                                        + "; repair or delete the pod")))
+                .findFirst();
+    }
+
+    /** The cache has them only for pods with {@code WhenHeld}. */
+    private static Stream<ContainerStatus> containers(Pod pod) {
+        return Stream.ofNullable(pod.getStatus()).flatMap(status -> status.getContainerStatuses().stream());
+    }
+
+    private static Optional<String> failure(ContainerStatus container) {
+        Optional<ContainerState> state = Optional.ofNullable(container.getState());
+        boolean hasEndedAgain = state.map(ContainerState::getTerminated).isPresent()
+                && Objects.requireNonNullElse(container.getRestartCount(), 0) > 0;
+        return state.map(ContainerState::getWaiting)
+                .map(ContainerStateWaiting::getReason)
+                .filter(reason -> !STARTING.contains(reason))
+                .map(reason -> "waits: " + reason)
+                .or(() -> Optional.of("has ended again").filter(_ -> hasEndedAgain))
+                .map(what -> "its container " + container.getName() + ' ' + what);
+    }
+
+    void addTo(Conditions conditions) {
+        conditions.set("Degraded", true, reason, message);
+    }
+}

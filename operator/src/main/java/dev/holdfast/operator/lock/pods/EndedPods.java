@@ -1,0 +1,79 @@
+package dev.holdfast.operator.lock.pods;
+
+import dev.holdfast.contract.CandidateReport.Cause;
+import dev.holdfast.contract.LockFile;
+import io.fabric8.kubernetes.api.model.Pod;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+
+/**
+ * Remembers the leases of pods that end, until their kubelet reports that no container runs any more. No promise binds after that, but
+ * the sidecar has ended too. What this class misses or forgets only expires later. Thread-safe.
+ */
+public final class EndedPods {
+    private static final int MOST = 256;
+
+    /** The oldest first. */
+    private final LinkedHashMap<Id, LastLeases> known = new LinkedHashMap<>();
+
+    private record Id(String namespace, String lock, String podUid) {}
+
+    /**
+     * What a pod held last. Its sidecar has usually released it.
+     *
+     * @param tokens by slot or shard
+     * @param hasVanished whether the sidecar ended without a report
+     */
+    public record LastLeases(String pod, Map<Integer, Long> tokens, boolean hasEnded, boolean hasVanished) {}
+
+    public synchronized void onUpdate(Pod before, Pod now) {
+        if (!before.getMetadata().getUid().equals(now.getMetadata().getUid()) || LockHolders.hasStopped(before)) {
+            return;
+        }
+        for (String lock : LockHolders.locksOf(now)) {
+            boolean isStopping = LockHolders.condition(lock, now)
+                    .flatMap(it -> Cause.of(it.getReason(), it.getMessage()))
+                    .equals(Optional.of(Cause.STOPPING));
+            if (isStopping || LockHolders.isOver(now) || now.getMetadata().getDeletionTimestamp() != null) {
+                Id id = new Id(
+                        now.getMetadata().getNamespace(),
+                        lock,
+                        now.getMetadata().getUid());
+                Map<Integer, Long> tokens = tokens(lock, before);
+                Optional.ofNullable(known.get(id)).ifPresent(earlier -> earlier.tokens.forEach(tokens::putIfAbsent));
+                if (!tokens.isEmpty()) {
+                    known.putLast(
+                            id,
+                            new LastLeases(
+                                    now.getMetadata().getName(), tokens, LockHolders.hasStopped(now), !isStopping));
+                }
+                if (known.size() > MOST) {
+                    known.pollFirstEntry();
+                }
+            }
+        }
+    }
+
+    private static Map<Integer, Long> tokens(String lock, Pod pod) {
+        Map<Integer, Long> tokens = new TreeMap<>();
+        LockHolders.hold(lock, pod).ifPresent(hold -> tokens.put(hold.slot(), hold.token()));
+        ShardClaims.report(lock, pod)
+                .ifPresent(report -> report.shards().forEach(owned -> tokens.put(owned.shard(), owned.token())));
+        tokens.keySet().removeIf(slot -> slot >= LockFile.MOST_SHARDS);
+        return tokens;
+    }
+
+    /** Returns the leases of a lock's pods that have ended, once. They may belong to a deleted lock of the same name. */
+    public synchronized List<LastLeases> take(String namespace, String lock) {
+        List<Id> ended = known.entrySet().stream()
+                .filter(it -> it.getValue().hasEnded
+                        && it.getKey().lock.equals(lock)
+                        && it.getKey().namespace.equals(namespace))
+                .map(Map.Entry::getKey)
+                .toList();
+        return ended.stream().map(known::remove).toList();
+    }
+}
