@@ -377,7 +377,9 @@ class LeaderElectionE2eTest {
         assertThat(Leftovers.of(operator))
                 .containsExactlyInAnyOrderElementsOf(List.of(
                         "CustomResourceDefinition distributedlocks.holdfast.dev",
-                        "CustomResourceDefinition redisnodesets.holdfast.dev"));
+                        "CustomResourceDefinition redisnodesets.holdfast.dev",
+                        "ValidatingAdmissionPolicy holdfast-uninstalled.holdfast.holdfast-system",
+                        "ValidatingAdmissionPolicyBinding holdfast-uninstalled.holdfast.holdfast-system"));
         Thread.sleep(Payments.LEASE.multipliedBy(2));
         assertThat(payments.holder()).isEqualTo(before);
         assertThat(recorder.silence()).isLessThan(HEARD);

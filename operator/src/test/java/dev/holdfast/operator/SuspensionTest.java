@@ -315,7 +315,9 @@ class SuspensionTest {
             cluster.stopOperator();
             lease.close();
             cluster.startOperator();
-            await().atMost(SOON).until(() -> !team.own.configuration("rows").contains("suspend"));
+            await().atMost(SOON)
+                    .untilAsserted(
+                            () -> assertThat(team.own.configuration("rows")).doesNotContain("suspend"));
             cluster.stopOperator();
             cluster.startOperator();
 

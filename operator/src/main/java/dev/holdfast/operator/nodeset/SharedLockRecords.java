@@ -1,6 +1,5 @@
 package dev.holdfast.operator.nodeset;
 
-import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.api.Labels;
 import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.operator.api.SecretView;
@@ -20,11 +19,10 @@ public record SharedLockRecords(KubernetesClient client) {
     }
 
     /** Returns false if another try may succeed. */
-    boolean write(RedisNodeSet set, String lock) {
-        String namespace = set.getMetadata().getNamespace();
+    boolean write(String namespace, String set, String lock) {
         try {
             if (setOf(namespace, lock).isEmpty()) {
-                client.resource(SecretStore.secret(set.getMetadata().getName(), namespace, secretOf(lock), Map.of())
+                client.resource(SecretStore.secret(set, namespace, secretOf(lock), Map.of())
                                 // Argo CD could prune an object with this label.
                                 .editMetadata()
                                 .removeFromLabels(Labels.INSTANCE)

@@ -194,7 +194,8 @@ final class SharedSetWatch implements AutoCloseable {
         reports.values().forEach(report -> shared.addAll(surroundings.locks.sharedIn(report.notes())));
         recorded.retainAll(shared);
         shared.stream().filter(recorded::add).forEach(lock -> {
-            if (!surroundings.records.write(set, lock)) {
+            if (!surroundings.records.write(
+                    set.getMetadata().getNamespace(), set.getMetadata().getName(), lock)) {
                 recorded.remove(lock);
             }
         });

@@ -124,13 +124,14 @@ class PodViewTest {
     @Test
     void anotherNativeSidecarMayOwnKeysToo() {
         String pod = """
-{"status":{"initContainerStatuses":[{"name":"%s","state":{"running":{"startedAt":"2026-01-01T10:00:00Z"}}}],
+{"status":{"initContainerStatuses":[{"name":"NAME","state":{"running":{"startedAt":"2026-01-01T10:00:00Z"}}}],
 "containerStatuses":[{"restartCount":1,"state":{"running":{"startedAt":"2026-01-01T12:00:00Z"}},
 "lastState":{"terminated":{"startedAt":"2026-01-01T10:00:01Z"}}}]}}""";
         Instant acquired = Instant.parse("2026-01-01T11:00:00Z");
 
         assertThat(List.of("holdfast", "proxy"))
-                .map(name -> Restarts.of(new JsonObject(pod.formatted(name))).haveAllRestartedSince(acquired))
+                .map(name ->
+                        Restarts.of(new JsonObject(pod.replace("NAME", name))).haveAllRestartedSince(acquired))
                 .containsExactly(true, false);
     }
 }
