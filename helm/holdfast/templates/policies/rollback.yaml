@@ -1,7 +1,7 @@
 {{- include "holdfast.values" . -}}
 {{- if .Values.policies.injected.enabled }}
 {{- /* Refuses an operator or a definition that is too old for a resource in use. Helm deletes this policy only after all its updates
-have succeeded. The operator names those resources in a Lease. */}}
+have succeeded. The operator names those resources in the annotations of an empty Secret. */}}
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -11,8 +11,9 @@ metadata:
 spec:
   failurePolicy: Ignore
   paramKind:
-    apiVersion: coordination.k8s.io/v1
-    kind: Lease
+    # The API server watches Secrets anyway. For another built-in kind, it would never watch again after an uninstall.
+    apiVersion: v1
+    kind: Secret
   matchConstraints:
     resourceRules:
       - apiGroups: [apps]
@@ -48,11 +49,13 @@ spec:
     - expression: "!variables.isOld || !('holdfast.dev/shared-set' in variables.inUse)"
       messageExpression: >-
         'clusters share the RedisNodeSet ' + variables.inUse['holdfast.dev/shared-set'] +
-        ', and this older version would give its locks a second holder; delete the shared locks and sets here, and roll back again'
+        ', and this older version would give its locks a second holder; ' +
+        'undo this attempt with helm rollback, delete the shared locks and sets here, and try again'
       reason: Forbidden
     - expression: variables.paused == ''
       messageExpression: >-
-        'the lock ' + variables.paused + ' is paused, and this older version could never resume it; resume it, and roll back again'
+        'the lock ' + variables.paused + ' is paused, and this older version could never resume it; ' +
+        'undo this attempt with helm rollback, resume the lock, and try again'
       reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1

@@ -17,6 +17,9 @@ spec:
     apiVersion: holdfast.dev/v1alpha1
     kind: DistributedLock
   matchConstraints:
+    # Without these defaults, Helm 4 reports a conflict with the policy that Helm 3 has left.
+    matchPolicy: Equivalent
+    namespaceSelector: {}
     resourceRules:
       - apiGroups: [""]
         apiVersions: [v1]

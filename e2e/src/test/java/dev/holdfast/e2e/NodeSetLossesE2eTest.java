@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import java.time.Duration;
+import java.time.Instant;
 import java.util.HashSet;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -79,7 +80,11 @@ class NodeSetLossesE2eTest {
         awaitVotesAgain();
         Duration took = Duration.ofNanos(System.nanoTime() - began);
         measured.add("a node with storage restarts, all vote", took);
-        assertThat(took).isLessThan(QUARANTINE);
+        // A quarantine would begin with the server. Before that, a kubelet may need several tries to mount the volume.
+        String started = kube.resource("v1", "Pod", NODE + "-0")
+                .at("/status/containerStatuses/0/state/running/startedAt")
+                .asText();
+        assertThat(Duration.between(Instant.parse(started), Instant.now())).isLessThan(QUARANTINE);
         assertThat(payments.holder()).isEqualTo(before);
     }
 

@@ -5,8 +5,8 @@ import dev.holdfast.crds.DistributedLockSpec;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.api.NodeSetNames;
 import io.fabric8.kubernetes.api.model.HasMetadata;
-import io.fabric8.kubernetes.api.model.coordination.v1.Lease;
-import io.fabric8.kubernetes.api.model.coordination.v1.LeaseBuilder;
+import io.fabric8.kubernetes.api.model.Secret;
+import io.fabric8.kubernetes.api.model.SecretBuilder;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import java.util.Comparator;
 import java.util.Map;
@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Tells the chart's policy {@code holdfast-rollback} which resources an older operator would break. A policy cannot read other
- * namespaces, so the annotations of a Lease name one resource of each kind. Not thread-safe.
+ * namespaces, so the annotations of an empty Secret name one resource of each kind. Not thread-safe.
  */
 final class RollbackGuard implements Runnable {
     private static final String NAME = "holdfast-rollback";
@@ -69,9 +69,9 @@ final class RollbackGuard implements Runnable {
     }
 
     private void write(Map<String, String> annotations) {
-        Lease found = client.leases().inNamespace(namespace).withName(NAME).get();
+        Secret found = client.secrets().inNamespace(namespace).withName(NAME).get();
         if (found == null && !annotations.isEmpty()) {
-            client.resource(new LeaseBuilder()
+            client.resource(new SecretBuilder()
                             .withNewMetadata()
                             .withNamespace(namespace)
                             .withName(NAME)

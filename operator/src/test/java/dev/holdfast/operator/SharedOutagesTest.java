@@ -22,6 +22,7 @@ import dev.holdfast.redlock.redis.NodeSet.Credentials;
 import dev.holdfast.redlock.redis.NodeSet.Security;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.Secret;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -234,6 +235,13 @@ class SharedOutagesTest {
         try {
             for (int node = 0; node < NODES.size(); node++) {
                 int at = node;
+                try (NodeLogin login = new NodeLogin(asOperator(), node)) {
+                    await("the operator's lasting connection")
+                            .atMost(SOON)
+                            .untilAsserted(() -> assertThat((byte[]) login.call("CLIENT", "LIST"))
+                                    .asString(StandardCharsets.UTF_8)
+                                    .containsPattern(" age=[1-9].* cmd=info user=operator"));
+                }
                 assertThatThrownBy(() -> IntStream.range(0, 10_000).forEach(_ -> leaked.add(new NodeLogin(ofA, at))))
                         .isInstanceOf(RuntimeException.class);
             }
@@ -293,12 +301,16 @@ class SharedOutagesTest {
         awaitAllVotesForAll();
     }
 
-    private void configure(String setting, String value) {
+    private NodeSet asOperator() {
         NodeSet set = b.nodes("payments");
         Secret record = Objects.requireNonNull(cluster.system.secret(SharedInstallation.RECORD));
         Credentials operator = new Credentials("operator", SecretStore.value(record, "operator-password"));
         Security security = new Security(() -> Optional.of(operator), Optional.empty());
-        NodeSet all = NodeSet.managed("cluster", "any", set.nodes(), LEASE, false, security);
+        return NodeSet.managed("cluster", "any", set.nodes(), LEASE, false, security);
+    }
+
+    private void configure(String setting, String value) {
+        NodeSet all = asOperator();
         for (int node = 0; node < NODES.size(); node++) {
             try (NodeLogin login = new NodeLogin(all, node)) {
                 assertThat(login.call("CONFIG", "SET", setting, value)).isInstanceOf(byte[].class);

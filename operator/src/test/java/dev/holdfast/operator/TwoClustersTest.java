@@ -17,6 +17,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -279,12 +280,14 @@ class TwoClustersTest {
 
     @Test
     @Order(3)
-    void ofTwoLocksThatNameDifferentSetsAtTheSameTimeOnlyOneStarts() {
-        List<String> names = List.of("twin-1", "twin-2", "twin-3");
-        names.forEach(name -> {
+    void ofTwoLocksThatNameDifferentSetsAtTheSameTimeOnlyOneStarts() throws InterruptedException {
+        List<String> names =
+                IntStream.range(0, 12).mapToObj(pair -> "twin-" + pair).toList();
+        for (String name : names) {
             fra.shop.createLock(name, "{nodeSet: eu}");
             dub.shop.createLock(name, "{nodeSet: old}");
-        });
+            Thread.sleep(170); // The pairs come at all moments between two reports of an operator.
+        }
 
         await().atMost(SOON)
                 .during(Duration.ofSeconds(6))

@@ -1644,8 +1644,9 @@ metadata:
 spec:
   failurePolicy: Ignore
   paramKind:
-    apiVersion: coordination.k8s.io/v1
-    kind: Lease
+    # The API server watches Secrets anyway. For another built-in kind, it would never watch again after an uninstall.
+    apiVersion: v1
+    kind: Secret
   matchConstraints:
     resourceRules:
       - apiGroups: [apps]
@@ -1681,11 +1682,13 @@ spec:
     - expression: "!variables.isOld || !('holdfast.dev/shared-set' in variables.inUse)"
       messageExpression: >-
         'clusters share the RedisNodeSet ' + variables.inUse['holdfast.dev/shared-set'] +
-        ', and this older version would give its locks a second holder; delete the shared locks and sets here, and roll back again'
+        ', and this older version would give its locks a second holder; ' +
+        'undo this attempt with helm rollback, delete the shared locks and sets here, and try again'
       reason: Forbidden
     - expression: variables.paused == ''
       messageExpression: >-
-        'the lock ' + variables.paused + ' is paused, and this older version could never resume it; resume it, and roll back again'
+        'the lock ' + variables.paused + ' is paused, and this older version could never resume it; ' +
+        'undo this attempt with helm rollback, resume the lock, and try again'
       reason: Forbidden
 ---
 # Source: holdfast/templates/policies/rollout-warnings.yaml
@@ -1886,6 +1889,9 @@ spec:
     apiVersion: holdfast.dev/v1alpha1
     kind: DistributedLock
   matchConstraints:
+    # Without these defaults, Helm 4 reports a conflict with the policy that Helm 3 has left.
+    matchPolicy: Equivalent
+    namespaceSelector: {}
     resourceRules:
       - apiGroups: [""]
         apiVersions: [v1]

@@ -8,6 +8,7 @@ import dev.holdfast.redlock.redis.SharedNodes.Outcome;
 import java.util.List;
 import redis.clients.jedis.CommandArguments;
 import redis.clients.jedis.Protocol.Command;
+import redis.clients.jedis.exceptions.JedisAccessControlException;
 
 /**
  * Copies the keys that were released with {@code keepFor} to nodes that have restarted. No process renews such a key, so nodes that
@@ -49,7 +50,8 @@ public final class KeptKeys {
                         instanceof Outcome.Done<Boolean>;
             }
         }
-        if (isComplete) {
+        // An external user may lack the right to scan, and must not fill its log of refusals.
+        if (isComplete || (set.external() && !mayScan(target))) {
             target.call(command(Command.SET, set.keys().copied(), state));
         }
         return isComplete;
@@ -75,5 +77,14 @@ public final class KeptKeys {
             }
         } while (!cursor.equals("0"));
         return true;
+    }
+
+    private static boolean mayScan(NodeConnection node) {
+        try {
+            node.call(command(Command.SCAN, "0", "MATCH", "holdfast:", "COUNT", "1"));
+            return true;
+        } catch (JedisAccessControlException _) {
+            return false;
+        }
     }
 }
