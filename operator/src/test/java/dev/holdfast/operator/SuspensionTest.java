@@ -8,6 +8,7 @@ import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockStatus.Turn;
+import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.Acquisition.Acquired;
 import dev.holdfast.redlock.Lease;
@@ -387,6 +388,11 @@ class SuspensionTest {
             toOlder.run();
         } finally {
             operator.delete();
+            // It would keep the later locks of this namespace from starting.
+            client.resources(RedisNodeSet.class)
+                    .inNamespace(team.name())
+                    .withName("eu")
+                    .delete();
         }
     }
 
