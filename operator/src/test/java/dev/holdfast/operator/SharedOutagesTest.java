@@ -59,7 +59,7 @@ class SharedOutagesTest {
         server = given;
         cluster = new SharedInstallation(
                 server,
-                "{\"maxLeaseDuration\":\"4s\",\"resources\":{\"requests\":{\"memory\":\"8Mi\"},\"limits\":{\"memory\":\"8Mi\"}}}");
+                "{\"pods\":100,\"maxLeaseDuration\":\"4s\",\"resources\":{\"requests\":{\"memory\":\"48Mi\"},\"limits\":{\"memory\":\"48Mi\"}}}");
         cluster.install();
         a = cluster.a;
         b = cluster.b;
@@ -192,8 +192,8 @@ class SharedOutagesTest {
             Lease own = acquire(atFault, "own");
 
             filler.fill();
-            // A little below 6 MiB. Otherwise each connection that ends would make room for some keys again.
-            configure("maxmemory", "5900kb");
+            // A little below 36 MiB. Otherwise each connection that ends would make room for some keys again.
+            limitMemory("35mb");
 
             acquire(sidecar, "another").close();
             cluster.system.awaitNodeSet("cluster", "CapacitySufficient", "NodesFull");
@@ -209,7 +209,7 @@ class SharedOutagesTest {
             assertThat(b.own.lockCondition("payments", "Ready").getStatus()).isEqualTo("True");
 
             // When the reserve is gone too
-            configure("maxmemory", "5mb");
+            limitMemory("30mb");
 
             assertThat(tryToAcquire(sidecar, "another")).asString().contains("out of memory");
             b.own.awaitLock("payments", "Ready", "NoQuorum");
@@ -222,16 +222,20 @@ class SharedOutagesTest {
             lease.close();
             a.own.awaitLock("payments", "Ready", "Ready");
         } finally {
-            configure("maxmemory", "6mb");
+            limitMemory("36mb");
         }
         awaitAllVotesForAll();
     }
 
     @Test
     void aTeamThatUsesUpTheConnectionsLosesSomeAndIsNamed() throws Exception {
-        NodeSet ofA = a.nodes("payments");
+        NodeSet told = a.nodes("payments");
+        // Reads the Secret only once. Otherwise the operator could close connections faster than they are opened.
+        Optional<Credentials> password = told.security().credentials().get();
+        NodeSet ofA = NodeSet.managed(
+                "cluster", told.uid(), told.nodes(), LEASE, false, new Security(() -> password, Optional.empty()));
         List<NodeLogin> leaked = new ArrayList<>();
-        configure("maxmemory", "200mb");
+
         try {
             for (int node = 0; node < NODES.size(); node++) {
                 int at = node;
@@ -256,7 +260,6 @@ class SharedOutagesTest {
                     .contains(a.name());
         } finally {
             leaked.forEach(NodeLogin::close);
-            configure("maxmemory", "6mb");
         }
         awaitAllVotesForAll();
     }
@@ -309,11 +312,11 @@ class SharedOutagesTest {
         return NodeSet.managed("cluster", "any", set.nodes(), LEASE, false, security);
     }
 
-    private void configure(String setting, String value) {
+    private void limitMemory(String limit) {
         NodeSet all = asOperator();
         for (int node = 0; node < NODES.size(); node++) {
             try (NodeLogin login = new NodeLogin(all, node)) {
-                assertThat(login.call("CONFIG", "SET", setting, value)).isInstanceOf(byte[].class);
+                assertThat(login.call("CONFIG", "SET", "maxmemory", limit)).isInstanceOf(byte[].class);
             }
         }
     }
