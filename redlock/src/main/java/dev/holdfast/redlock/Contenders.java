@@ -58,6 +58,21 @@ final class Contenders {
         }
     }
 
+    /** Reads a lock from each node, for later contenders. */
+    void watch(String lock) {
+        RecordWatch first = new RecordWatch(engine.rules, engine.nodes());
+        for (int node = 0; node < engine.nodes(); node++) {
+            int at = node;
+            engine.ask(node, new Request.Observe(lock, "", 0), reply -> {
+                if (reply instanceof Reply.Observed seen) {
+                    RecordWatch witness = witness(lock, first);
+                    witness.saw(at, seen.record(), seen.number(), engine.now());
+                    remember(lock, witness);
+                }
+            });
+        }
+    }
+
     /** The line in which others wait already, or else a new one that begins with what this waiter has seen. */
     Line line(Line.Entrance key, RecordWatch witness, Tick since) {
         return lines.computeIfAbsent(key, _ -> new Line(witness, since));

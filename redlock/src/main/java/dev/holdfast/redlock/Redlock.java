@@ -256,6 +256,14 @@ public final class Redlock implements AutoCloseable {
     }
 
     /**
+     * Starts to watch the holder of a lock with one holder, without contending. A later contender of this process counts
+     * the lease of a crashed holder from now, instead of from its own first attempt. Does not block.
+     */
+    public void watch(Lock lock) {
+        engine.run(() -> contenders.watch(lock.nameOf(0)));
+    }
+
+    /**
      * Reads the holder of a lock's slot from all nodes, once. This takes about half a second if a node does not answer.
      *
      * @param slot 0 if the lock has one holder

@@ -2,7 +2,6 @@ package dev.holdfast.sidecar.http;
 
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Shards;
-import dev.holdfast.sidecar.mutex.KeyLease;
 import dev.holdfast.sidecar.mutex.Leases;
 import dev.holdfast.sidecar.mutex.Mutex;
 import io.vertx.core.Future;
@@ -89,10 +88,8 @@ public final class ApiServer {
         new LeaseRoutes(leases).addTo(routes);
         DaprRoutes dapr = new DaprRoutes(pod, locks);
         dapr.addTo(routes);
-        for (KeyLease resumed : leases.held()) {
-            keys.resume(resumed);
-            dapr.resume(resumed);
-        }
+        leases.grants().forEach(keys::resume);
+        leases.held().forEach(dapr::resume);
         new ElectorRoutes(elections.stream()
                         .findFirst()
                         .map(first -> locks.leaders().get(first.lock())))

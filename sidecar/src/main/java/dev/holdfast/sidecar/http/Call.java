@@ -29,6 +29,9 @@ final class Call {
     /** In bytes. This is many times what any call needs. */
     static final int LARGEST_BODY = 4096;
 
+    /** In bytes. This fits the longest list of keys, even if each character is escaped. */
+    static final int LARGEST_BODY_WITH_KEYS = 32 * 1024;
+
     /** JSON, and the defaults of clients that do not set a type, such as curl. */
     private static final Set<String> BODY_TYPES = Set.of("", "application/json", "application/x-www-form-urlencoded");
 
@@ -140,7 +143,7 @@ final class Call {
      * Reads the body, and refuses all types but {@link #BODY_TYPES}. Otherwise this server would ignore their fields
      * and run the call with defaults.
      */
-    void readBody(Runnable next) {
+    void readBody(int largest, Runnable next) {
         String type = mediaType(request.getHeader(HttpHeaders.CONTENT_TYPE));
         if (!BODY_TYPES.contains(type) && hasBody()) {
             refuse(new Problem(
@@ -155,8 +158,8 @@ final class Call {
                 return;
             }
             body = body == null ? part.copy() : body.appendBuffer(part);
-            if (body.length() > LARGEST_BODY) {
-                refuse(new Problem(413, "Content Too Large", "a body has at most " + LARGEST_BODY + " bytes"));
+            if (body.length() > largest) {
+                refuse(new Problem(413, "Content Too Large", "a body has at most " + largest + " bytes"));
             }
         });
         request.endHandler(_ -> {

@@ -38,7 +38,7 @@ final class Connection extends ByteToMessageDecoder {
     private static final int READS_AT_A_TIME = 16;
 
     /** A line, headers and a body. The rest of a longer request is dropped. */
-    private static final int LARGEST_KEPT = 2 * LARGEST_HEAD + Call.LARGEST_BODY;
+    private static final int LARGEST_KEPT = 2 * LARGEST_HEAD + Call.LARGEST_BODY_WITH_KEYS;
 
     /** The bytes in memory of the objects for one header, however short it is. */
     private static final int PER_HEADER = 128;

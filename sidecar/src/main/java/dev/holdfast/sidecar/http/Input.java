@@ -3,6 +3,7 @@ package dev.holdfast.sidecar.http;
 import dev.holdfast.contract.DurationText;
 import dev.holdfast.redlock.LeaseTiming;
 import io.vertx.core.MultiMap;
+import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.time.Duration;
 import java.util.List;
@@ -67,6 +68,14 @@ final class Input {
             case String text -> Optional.of(text);
             default -> throw new IllegalArgumentException(name + " is " + value + "; give a text in quotes");
         };
+    }
+
+    /** A list that the call needs. */
+    List<String> texts(String name) {
+        if (values.getValue(name) instanceof JsonArray list && list.stream().allMatch(String.class::isInstance)) {
+            return list.stream().map(String.class::cast).toList();
+        }
+        throw new IllegalArgumentException(name + " must be a list of texts, such as [\"a\",\"b\"]");
     }
 
     /** Also {@code 7.0}, as languages without integers write it, and {@code "7"}, as protobuf and shell scripts do. */

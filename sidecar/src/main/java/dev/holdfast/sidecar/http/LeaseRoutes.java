@@ -3,6 +3,8 @@ package dev.holdfast.sidecar.http;
 import dev.holdfast.redlock.Lease.Renewal;
 import dev.holdfast.redlock.LeaseTiming;
 import dev.holdfast.sidecar.http.EventStream.State;
+import dev.holdfast.sidecar.mutex.Grant;
+import dev.holdfast.sidecar.mutex.KeyGroup;
 import dev.holdfast.sidecar.mutex.KeyLease;
 import dev.holdfast.sidecar.mutex.KeyLease.Ending;
 import dev.holdfast.sidecar.mutex.KeyLease.ReleaseResult;
@@ -55,10 +57,10 @@ final class LeaseRoutes {
         call.answer(200, new JsonObject().put("leases", new JsonArray(held)));
     }
 
-    private Consumer<Call> onLease(BiConsumer<Call, KeyLease> action) {
+    private Consumer<Call> onLease(BiConsumer<Call, Grant> action) {
         return call -> {
             String id = call.parameter("leaseId");
-            Optional<KeyLease> lease = leases.find(id);
+            Optional<Grant> lease = leases.find(id);
             if (lease.isPresent()) {
                 lease.get().confirm();
                 action.accept(call, lease.get());
@@ -74,7 +76,7 @@ final class LeaseRoutes {
      * Answers when a quorum of nodes has confirmed the release, or cannot. From then on another holder can acquire the
      * key, unless the caller keeps it with {@code keepFor}.
      */
-    private static void release(Call call, KeyLease lease) {
+    private static void release(Call call, Grant lease) {
         Optional<Duration> keepFor =
                 Input.ofQuery(call, "keepFor").duration("keepFor", SHORTEST_KEPT, KeyLease.LONGEST_KEPT);
         call.when(lease.release(keepFor), release -> {
@@ -89,7 +91,7 @@ final class LeaseRoutes {
         });
     }
 
-    private static void renew(Call call, KeyLease lease) {
+    private static void renew(Call call, Grant lease) {
         Input.ofQuery(call);
         Optional<Duration> leaseDuration = Input.ofBody(call, "{\"leaseDuration\":\"30s\"}", "leaseDuration")
                 .leaseDuration(LeaseTiming.LONGEST);
@@ -98,7 +100,7 @@ final class LeaseRoutes {
                 renewal -> answer(call, lease, json(lease).put("renewed", renewal instanceof Renewal.Renewed)));
     }
 
-    private static void answer(Call call, KeyLease lease, JsonObject state) {
+    private static void answer(Call call, Grant lease, JsonObject state) {
         if (state.getBoolean("held")) {
             call.answer(200, state);
         } else {
@@ -107,8 +109,27 @@ final class LeaseRoutes {
     }
 
     /** The state of a lease for an answer. A hand-over waits until {@code validForMs} has passed. */
-    private static JsonObject json(KeyLease lease) {
-        return json(lease, lease.promise());
+    private static JsonObject json(Grant lease) {
+        Duration validFor = lease.promise();
+        if (lease instanceof KeyLease key) {
+            return json(key, validFor);
+        }
+        return withTokens(new JsonObject().put("leaseId", lease.id()).put("lock", lease.lock()), lease)
+                .put("held", validFor.isPositive())
+                .put("validForMs", validFor.toMillis())
+                .put("autoRenew", lease.terms().autoRenew())
+                .put("since", lease.since().truncatedTo(ChronoUnit.MILLIS).toString());
+    }
+
+    static JsonObject withTokens(JsonObject json, Grant lease) {
+        return switch (lease) {
+            case KeyLease key -> json.put("fencingToken", key.fencingToken());
+            case KeyGroup group -> {
+                JsonObject tokens = new JsonObject();
+                group.members().forEach(key -> tokens.put(key.key().text(), key.fencingToken()));
+                yield json.put("fencingTokens", tokens);
+            }
+        };
     }
 
     private static JsonObject json(KeyLease lease, Duration validFor) {

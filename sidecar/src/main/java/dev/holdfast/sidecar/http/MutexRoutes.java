@@ -8,7 +8,9 @@ import dev.holdfast.redlock.Redlock.Inspection;
 import dev.holdfast.redlock.Tick;
 import dev.holdfast.sidecar.http.Requests.Remembered;
 import dev.holdfast.sidecar.mutex.Caller;
+import dev.holdfast.sidecar.mutex.Grant;
 import dev.holdfast.sidecar.mutex.Key;
+import dev.holdfast.sidecar.mutex.KeyGroup;
 import dev.holdfast.sidecar.mutex.KeyLease;
 import dev.holdfast.sidecar.mutex.Mutex;
 import dev.holdfast.sidecar.mutex.Mutex.Outcome;
@@ -18,6 +20,7 @@ import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.time.Duration;
 import java.util.Comparator;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
@@ -33,7 +36,7 @@ final class MutexRoutes {
     }
 
     /** Recognizes the request of a key that an earlier process acquired. */
-    void resume(KeyLease lease) {
+    void resume(Grant lease) {
         Mutex mutex = locks.mutexes().get(lease.lock());
         if (mutex != null && lease.caller().kind() == Caller.Kind.REQUEST) {
             requests.remember(
@@ -47,6 +50,7 @@ final class MutexRoutes {
     void addTo(Routes routes) {
         routes.get("/v1/locks/:lock/keys/:key", locks.mutex(MutexRoutes::inspect))
                 .post("/v1/locks/:lock/keys/:key/acquire", locks.mutex(this::acquire))
+                .post("/v1/locks/:lock/acquire", Call.LARGEST_BODY_WITH_KEYS, locks.mutex(this::acquireAll))
                 .get("/v1/locks/:lock/keys/:key/hold", locks.mutex(MutexRoutes::hold));
     }
 
@@ -112,14 +116,42 @@ final class MutexRoutes {
                 "waitFor",
                 "autoRenew",
                 "requestId");
-        Terms terms = new Terms(
+        Terms terms = terms(body, mutex);
+        Optional<Digest> id = body.text("requestId").map(text -> Requests.id(mutex.lock(), key, text));
+        if (call.mayWait()) {
+            acquire(call, mutex, caller -> mutex.acquire(key, terms, caller), terms, id, mutex.now());
+        }
+    }
+
+    private void acquireAll(Call call, Mutex mutex) {
+        Input.ofQuery(call);
+        Input body = Input.ofBody(
+                call,
+                "{\"keys\":[\"a\",\"b\"],\"wait\":\"5s\"}",
+                "keys",
+                "leaseDuration",
+                "wait",
+                "autoRenew",
+                "requestId");
+        List<Key> keys =
+                KeyGroup.sorted(body.texts("keys").stream().map(Key::new).toList());
+        Terms terms = terms(body, mutex);
+        Optional<Digest> id = body.text("requestId").map(text -> Requests.id(mutex.lock(), keys, text));
+        if (call.mayWait()) {
+            acquire(call, mutex, caller -> mutex.acquireAll(keys, terms, caller), terms, id, mutex.now());
+        }
+    }
+
+    /** Starts to acquire the key or the keys of a request. */
+    private interface Acquirer {
+        CompletableFuture<Outcome> start(Caller caller);
+    }
+
+    private static Terms terms(Input body, Mutex mutex) {
+        return new Terms(
                 body.leaseDuration(mutex.longestLease()).orElse(mutex.leaseDuration()),
                 wait(body),
                 body.truth("autoRenew").orElse(false));
-        Optional<Digest> id = body.text("requestId").map(text -> Requests.id(mutex.lock(), key, text));
-        if (call.mayWait()) {
-            acquire(call, mutex, key, terms, id, mutex.now());
-        }
     }
 
     private static Duration wait(Input body) {
@@ -137,26 +169,25 @@ final class MutexRoutes {
         return Contender.WHILE_VANISHED;
     }
 
-    private void acquire(Call call, Mutex mutex, Key key, Terms terms, Optional<Digest> id, Tick asked) {
+    private void acquire(Call call, Mutex mutex, Acquirer acquirer, Terms terms, Optional<Digest> id, Tick asked) {
         Remembered earlier =
                 id.flatMap(known -> requests.find(known, mutex.now())).orElse(null);
         if (earlier != null) {
-            repeat(call, mutex, key, terms, id.orElseThrow(), earlier, asked);
+            repeat(call, mutex, acquirer, terms, id.orElseThrow(), earlier, asked);
             return;
         }
-        CompletableFuture<Outcome> outcome = acquire(
+        CompletableFuture<Outcome> outcome = await(
                 call,
-                mutex,
-                key,
-                terms,
-                id.map(known -> new Caller(Caller.Kind.REQUEST, known.text())).orElse(Caller.PLAIN),
+                acquirer.start(id.map(known -> new Caller(Caller.Kind.REQUEST, known.text()))
+                        .orElse(Caller.PLAIN)),
                 lease -> answer(call, 201, lease, mutex, asked),
                 refused -> call.refuse(refusal(refused, mutex)));
         id.ifPresent(known -> requests.remember(known, terms, outcome, mutex::now));
     }
 
     /** Answers a request whose id was sent before. */
-    private void repeat(Call call, Mutex mutex, Key key, Terms terms, Digest id, Remembered earlier, Tick asked) {
+    private void repeat(
+            Call call, Mutex mutex, Acquirer acquirer, Terms terms, Digest id, Remembered earlier, Tick asked) {
         CompletableFuture<Outcome> outcome = earlier.outcome();
         if (!earlier.terms().equals(terms)) {
             call.refuse(new Problem(409, "Conflict", "this requestId was sent with other terms; use another one"));
@@ -167,19 +198,19 @@ final class MutexRoutes {
                 switch (known.orElse(null)) {
                     case Outcome.Acquired(var lease)
                     when !lease.givenBack().isDone() -> answer(call, 200, lease, mutex, asked);
-                    case Outcome.Refused _, Outcome.Full _, Outcome.Stopping _ ->
+                    case Outcome.Refused _, Outcome.KeyRefused _, Outcome.Full _, Outcome.Stopping _ ->
                         call.refuse(refusal(known.orElseThrow(), mutex));
                     case null, default -> {
                         // The earlier caller hung up while it waited, or without reading the answer.
                         requests.forget(id, earlier);
-                        acquire(call, mutex, key, terms, Optional.of(id), asked);
+                        acquire(call, mutex, acquirer, terms, Optional.of(id), asked);
                     }
                 }
             });
         }
     }
 
-    private static void answer(Call call, int status, KeyLease lease, Mutex mutex, Tick asked) {
+    private static void answer(Call call, int status, Grant lease, Mutex mutex, Tick asked) {
         // Read before the promise. The caller adds both, so a freeze between them must not count.
         long waited = mutex.now().leastSince(asked);
         Duration validFor = lease.promise();
@@ -191,12 +222,12 @@ final class MutexRoutes {
         Runnable unread = lease.report();
         AnswerReceipt.expect(call, unread);
         call.response().putHeader(HttpHeaders.LOCATION, "/v1/leases/" + lease.id());
-        JsonObject json = new JsonObject()
-                .put("leaseId", lease.id())
-                .put("fencingToken", lease.fencingToken())
+        JsonObject json = LeaseRoutes.withTokens(new JsonObject().put("leaseId", lease.id()), lease)
                 .put("validForMs", validFor.toMillis())
                 .put("waitedMs", waited / 1_000_000);
-        lease.slot().ifPresent(slot -> json.put("slot", slot));
+        if (lease instanceof KeyLease key) {
+            key.slot().ifPresent(slot -> json.put("slot", slot));
+        }
         call.answer(status, json).onFailure(_ -> unread.run());
     }
 
@@ -231,7 +262,11 @@ final class MutexRoutes {
             Caller caller,
             Consumer<KeyLease> onAcquired,
             Consumer<Outcome> onRefused) {
-        CompletableFuture<Outcome> outcome = mutex.acquire(key, terms, caller);
+        return await(call, mutex.acquire(key, terms, caller), lease -> onAcquired.accept((KeyLease) lease), onRefused);
+    }
+
+    private static CompletableFuture<Outcome> await(
+            Call call, CompletableFuture<Outcome> outcome, Consumer<Grant> onAcquired, Consumer<Outcome> onRefused) {
         call.atEnd(() -> outcome.cancel(false));
         call.when(
                 outcome,
@@ -270,6 +305,13 @@ final class MutexRoutes {
             case Outcome.Refused(Acquisition.NoQuorum none) -> Problem.unavailable(none.toString());
             case Outcome.Refused(Acquisition.Cancelled _), Outcome.Stopping _ ->
                 Problem.unavailable("the sidecar is shutting down");
+            case Outcome.KeyRefused(var key, var reason) -> {
+                Problem problem = refusal(new Outcome.Refused(reason), mutex);
+                if (problem.status() == 409) {
+                    problem.more().put("key", key.text());
+                }
+                yield problem;
+            }
             case Outcome.Full(var most) ->
                 new Problem(
                         429,

@@ -6,12 +6,14 @@ import dev.holdfast.sidecar.mutex.Mutex.Outcome;
 import dev.holdfast.sidecar.mutex.Mutex.Terms;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.SequencedMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -33,11 +35,23 @@ final class Requests {
 
     /** @throws IllegalArgumentException if the text is no id. The message says what is allowed */
     static Digest id(String lock, Key key, String text) {
+        return Digest.of(lock, key, checked(text));
+    }
+
+    /** No id contains a plus sign, so the result differs from that of each request for a single key. */
+    static Digest id(String lock, List<Key> keys, String text) {
+        String all = keys.stream()
+                .map(key -> "+" + key.text().length() + ':' + key.text())
+                .collect(Collectors.joining());
+        return Digest.of(lock, keys.getFirst(), checked(text) + all);
+    }
+
+    private static String checked(String text) {
         if (!ID.matcher(text).matches()) {
             throw new IllegalArgumentException(
                     "requestId is \"" + text + "\"; use 1 to 64 letters, digits, '-' and '_'");
         }
-        return Digest.of(lock, key, text);
+        return text;
     }
 
     /** The earlier request with this id, if it is still remembered. */

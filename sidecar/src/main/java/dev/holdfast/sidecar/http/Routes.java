@@ -62,7 +62,11 @@ final class Routes {
 
     /** The action runs when the body has been read. */
     Routes post(String path, Consumer<Call> action) {
-        return add(HttpMethod.POST, path, call -> call.readBody(() -> call.run(action)));
+        return post(path, Call.LARGEST_BODY, action);
+    }
+
+    Routes post(String path, int largestBody, Consumer<Call> action) {
+        return add(HttpMethod.POST, path, call -> call.readBody(largestBody, () -> call.run(action)));
     }
 
     /** Closes each connection after its first answer. */

@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Each change is saved in a {@link KeyNote} before an answer reports it, so that the next process can resume the
  * key.
  */
-public final class KeyLease {
+public final class KeyLease implements Grant {
 
     /** The longest time for which the nodes refuse a key that no process holds. No caller can end that time. */
     public static final Duration LONGEST_KEPT = Duration.ofDays(1);
@@ -51,6 +51,7 @@ public final class KeyLease {
     private final Key key;
     private final Terms terms;
     private final Caller caller;
+    private final Optional<KeyNote.Group> group;
     private final Lease lease;
     private final Instant since;
     private final Environment environment;
@@ -80,6 +81,7 @@ public final class KeyLease {
         this.key = key;
         this.terms = note.terms();
         this.caller = note.caller();
+        this.group = note.group();
         this.lease = lease;
         this.since = note.since();
         this.leases = leases;
@@ -91,12 +93,12 @@ public final class KeyLease {
         this.leaving = note.leaving();
     }
 
-    /** The id of the lease. Any caller that knows it can renew and release the key, so do not log it. */
+    @Override
     public String id() {
         return id;
     }
 
-    /** The name of the key's lock. */
+    @Override
     public String lock() {
         return lock;
     }
@@ -109,11 +111,12 @@ public final class KeyLease {
         return terms.autoRenew();
     }
 
-    /** The terms of the request that acquired the key. */
+    @Override
     public Terms terms() {
         return terms;
     }
 
+    @Override
     public Caller caller() {
         return caller;
     }
@@ -133,7 +136,7 @@ public final class KeyLease {
         handOver(Ending.ABANDONED);
     }
 
-    /** The wall time at which the key was acquired, for people. */
+    @Override
     public Instant since() {
         return since;
     }
@@ -148,14 +151,20 @@ public final class KeyLease {
         return lease.fencingToken();
     }
 
-    /**
-     * How long the application may rely on the key, from this instant. No other caller holds it before that time has
-     * passed, unless {@link #release} is called earlier. Use it for answers only, because a hand-over waits for each
-     * promise.
-     */
+    @Override
     public synchronized Duration promise() {
+        return promise(untilDeadline());
+    }
+
+    synchronized Duration promise(Duration atMost) {
         usedAt = environment.now();
-        return ending == null ? lease.promise(untilDeadline()) : Duration.ZERO;
+        Duration own = untilDeadline();
+        return ending == null ? lease.promise(own.compareTo(atMost) < 0 ? own : atMost) : Duration.ZERO;
+    }
+
+    /** Empty unless the key was acquired together with others. */
+    Optional<KeyNote.Group> group() {
+        return group;
     }
 
     /**
@@ -188,12 +197,12 @@ public final class KeyLease {
         return atRisk && ending == null;
     }
 
-    /** Why the lease ended; empty while the key is held. */
+    @Override
     public synchronized Optional<Ending> ending() {
         return ending == null && !validFor().isPositive() ? Optional.of(lateEnding()) : Optional.ofNullable(ending);
     }
 
-    /** Completes when the key is not held any more. */
+    @Override
     public CompletableFuture<Void> ended() {
         return ended.copy();
     }
@@ -203,13 +212,7 @@ public final class KeyLease {
         observers.add(observer);
     }
 
-    /**
-     * Moves the application's deadline to a whole lease from now, and renews the lease on the nodes.
-     *
-     * @param longer the new lease duration; absent: as before
-     * @return {@link Renewal.Missed} if too few nodes answered. Then the key is still held, and the engine tries again
-     * @throws IllegalArgumentException if the duration does not fit the node set. The message says what to change
-     */
+    @Override
     public synchronized CompletableFuture<Renewal> renew(Optional<Duration> longer) {
         if (!validFor().isPositive()) {
             return CompletableFuture.completedFuture(new Renewal.Lost());
@@ -222,12 +225,7 @@ public final class KeyLease {
         return renewal;
     }
 
-    /**
-     * Releases the key. It is not held from this call on.
-     *
-     * @param keepFor how long the nodes refuse the key to all callers afterwards; absent: not at all
-     * @return completes when a quorum of nodes has confirmed the release, or cannot
-     */
+    @Override
     public CompletableFuture<ReleaseResult> release(Optional<Duration> keepFor) {
         return end(
                 Ending.RELEASED,
@@ -235,12 +233,7 @@ public final class KeyLease {
                 () -> keepFor.map(lease::releaseAndKeep).orElseGet(lease::release));
     }
 
-    /**
-     * Counts an answer that reports this key to the application.
-     *
-     * @return run it if the caller hung up without reading the answer. If nobody has read any answer, no application
-     *     knows of the key, and this process releases it
-     */
+    @Override
     public Runnable report() {
         reports.incrementAndGet();
         AtomicBoolean isUnread = new AtomicBoolean();
@@ -263,7 +256,7 @@ public final class KeyLease {
         }
     }
 
-    /** Records that the application knows of the key, so that the next process keeps it without waiting for a call. */
+    @Override
     public synchronized void confirm() {
         if (!isKnown) {
             isKnown = true;
@@ -274,7 +267,7 @@ public final class KeyLease {
 
     synchronized void save() {
         if (ending == null) {
-            lease.save(new KeyNote(id, terms, caller, since, leaseDuration, renewedAt, isKnown, leaving).text());
+            lease.save(new KeyNote(id, terms, caller, since, leaseDuration, renewedAt, isKnown, leaving, group).text());
         }
     }
 
@@ -310,13 +303,13 @@ public final class KeyLease {
         return isKnown;
     }
 
-    /** Releases a key that no application knows of. */
+    @Override
     public void giveBack() {
         givenBack.complete(null);
         end(Ending.RELEASED, false, () -> lease.release("", Departure.UNREPORTED));
     }
 
-    /** Completes when this process releases the key because no application knows of it. */
+    @Override
     public CompletableFuture<Void> givenBack() {
         return givenBack.copy();
     }
@@ -337,7 +330,8 @@ public final class KeyLease {
         if (kept.toMillis() > 0) {
             return end(why, true, () -> lease.releaseAndKeep(kept));
         }
-        boolean isVanished = why == Ending.EXPIRED || why == Ending.ABANDONED || why == Ending.RESTARTED;
+        boolean isVanished =
+                why == Ending.EXPIRED || why == Ending.LOST || why == Ending.ABANDONED || why == Ending.RESTARTED;
         return end(why, false, () -> lease.release("", isVanished ? Departure.VANISHED : Departure.IN_ORDER));
     }
 
@@ -451,7 +445,7 @@ public final class KeyLease {
                 .handle((_, _) -> null);
     }
 
-    /** What a release has achieved. */
+    /** What a release has achieved, from best to worst. */
     public enum ReleaseResult {
         /** A quorum of nodes has confirmed it. */
         CONFIRMED,

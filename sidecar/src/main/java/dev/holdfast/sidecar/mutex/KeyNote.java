@@ -30,12 +30,19 @@ record KeyNote(
         Duration leaseDuration,
         Tick renewedAt,
         boolean isKnown,
-        Optional<Ending> leaving) {
+        Optional<Ending> leaving,
+        Optional<Group> group) {
 
     private static final String VERSION = "1";
 
+    /** A sidecar that knows no groups must not resume a part of one. */
+    private static final String VERSION_WITH_GROUP = "2";
+
+    /** The {@link KeyGroup} of a key, by the id of its lease and the number of its keys. */
+    record Group(String id, int size) {}
+
     String text() {
-        return "version=" + VERSION
+        return "version=" + (group.isPresent() ? VERSION_WITH_GROUP : VERSION)
                 + " id=" + id
                 + " asked=" + terms.leaseDuration()
                 + " patience=" + terms.patience()
@@ -46,7 +53,9 @@ record KeyNote(
                 + " lease=" + leaseDuration
                 + " renewedAt=" + renewedAt.toText()
                 + " known=" + isKnown
-                + " leaving=" + leaving.map(Ending::name).orElse("");
+                + " leaving=" + leaving.map(Ending::name).orElse("")
+                + group.map(its -> " group=" + its.id() + " groupSize=" + its.size())
+                        .orElse("");
     }
 
     /** @throws IllegalArgumentException if this version cannot read the text. The message contains no lease id */
@@ -58,8 +67,10 @@ record KeyNote(
                 fields.put(field.substring(0, sign), field.substring(sign + 1));
             }
         }
-        if (!VERSION.equals(field(fields, "version"))) {
-            throw new IllegalArgumentException("its note has version " + fields.get("version") + ", not " + VERSION);
+        boolean hasGroup = VERSION_WITH_GROUP.equals(field(fields, "version"));
+        if (!hasGroup && !VERSION.equals(field(fields, "version"))) {
+            throw new IllegalArgumentException(
+                    "its note has version " + fields.get("version") + ", not " + VERSION + " or " + VERSION_WITH_GROUP);
         }
         try {
             return new KeyNote(
@@ -76,7 +87,11 @@ record KeyNote(
                     Boolean.parseBoolean(field(fields, "known")),
                     Optional.of(field(fields, "leaving"))
                             .filter(name -> !name.isEmpty())
-                            .map(Ending::valueOf));
+                            .map(Ending::valueOf),
+                    hasGroup
+                            ? Optional.of(
+                                    new Group(field(fields, "group"), Integer.parseInt(field(fields, "groupSize"))))
+                            : Optional.empty());
         } catch (DateTimeException e) {
             throw new IllegalArgumentException("its note has an invalid duration", e);
         }

@@ -19,6 +19,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
 import java.util.function.BiConsumer;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -44,6 +46,7 @@ public final class Leases implements AutoCloseable {
     private final Semaphore places;
 
     private final Map<String, KeyLease> held = new ConcurrentHashMap<>();
+    private final Map<String, KeyGroup> groups = new ConcurrentHashMap<>();
 
     /** The ids of held keys whose streams ended with an earlier process. They wait only for their last promise. */
     private final Set<String> orphans = ConcurrentHashMap.newKeySet();
@@ -74,8 +77,17 @@ public final class Leases implements AutoCloseable {
     }
 
     /** The lease with this id; empty if it has ended or never existed. */
-    public Optional<KeyLease> find(String id) {
-        return Optional.ofNullable(held.get(id)).filter(lease -> !orphans.contains(lease.id()));
+    public Optional<Grant> find(String id) {
+        return Optional.<Grant>ofNullable(held.get(id))
+                .filter(_ -> !orphans.contains(id))
+                .or(() -> Optional.ofNullable(groups.get(id)));
+    }
+
+    /** The single keys and the groups that are held now. */
+    public List<Grant> grants() {
+        return Stream.<Grant>concat(
+                        held.values().stream().filter(key -> key.group().isEmpty()), groups.values().stream())
+                .toList();
     }
 
     /** Whether the text has the form of a lease's id. The lease may have been in an earlier process. */
@@ -150,12 +162,9 @@ public final class Leases implements AutoCloseable {
         return environment;
     }
 
-    /**
-     * Reserves a place for one more key, until {@link #giveUp} or the end of its lease. Returns false if no place is
-     * left.
-     */
-    boolean reserve() {
-        return places.tryAcquire();
+    /** Reserves a place for each key, until {@link #giveUp} or the end of its lease. Returns false if too few are left. */
+    boolean reserve(int keys) {
+        return places.tryAcquire(keys);
     }
 
     void giveUp() {
@@ -173,7 +182,7 @@ public final class Leases implements AutoCloseable {
     }
 
     /** The note of a key that is acquired now. Only a key without a deadline depends on whether its caller knows it. */
-    KeyNote newNote(Terms terms, Caller caller) {
+    KeyNote newNote(Terms terms, Caller caller, Optional<KeyNote.Group> group) {
         return new KeyNote(
                 newId(),
                 terms,
@@ -182,10 +191,11 @@ public final class Leases implements AutoCloseable {
                 terms.leaseDuration(),
                 environment.now(),
                 !terms.autoRenew(),
-                Optional.empty());
+                Optional.empty(),
+                group);
     }
 
-    private String newId() {
+    String newId() {
         byte[] bits = new byte[ID_BYTES];
         environment.random().nextBytes(bits);
         return Base64.getUrlEncoder().withoutPadding().encodeToString(bits);
@@ -213,13 +223,42 @@ public final class Leases implements AutoCloseable {
                 .log("key resumed");
     }
 
-    void ended(KeyLease lease, Ending why) {
+    KeyGroup addGroup(String id, List<KeyLease> members) {
+        KeyGroup group = new KeyGroup(id, members);
+        groups.put(id, group);
+        group.ended().thenRun(() -> {
+            remember(id, group.ending().orElseThrow());
+            groups.remove(id);
+        });
+        return group;
+    }
+
+    /** Restores the groups of a lock's resumed keys. A group that lacks a key has ended, so its other keys hand over. */
+    void resumeGroups(String lock) {
+        held.values().stream()
+                .filter(key -> key.lock().equals(lock) && key.group().isPresent())
+                .collect(Collectors.groupingBy(key -> key.group().orElseThrow()))
+                .forEach((group, members) -> {
+                    if (members.size() == group.size()) {
+                        addGroup(group.id(), members);
+                    } else {
+                        remember(group.id(), Ending.RESTARTED);
+                        members.forEach(key -> key.handOver(Ending.RESTARTED));
+                    }
+                });
+    }
+
+    private void remember(String id, Ending why) {
         synchronized (ended) {
-            ended.put(lease.id(), why);
+            ended.put(id, why);
             if (ended.size() > most) {
                 ended.pollFirstEntry();
             }
         }
+    }
+
+    void ended(KeyLease lease, Ending why) {
+        remember(lease.id(), why);
         if (held.remove(lease.id()) != null) {
             giveUp();
         }

@@ -2,6 +2,7 @@ package dev.holdfast.sidecar.mutex;
 
 import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.Contender;
+import dev.holdfast.redlock.Lease;
 import dev.holdfast.redlock.LeaseEvent;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.NodeStatus;
@@ -10,8 +11,10 @@ import dev.holdfast.redlock.Redlock.Inspection;
 import dev.holdfast.redlock.SavedLeases;
 import dev.holdfast.redlock.Tick;
 import java.time.Duration;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Optional;
+import java.util.SequencedMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Function;
@@ -133,7 +136,7 @@ public final class Mutex {
         if (leases.isStopping()) {
             return CompletableFuture.completedFuture(new Outcome.Stopping());
         }
-        if (!leases.reserve()) {
+        if (!leases.reserve(1)) {
             return CompletableFuture.completedFuture(new Outcome.Full(leases.most()));
         }
         CompletableFuture<Outcome> result = new CompletableFuture<>();
@@ -141,8 +144,8 @@ public final class Mutex {
         Contender contender = redlock.contend(of, terms.patience(), new Listener(acquisition -> {
             decided.set(true);
             if (acquisition instanceof Acquisition.Acquired(var lease)) {
-                KeyLease held = new KeyLease(asked, key, leases.newNote(terms, caller), lease, leases);
-                keep(asked, held, result);
+                KeyLease held = keep(asked, key, leases.newNote(terms, caller, Optional.empty()), lease);
+                report(held, result);
                 return held;
             }
             leases.giveUp();
@@ -159,14 +162,43 @@ public final class Mutex {
         return result;
     }
 
+    /**
+     * Acquires all of these keys, or none. The wait of the terms covers all of them. If the caller cancels the future, the
+     * wait ends, and the keys are released.
+     *
+     * @throws IllegalArgumentException if the lock allows several holders, or if the lease or the number of keys is out
+     *     of range. The message says what is allowed
+     */
+    public CompletableFuture<Outcome> acquireAll(List<Key> keys, Terms terms, Caller caller) {
+        Lock asked = lock;
+        SequencedMap<Key, Lock> locks = new LinkedHashMap<>();
+        for (Key key : KeyGroup.sorted(keys)) {
+            Lock of = lockOf(key, terms.leaseDuration());
+            redlock.check(of);
+            if (of.holders() > 1) {
+                throw new IllegalArgumentException("lock \"" + lock() + "\" has " + of.holders()
+                        + " holders for each key; several keys at once need a lock with holders: 1");
+            }
+            locks.put(key, of);
+        }
+        return new GroupAcquisition(
+                        redlock, leases, locks, terms, caller, (key, note, lease) -> keep(asked, key, note, lease))
+                .start();
+    }
+
     /** @param asked the lock's settings when the caller asked */
-    private void keep(Lock asked, KeyLease held, CompletableFuture<Outcome> result) {
+    private KeyLease keep(Lock asked, Key key, KeyNote note, Lease lease) {
+        KeyLease held = new KeyLease(asked, key, note, lease, leases);
         held.save();
         leases.add(held);
         held.watch();
         if (!lock.equals(asked)) { // It has changed while the caller waited.
             held.change(lock);
         }
+        return held;
+    }
+
+    private void report(KeyLease held, CompletableFuture<Outcome> result) {
         if (leases.isStopping()) {
             held.end(KeyLease.Ending.STOPPED); // It was added too late to be released with the others.
             result.complete(new Outcome.Stopping());
@@ -183,10 +215,13 @@ public final class Mutex {
      */
     public List<CompletableFuture<Boolean>> resume() {
         String prefix = lock.name() + '/';
-        return redlock.saved().stream()
+        List<CompletableFuture<Boolean>> keys = redlock.saved().stream()
                 .filter(saved -> saved.lock().startsWith(prefix))
                 .map(saved -> resume(saved, saved.lock().substring(prefix.length())))
                 .toList();
+        CompletableFuture<Void> groups = CompletableFuture.allOf(keys.toArray(CompletableFuture[]::new))
+                .thenRun(() -> leases.resumeGroups(lock()));
+        return keys.stream().map(key -> groups.thenCompose(_ -> key)).toList();
     }
 
     private CompletableFuture<Boolean> resume(SavedLeases.Entry saved, String stored) {
@@ -210,7 +245,7 @@ public final class Mutex {
                         resumed.complete(true);
                         return held;
                     }));
-            if (!leases.reserve()) {
+            if (!leases.reserve(1)) {
                 throw new IllegalArgumentException("more than " + leases.most() + " keys are saved");
             }
             contender.start();
@@ -268,11 +303,14 @@ public final class Mutex {
     /** How a request for a key ended. */
     public sealed interface Outcome {
 
-        /** This process holds the key. */
-        record Acquired(KeyLease lease) implements Outcome {}
+        /** This process holds the key, or all of the keys. */
+        record Acquired(Grant lease) implements Outcome {}
 
         /** This process did not acquire the key. The reason is never {@link Acquisition.Acquired}. */
         record Refused(Acquisition reason) implements Outcome {}
+
+        /** This process holds none of several keys, because it did not get or keep this one. */
+        record KeyRefused(Key key, Acquisition reason) implements Outcome {}
 
         /** This process has reached its limit of keys that it holds or waits for. */
         record Full(int most) implements Outcome {}

@@ -411,6 +411,78 @@ paths:
         "409": {$ref: "#/components/responses/KeyHeld"}
         "429": {$ref: "#/components/responses/TooManyKeys"}
         "503": {$ref: "#/components/responses/NoQuorum"}
+  /v1/locks/{lock}/acquire:
+    parameters:
+      - $ref: "#/components/parameters/MutexLock"
+    post:
+      operationId: acquireKeys
+      tags: [keys]
+      summary: Acquire several keys, or none
+      description: |
+        The sidecar acquires the keys in a fixed order, so such calls never deadlock. While a call waits, it blocks its earlier keys.
+        The lock must have `holders: 1`. Sidecars of 0.0.3 respond with status 404.
+
+        The `leaseId` reads, renews and releases all keys, but takes no `keepFor`. If one key is lost, the lease is gone, and the other
+        keys are released when their `validForMs` has passed. `maxHold` counts from the first key. Only a call that waits for
+        a whole lease, or a later call, gets the keys of a holder that has crashed. `lockDelay` then applies to each key in turn.
+      requestBody:
+        required: true
+        description: At most 32768 bytes.
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [keys]
+              properties:
+                keys:
+                  description: From 1 to 16 different keys, in any order. Each counts towards the pod's 1000.
+                  type: array
+                  items: {type: string}
+                leaseDuration:
+                  $ref: "#/components/schemas/Duration"
+                wait:
+                  description: For the whole call. The other parameters are those of a single key.
+                  $ref: "#/components/schemas/Duration"
+                autoRenew: {type: boolean}
+                requestId:
+                  type: string
+                  pattern: "^[A-Za-z0-9_-]{1,64}$"
+            example: {keys: [account-7, account-9], wait: 5s}
+      responses:
+        "200":
+          description: An earlier request with this requestId acquired the keys, and you still hold them.
+          headers:
+            Location:
+              description: The lease.
+              schema: {type: string}
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/AcquiredKeys"}
+        "201":
+          description: You hold all keys.
+          headers:
+            Location:
+              description: The lease.
+              schema: {type: string}
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/AcquiredKeys"}
+        "400": {$ref: "#/components/responses/Mistake"}
+        "403": {$ref: "#/components/responses/ForeignHost"}
+        "404": {$ref: "#/components/responses/UnknownLock"}
+        "409":
+          description: You hold none of the keys. The reasons are those of a single key, which `key` names.
+          content:
+            application/problem+json:
+              schema:
+                oneOf:
+                  - $ref: "#/components/schemas/KeyHeld"
+                  - $ref: "#/components/schemas/Problem"
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/NotJson"}
+        "429": {$ref: "#/components/responses/TooManyKeys"}
+        "503": {$ref: "#/components/responses/NoQuorum"}
   /v1/leases:
     get:
       operationId: listLeases
@@ -493,7 +565,10 @@ paths:
             sidecar tries again.
           content:
             application/json:
-              schema: {$ref: "#/components/schemas/RenewedLease"}
+              schema:
+                oneOf:
+                  - $ref: "#/components/schemas/RenewedLease"
+                  - $ref: "#/components/schemas/LeaseOfKeys"
         "400": {$ref: "#/components/responses/Mistake"}
         "403": {$ref: "#/components/responses/ForeignHost"}
         "404": {$ref: "#/components/responses/NoLeaseId"}
@@ -742,7 +817,10 @@ components:
       description: You hold the key.
       content:
         application/json:
-          schema: {$ref: "#/components/schemas/Lease"}
+          schema:
+            oneOf:
+              - $ref: "#/components/schemas/Lease"
+              - $ref: "#/components/schemas/LeaseOfKeys"
     NoLeaseId:
       description: No lease has such an id.
       content:
@@ -972,6 +1050,20 @@ components:
           minimum: 0
           description: How long this call has waited.
         slot: {$ref: "#/components/schemas/Slot"}
+    AcquiredKeys:
+      type: object
+      additionalProperties: false
+      required: [leaseId, fencingTokens, validForMs, waitedMs]
+      properties:
+        leaseId: {type: string}
+        fencingTokens:
+          type: object
+          additionalProperties: {type: integer}
+          description: The token of each key. A long key has its `sha256:` name here. Tokens of two keys are not comparable.
+        validForMs:
+          type: integer
+          description: The least of all keys.
+        waitedMs: {type: integer}
     KeyState:
       type: object
       additionalProperties: false
@@ -1032,6 +1124,21 @@ components:
         since: {type: string, format: date-time}
         slot: {$ref: "#/components/schemas/Slot"}
         reason: {$ref: "#/components/schemas/Ending"}
+    LeaseOfKeys:
+      type: object
+      additionalProperties: false
+      required: [leaseId, lock, held, fencingTokens, validForMs, autoRenew, since]
+      properties:
+        leaseId: {type: string}
+        lock: {type: string}
+        held: {type: boolean}
+        fencingTokens: {type: object, additionalProperties: {type: integer}}
+        validForMs: {type: integer, minimum: 0}
+        autoRenew: {type: boolean}
+        since: {type: string, format: date-time}
+        renewed:
+          type: boolean
+          description: Only after a renewal.
     HeldKeys:
       type: object
       additionalProperties: false
@@ -1119,6 +1226,9 @@ components:
           oneOf:
             - $ref: "#/components/schemas/Holder"
             - type: "null"
+        key:
+          type: string
+          description: Only if the request named several keys. The one that was refused.
         retryAfterMs:
           type: integer
           minimum: 1

@@ -88,6 +88,7 @@ class OpenApiTest {
         resign(409, pods.portOfB, "payments", "");
         resign(413, pods.portOfA, "payments", "x".repeat(5000));
         keys();
+        severalKeys();
         leases();
         dapr();
         sendForms();
@@ -177,6 +178,24 @@ class OpenApiTest {
         }
     }
 
+    private void acquireAll(int status, String body) throws Exception {
+        post(status, LOCK + "/acquire", "/v1/locks/orders/acquire", body);
+    }
+
+    private void severalKeys() throws Exception {
+        acquireAll(400, "{}");
+        acquireAll(413, "x".repeat(33_000));
+        post(404, LOCK + "/acquire", "/v1/locks/payments/acquire", "");
+        acquireAll(429, "{\"keys\":[\"a\",\"b\",\"c\",\"d\"]}");
+        acquireAll(201, "{\"keys\":[\"a\",\"b\"],\"requestId\":\"a\"}");
+        acquireAll(200, "{\"keys\":[\"b\",\"a\"],\"requestId\":\"a\"}");
+        acquireAll(409, "{\"keys\":[\"b\"]}");
+        String id = pods.leases.grants().getFirst().id();
+        get(200, LEASE, "/v1/leases/" + id, pods.portOfA);
+        post(200, LEASE + "/renew", "/v1/leases/" + id + "/renew", "");
+        delete(204, id);
+    }
+
     private void leases() throws Exception {
         String id = pods.take(pods.portOfA, "x", "{}").getString("leaseId");
         get(200, LEASE, "/v1/leases/" + id, pods.portOfA);
@@ -208,7 +227,12 @@ class OpenApiTest {
     private void sendForms() throws Exception {
         String id = pods.take(pods.portOfA, "formed", "{}").getString("leaseId");
         for (String path : List.of(
-                LOCK + "/resign", KEY + "/acquire", LEASE + "/renew", DAPR + "lock/{lock}", DAPR + "unlock/{lock}")) {
+                LOCK + "/resign",
+                LOCK + "/acquire",
+                KEY + "/acquire",
+                LEASE + "/renew",
+                DAPR + "lock/{lock}",
+                DAPR + "unlock/{lock}")) {
             String lock = path.endsWith("resign") ? "payments" : "orders";
             String url = path.replace("{lock}", lock).replace("{key}", "x").replace("{leaseId}", id);
             check("POST " + path, 415, pods.post(pods.portOfA, url, "multipart/form-data; boundary=x", "--x--"));
@@ -323,6 +347,7 @@ class OpenApiTest {
 
     private void stopGivingKeys() throws Exception {
         pods.leases.close();
+        acquireAll(503, "{\"keys\":[\"a\"]}");
         acquire(503, "");
         post(503, DAPR + "lock/{lock}", DAPR + "lock/orders", daprBody("free", "me"));
     }

@@ -113,7 +113,7 @@ class SeveralHoldersTest {
         mutex.change(two.withHolders(1));
         pods.delete(pods.portOfB, "/v1/leases/" + above.getString("leaseId"));
 
-        KeyLease acquired = ((Outcome.Acquired) waiting.get(20, TimeUnit.SECONDS)).lease();
+        KeyLease acquired = (KeyLease) ((Outcome.Acquired) waiting.get(20, TimeUnit.SECONDS)).lease();
         assertThat(acquired.slot()).contains(1);
         acquired.ended().get(10, TimeUnit.SECONDS);
         assertThat(acquired.ending()).contains(Ending.FEWER_HOLDERS);

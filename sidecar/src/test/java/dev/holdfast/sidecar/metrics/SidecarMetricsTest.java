@@ -114,7 +114,7 @@ class SidecarMetricsTest {
 
     private static KeyLease acquired(Mutex mutex, String key, boolean autoRenew) throws Exception {
         Terms terms = new Terms(Duration.ofSeconds(1), Duration.ofSeconds(5), autoRenew);
-        return ((Outcome.Acquired)
+        return (KeyLease) ((Outcome.Acquired)
                         mutex.acquire(new Key(key), terms, Caller.PLAIN).get(10, TimeUnit.SECONDS))
                 .lease();
     }

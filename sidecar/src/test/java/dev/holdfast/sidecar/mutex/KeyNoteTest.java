@@ -34,7 +34,8 @@ class KeyNoteTest {
             Duration.ofSeconds(30),
             new Tick(3, 2, -1),
             false,
-            Optional.of(Ending.MAX_HOLD));
+            Optional.of(Ending.MAX_HOLD),
+            Optional.empty());
 
     @Test
     void formatStays() {
@@ -51,7 +52,15 @@ class KeyNoteTest {
     void emptyFieldsAndTheWaitForAVanishedHolderSurvive() {
         Terms terms = new Terms(Duration.ofMillis(100), Contender.WHILE_VANISHED, false);
         KeyNote note = new KeyNote(
-                ID, terms, Caller.PLAIN, Instant.EPOCH, terms.leaseDuration(), Tick.of(0), true, Optional.empty());
+                ID,
+                terms,
+                Caller.PLAIN,
+                Instant.EPOCH,
+                terms.leaseDuration(),
+                Tick.of(0),
+                true,
+                Optional.empty(),
+                Optional.empty());
 
         assertThat(KeyNote.parse(note.text())).isEqualTo(note);
     }
@@ -59,6 +68,7 @@ class KeyNoteTest {
     @ParameterizedTest
     @CsvSource({
         "version=1, version=2",
+        "version=1, version=3",
         "lease=PT30S, lease=30",
         "renewedAt=3, renewedAt=",
         "known=false, ''",
@@ -76,5 +86,13 @@ class KeyNoteTest {
     @ValueSource(strings = {"order-7", "a+b c", "100%25", "a/b#1", "größe ☃"})
     void keyIsReadFromItsNameOnTheNodes(String text) {
         assertThat(Key.ofStored(new Key(text).stored()).text()).isEqualTo(text);
+    }
+
+    @Test
+    void keyOfAGroupHasAVersionThatReleasedSidecarsRefuse() {
+        String text = VERSION_1.replace("version=1", "version=2") + " group=g groupSize=3";
+
+        assertThat(KeyNote.parse(text).group()).hasValue(new KeyNote.Group("g", 3));
+        assertThat(KeyNote.parse(text).text()).isEqualTo(text);
     }
 }

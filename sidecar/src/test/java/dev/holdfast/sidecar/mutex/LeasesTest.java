@@ -67,7 +67,7 @@ class LeasesTest {
             Outcome held = new Mutex(first, lock, leases, LeaseTiming.LONGEST)
                     .acquire(key, renewedByApplication, Caller.PLAIN)
                     .get(10, TimeUnit.SECONDS);
-            KeyLease lease = ((Outcome.Acquired) held).lease();
+            KeyLease lease = (KeyLease) ((Outcome.Acquired) held).lease();
             while (lease.validFor().isPositive()) {
                 Thread.sleep(1);
             }
@@ -101,7 +101,7 @@ class LeasesTest {
                             LeaseTiming.LONGEST)
                     .acquire(key, new Terms(Duration.ofSeconds(3), Duration.ZERO, false), Caller.PLAIN)
                     .get(10, TimeUnit.SECONDS);
-            KeyLease lease = ((Outcome.Acquired) held).lease();
+            KeyLease lease = (KeyLease) ((Outcome.Acquired) held).lease();
             long asked = System.nanoTime();
             Duration promised = lease.promise();
             lease.renew(Optional.of(Duration.ofMillis(100)));

@@ -25,6 +25,7 @@ class ReleasedKeyNoteTest {
                         Duration.ofMinutes(10),
                         new Tick(9_481_306_893_213L, 9_481_306_893_593L, 9_481_167_552_096L),
                         true,
+                        Optional.empty(),
                         Optional.empty()));
     }
 }

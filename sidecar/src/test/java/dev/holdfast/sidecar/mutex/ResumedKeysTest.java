@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.Redlock;
+import dev.holdfast.redlock.Redlock.Inspection;
 import dev.holdfast.redlock.RedlockObserver;
 import dev.holdfast.redlock.SavedLeases;
 import dev.holdfast.redlock.SystemEnvironment;
@@ -18,6 +19,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -73,7 +75,7 @@ class ResumedKeysTest {
     }
 
     private KeyLease acquire(String key, Terms terms, Caller caller) {
-        KeyLease lease =
+        KeyLease lease = (KeyLease)
                 ((Outcome.Acquired) mutex.acquire(new Key(key), terms, caller).join()).lease();
         lease.report();
         return lease;
@@ -180,5 +182,73 @@ class ResumedKeysTest {
         KeyLease after = resumed(before);
         after.ended().get();
         assertThat(after.ending()).hasValue(Ending.ABANDONED);
+    }
+
+    private KeyGroup acquireAll(Terms terms, String... keys) {
+        Outcome outcome = mutex.acquireAll(Stream.of(keys).map(Key::new).toList(), terms, Caller.PLAIN)
+                .join();
+        assertThat(outcome).isInstanceOf(Outcome.Acquired.class);
+        KeyGroup group = (KeyGroup) ((Outcome.Acquired) outcome).lease();
+        group.confirm();
+        return group;
+    }
+
+    @Test
+    void completeGroupKeepsItsIdAndItsTokens() {
+        KeyGroup before = acquireAll(AUTO, "a", "b");
+
+        restart();
+
+        KeyGroup after = (KeyGroup) leases.find(before.id()).orElseThrow();
+        assertThat(after.promise()).isPositive();
+        assertThat(leases.grants()).containsExactly(after);
+        assertThat(after.members()).hasSize(2);
+        assertThat(before.members()).allMatch(key -> resumed(key).fencingToken() == key.fencingToken());
+    }
+
+    /** The file is the same as after a crash between the saves of two keys. */
+    @Test
+    void groupThatLacksAKeyIsReleasedAfterItsLastPromise() throws Exception {
+        KeyGroup before = acquireAll(AUTO, "a", "b");
+        long promised = System.nanoTime() + before.promise().toNanos();
+        before.members().getLast().release(Optional.empty()).get();
+
+        restart();
+
+        assertThat(leases.find(before.id())).isEmpty();
+        assertThat(leases.grants()).isEmpty();
+        assertThat(leases.ending(before.id())).hasValue(Ending.RESTARTED);
+        acquire("a", AUTO, Caller.PLAIN);
+        assertThat(System.nanoTime() - promised).isPositive();
+    }
+
+    @Test
+    void lossOfOneKeyEndsTheGroupButKeepsThePromiseOfTheOthers() {
+        KeyGroup group = acquireAll(AUTO, "a", "b");
+        long promised = System.nanoTime() + group.promise().toNanos();
+
+        group.members().getLast().end(Ending.LOST);
+
+        assertThat(group.promise()).isZero();
+        assertThat(leases.find(group.id())).isEmpty();
+        assertThat(leases.ending(group.id())).hasValue(Ending.LOST);
+        acquire("a", AUTO, Caller.PLAIN);
+        assertThat(System.nanoTime() - promised).isPositive();
+    }
+
+    /** One key after another would take five leases. */
+    @Test
+    void keysOfACrashedHolderExpireTogether() throws Exception {
+        String[] keys = {"a", "b", "c", "d", "e"};
+        acquireAll(AUTO, keys);
+        saved.close();
+        redlock.close();
+        redlock = cluster.client("pod-b");
+        mutex = new Mutex(redlock, Lock.named("orders", LEASE), leases, LEASE);
+        assertThat(mutex.inspect(new Key("e")).join()).singleElement().isInstanceOf(Inspection.HeldBy.class);
+
+        assertThat(acquireAll(new Terms(LEASE, LEASE.multipliedBy(3), true), keys)
+                        .members())
+                .hasSize(5);
     }
 }

@@ -96,8 +96,9 @@ public final class SidecarProcess implements AutoCloseable {
                 "-ea:dev.holdfast...",
                 // The container of a sidecar has no writable directory.
                 "-Djava.io.tmpdir=/proc/nowhere"));
-        command.addAll(options);
-        command.addAll(List.of("-cp", classPath, SidecarMain.class.getName()));
+        command.addAll(List.of("-cp", classPath));
+        command.addAll(options); // They may name another class path.
+        command.add(SidecarMain.class.getName());
         builder = new ProcessBuilder(command).redirectErrorStream(true).redirectOutput(log.toFile());
         builder.environment()
                 .putAll(Map.of(
@@ -182,7 +183,7 @@ public final class SidecarProcess implements AutoCloseable {
     }
 
     /** Sends a request with a body to the API. */
-    CompletableFuture<HttpResponse<String>> send(String method, String path, String body) {
+    public CompletableFuture<HttpResponse<String>> send(String method, String path, String body) {
         HttpRequest request = HttpRequest.newBuilder(api(path))
                 .method(method, HttpRequest.BodyPublishers.ofString(body))
                 .build();

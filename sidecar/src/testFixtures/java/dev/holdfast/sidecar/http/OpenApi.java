@@ -159,6 +159,10 @@ final class OpenApi {
     }
 
     private void checkFields(JsonObject object, JsonObject schema, String where, List<String> mistakes) {
+        if (schema.getValue("additionalProperties") instanceof JsonObject each) {
+            object.forEach(field -> check(field.getValue(), each, where + "." + field.getKey(), mistakes));
+            return;
+        }
         JsonObject properties = schema.getJsonObject("properties");
         assertThat(schema.getBoolean("additionalProperties")).as(where).isFalse();
         Set<String> required = new TreeSet<>();
