@@ -9,6 +9,9 @@ import java.lang.System.Logger;
 import java.lang.System.Logger.Level;
 import java.net.URI;
 import java.time.Duration;
+import java.util.Collection;
+import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
@@ -19,6 +22,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.Function;
 import java.util.function.Supplier;
 
 /**
@@ -37,12 +42,14 @@ public final class Holdfast implements AutoCloseable {
     private static final Duration SHORTEST_KEPT = Duration.ofSeconds(1);
     private static final Duration LONGEST_KEPT = Duration.ofHours(24);
     static final Duration RETRY = Duration.ofMillis(200);
+    private static final Duration PING_TIMEOUT = Duration.ofSeconds(5);
     private static final int MOST_LATE_ANSWERS = 3;
 
     private final Sidecar sidecar;
     private final ScheduledThreadPoolExecutor timer;
     private final Map<String, Leader> leaders = new ConcurrentHashMap<>();
     private final Map<String, ShardedLock> sharded = new ConcurrentHashMap<>();
+    private final Map<String, Long> lastTokens = new ConcurrentHashMap<>();
     private final Set<Lease> open = ConcurrentHashMap.newKeySet();
 
     Holdfast(Sidecar sidecar) {
@@ -86,9 +93,11 @@ public final class Holdfast implements AutoCloseable {
      * @return whether the work has run; false if another process held the key the whole time
      * @throws LeaseLostException if the key was lost before the work had ended
      * @throws HoldfastException if the sidecar refused, or did not answer
+     * @throws IllegalStateException if this thread already runs work for the key, so that it would wait for itself
      */
     public <E extends Exception> boolean withKey(String lock, String key, Duration wait, Work<E> work)
             throws E, InterruptedException {
+        refuseNesting(lock, Keys.of(key));
         Optional<Lease> acquired = acquire(lock, key, wait);
         if (acquired.isEmpty()) {
             return false;
@@ -97,6 +106,44 @@ public final class Holdfast implements AutoCloseable {
             lease.run(work);
         }
         return true;
+    }
+
+    /**
+     * Like {@link #withKey}, for all of several keys or none. Such calls never deadlock, whatever the order of their keys.
+     *
+     * @param lock a DistributedLock of mode Mutex with one holder for each key
+     * @param keys from 1 to 16 different keys
+     * @param wait for all keys together. To get the keys of a process that has crashed, wait for longer than a lease.
+     * @return whether the work has run; false if another process held one of the keys
+     * @throws LeaseLostException if a key was lost before the work had ended
+     * @throws HoldfastException if the sidecar refused, or did not answer
+     * @throws IllegalStateException if this thread already runs work for one of the keys, so that it would wait for itself
+     */
+    public <E extends Exception> boolean withKeys(String lock, Collection<String> keys, Duration wait, KeysWork<E> work)
+            throws E, InterruptedException {
+        List<String> sent = keys.stream().map(Keys::of).distinct().toList();
+        sent.forEach(key -> refuseNesting(lock, key));
+        Optional<Lease> acquired =
+                acquire(lock, lock + '/' + sent, wait, Wait::atMost, terms -> sidecar.acquireAll(lock, sent, terms));
+        if (acquired.isEmpty()) {
+            return false;
+        }
+        try (Lease all = acquired.get()) {
+            Map<String, Lease> leases = new LinkedHashMap<>();
+            keys.forEach(key -> leases.put(key, all.member(Keys.of(key), Keys.fence(lock, Keys.of(key)))));
+            all.run(held -> work.run(leases));
+        }
+        return true;
+    }
+
+    private void refuseNesting(String lock, String key) {
+        String name = Keys.fence(lock, key);
+        for (Lease lease : open) {
+            if (lease.blocksThisThread(name)) {
+                throw new IllegalStateException("this thread already holds " + name
+                        + ", and would wait for itself; pass the lease to the inner work");
+            }
+        }
     }
 
     /**
@@ -110,13 +157,27 @@ public final class Holdfast implements AutoCloseable {
      */
     public Optional<Lease> acquire(String lock, String key, Duration wait) throws InterruptedException {
         String sent = Keys.of(key);
+        return acquire(
+                lock,
+                Keys.fence(lock, sent),
+                wait,
+                left -> wait.isZero() ? Wait.forVanished() : Wait.atMost(left),
+                terms -> sidecar.acquire(lock, sent, terms));
+    }
+
+    /** @param terms of a request, for the rest of the wait */
+    private Optional<Lease> acquire(
+            String lock,
+            String name,
+            Duration wait,
+            Function<Duration, Wait> terms,
+            Function<Wait, CompletableFuture<Answer>> sender)
+            throws InterruptedException {
         long begun = System.nanoTime();
         int lateAnswers = 0;
         while (true) {
-            TimedAnswer reply = wait.isZero()
-                    ? acquireIfVanished(lock, sent)
-                    : ask(lock, () -> sidecar.acquire(lock, sent, Wait.atMost(left(wait, begun))), wait);
-            Optional<Lease> lease = lease(lock, nameOf(lock, sent), reply);
+            TimedAnswer reply = send(lock, new KeyRequest(sender, terms.apply(left(wait, begun))), wait);
+            Optional<Lease> lease = lease(lock, name, reply);
             boolean isWaitOver = left(wait, begun).isZero();
             if (lease.isPresent() || (isWaitOver && reply.answer() instanceof NotHeld)) {
                 return lease;
@@ -124,16 +185,21 @@ public final class Holdfast implements AutoCloseable {
             // No other process holds the key. If this returned empty, no process would do the work.
             if (isWaitOver && ++lateAnswers == MOST_LATE_ANSWERS) {
                 throw new HoldfastException(
-                        "each lease of " + lock + '/' + key + " was over when the sidecar's answer came; raise"
+                        "each lease of " + name + " was over when the sidecar's answer came; raise"
                                 + " leaseDuration, or give the pod more CPU",
                         null);
             }
         }
     }
 
-    private TimedAnswer acquireIfVanished(String lock, String key) throws InterruptedException {
-        Wait forAllRetries = Wait.forVanished();
-        return ask(lock, () -> sidecar.acquire(lock, key, forAllRetries), Duration.ZERO);
+    private TimedAnswer send(String lock, KeyRequest request, Duration wait) throws InterruptedException {
+        try {
+            TimedAnswer reply = ask(lock, request, wait);
+            return reply.answer() instanceof Answer.KnownRequest ? ask(lock, request, wait) : reply;
+        } catch (InterruptedException e) {
+            request.abandon(held -> sidecar.release(lock, held, Duration.ZERO));
+            throw e;
+        }
     }
 
     /** Returns the rest of a wait, but at most what one request can wait. */
@@ -157,14 +223,19 @@ public final class Holdfast implements AutoCloseable {
      * @return whether this call has run the work
      * @throws LeaseLostException if the key was lost before the work had ended
      * @throws HoldfastException if the sidecar refused, or did not answer
+     * @throws IllegalStateException if this thread already runs work for the key, so that it would wait for itself
      */
     public <E extends Exception> boolean once(String lock, String key, Duration keepFor, Work<E> work)
             throws E, InterruptedException {
         check(keepFor);
         String sent = Keys.of(key);
+        refuseNesting(lock, sent);
         while (true) {
-            TimedAnswer reply = acquireIfVanished(lock, sent);
-            Optional<Lease> acquired = lease(lock, nameOf(lock, sent), reply);
+            TimedAnswer reply = send(
+                    lock,
+                    new KeyRequest(terms -> sidecar.acquire(lock, sent, terms), Wait.forVanished()),
+                    Duration.ZERO);
+            Optional<Lease> acquired = lease(lock, Keys.fence(lock, sent), reply);
             if (acquired.isPresent()) {
                 try (Lease lease = acquired.get()) {
                     lease.run(work);
@@ -238,9 +309,15 @@ public final class Holdfast implements AutoCloseable {
 
     Lease awaitLeadership(String lock) throws InterruptedException {
         while (true) {
-            Optional<Lease> lease = lease(lock, lock, keepAsking(lock, () -> sidecar.lead(lock, LONGEST_ANSWER)));
-            if (lease.isPresent()) {
-                return lease.get();
+            TimedAnswer reply = keepAsking(lock, () -> sidecar.lead(lock, LONGEST_ANSWER));
+            if (reply.answer() instanceof Held held) {
+                Optional<Lease> lease = lease(lock, lock, reply);
+                // The resignation of a used token may still be on its way, and would release the lock under new work.
+                boolean isUsed = Objects.equals(lastTokens.put(lock, held.fencingToken()), held.fencingToken());
+                if (lease.isPresent() && !isUsed) {
+                    return lease.get();
+                }
+                lease.ifPresent(Lease::close);
             }
         }
     }
@@ -277,7 +354,7 @@ public final class Holdfast implements AutoCloseable {
             long asked = System.nanoTime();
             CompletableFuture<Answer> call = question.get();
             try {
-                return new TimedAnswer(call.get(), asked);
+                return new TimedAnswer(question instanceof KeyRequest ? awaitKeys(call, patience) : call.get(), asked);
             } catch (InterruptedException e) {
                 call.cancel(true);
                 // If the answer came first, the caller does not know that it holds the lock.
@@ -299,9 +376,24 @@ public final class Holdfast implements AutoCloseable {
         }
     }
 
-    /** Escapes the number sign, because {@link Lease#fence} puts one between a name and its slot. */
-    private static String nameOf(String lock, String key) {
-        return lock + '/' + key.replace("%", "%25").replace("#", "%23");
+    /** After a holder has crashed, a response may take minutes longer than its wait. So this checks that the sidecar lives. */
+    private Answer awaitKeys(CompletableFuture<Answer> call, Duration wait)
+            throws InterruptedException, ExecutionException {
+        for (Duration time = left(wait, System.nanoTime()).plus(PING_TIMEOUT); ; time = PING_TIMEOUT) {
+            try {
+                return call.get(time.toNanos(), TimeUnit.NANOSECONDS);
+            } catch (TimeoutException overdue) {
+                try {
+                    CompletableFuture.anyOf(call, sidecar.ping().exceptionally(failure -> false))
+                            .get(PING_TIMEOUT.toNanos(), TimeUnit.NANOSECONDS);
+                } catch (TimeoutException silent) {
+                    if (call.cancel(true)) {
+                        throw new ExecutionException(
+                                new IOException("the sidecar does not respond; see its log", silent));
+                    }
+                }
+            }
+        }
     }
 
     /**

@@ -1,9 +1,12 @@
 package dev.holdfast.client;
 
+import dev.holdfast.client.JsonReader.Value;
+import dev.holdfast.client.Sidecar.Answer;
 import dev.holdfast.client.Sidecar.Answer.Held;
 import dev.holdfast.client.Sidecar.Answer.NotHeld;
 import dev.holdfast.client.Sidecar.Answer.Part;
 import dev.holdfast.client.Sidecar.Answer.Share;
+import dev.holdfast.client.Sidecar.Wait;
 import java.io.IOException;
 import java.net.URI;
 import java.net.URLEncoder;
@@ -21,9 +24,7 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.function.Consumer;
-import java.util.regex.MatchResult;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /** The sidecar's HTTP API. */
@@ -31,10 +32,6 @@ final class HttpSidecar implements Sidecar {
 
     /** How long an answer may take, in addition to the wait that the call asks for. */
     private static final Duration TIMEOUT = Duration.ofSeconds(10);
-
-    private static final Pattern STATE = Pattern.compile("\"lock\":\"([^\"]+)\"[^{}]*?\"state\":\"(\\w+)\"");
-
-    private static final Pattern OBJECT = Pattern.compile("\\{[^{}]*}");
 
     /** The longest lease, and also the longest lockDelay. */
     private static final Duration LONGEST_DELAY = Duration.ofMinutes(10);
@@ -58,16 +55,32 @@ final class HttpSidecar implements Sidecar {
 
     @Override
     public CompletableFuture<Answer> acquire(String lock, String key, Wait wait) {
-        String terms = wait.onlyForVanished()
-                ? "{\"waitFor\":\"vanished\",\"requestId\":\"" + wait.requestId() + "\"}"
-                : "{\"wait\":\"" + wait.longest().toMillis() + "ms\"}";
-        HttpRequest.Builder request = post(locks(lock) + "/keys/" + encoded(key) + "/acquire", terms);
+        return acquire(lock, post(locks(lock) + "/keys/" + encoded(key) + "/acquire", "{" + terms(wait) + "}"), wait);
+    }
+
+    @Override
+    public CompletableFuture<Answer> acquireAll(String lock, List<String> keys, Wait wait) {
+        String list = keys.stream().map(HttpSidecar::quoted).collect(Collectors.joining(","));
+        return acquire(lock, post(locks(lock) + "/acquire", "{\"keys\":[" + list + "]," + terms(wait) + "}"), wait);
+    }
+
+    private static String terms(Wait wait) {
+        return (wait.onlyForVanished()
+                        ? "\"waitFor\":\"vanished\""
+                        : "\"wait\":\"" + wait.longest().toMillis() + "ms\"")
+                + ",\"requestId\":\"" + wait.requestId() + '"';
+    }
+
+    private CompletableFuture<Answer> acquire(String lock, HttpRequest.Builder request, Wait wait) {
         // After a holder has vanished, the sidecar waits for its lease and for lockDelay, even if the caller's wait is
-        // shorter. If the sidecar is frozen, the kubelet kills it earlier.
+        // shorter.
         Duration waiting = (wait.onlyForVanished() ? LONGEST_DELAY : wait.longest()).plus(LONGEST_DELAY);
         Reader<Answer> reader = (status, body) -> switch (status) {
             case 200, 201 -> held(body);
-            case 409 -> new NotHeld(text(body, "detail"), number(body, "keptForMs") > 0);
+            case 409 ->
+                !body.has("holder")
+                        ? new Answer.KnownRequest()
+                        : new NotHeld(body.text("detail"), body.number("keptForMs") > 0);
             default -> null;
         };
         return call(request.timeout(waiting.plus(TIMEOUT)), reader, late -> {
@@ -84,11 +97,11 @@ final class HttpSidecar implements Sidecar {
             if (status != 200) {
                 return null;
             }
-            if (text(body, "mode").equals("Shards")) {
+            if (body.text("mode").equals("Shards")) {
                 throw new HoldfastException(
                         lock + " has mode Shards and no leader; call shards(\"" + lock + "\")", null);
             }
-            return number(body, "fencingToken") > 0 ? held(body) : new NotHeld("this pod no longer leads", false);
+            return body.number("fencingToken") > 0 ? held(body) : new NotHeld("this pod no longer leads", false);
         });
     }
 
@@ -101,7 +114,7 @@ final class HttpSidecar implements Sidecar {
                 post("/v1/leases/" + held.leaseId() + "/renew", "{}").timeout(TIMEOUT),
                 (status, body) -> switch (status) {
                     case 200 -> held(body);
-                    case 404, 410 -> new NotHeld(text(body, "detail"), false);
+                    case 404, 410 -> new NotHeld(body.text("detail"), false);
                     default -> null;
                 });
     }
@@ -136,7 +149,7 @@ final class HttpSidecar implements Sidecar {
     @Override
     public CompletableFuture<Answer> shards(String lock, boolean wantsMore) {
         return call(request(locks(lock) + (wantsMore ? "" : "?more=false")).timeout(TIMEOUT), (status, body) -> {
-            String mode = text(body, "mode");
+            String mode = body.text("mode");
             if (status == 200 && mode.equals("Shards")) {
                 return share(body);
             }
@@ -172,9 +185,14 @@ final class HttpSidecar implements Sidecar {
                 return null;
             }
             Map<String, String> states = new TreeMap<>();
-            STATE.matcher(body).results().forEach(found -> states.put(found.group(1), found.group(2)));
+            body.items().forEach(lock -> states.put(lock.text("lock"), lock.text("state")));
             return states;
         });
+    }
+
+    @Override
+    public CompletableFuture<Boolean> ping() {
+        return call(request("/v1.0/healthz/outbound").timeout(TIMEOUT), (status, body) -> true);
     }
 
     private HttpRequest.Builder request(String path) {
@@ -188,7 +206,7 @@ final class HttpSidecar implements Sidecar {
     /** Reads an answer, or returns null for an unexpected status. It may throw a {@link HoldfastException}. */
     private interface Reader<T> {
         @Nullable
-        T read(int status, String body);
+        T read(int status, Value body);
     }
 
     private <T> CompletableFuture<T> call(HttpRequest.Builder request, Reader<T> reader) {
@@ -203,9 +221,10 @@ final class HttpSidecar implements Sidecar {
         BodyHandler<String> handler =
                 head -> BodySubscribers.mapping(BodySubscribers.ofString(StandardCharsets.UTF_8), body -> {
                     try {
-                        T known = reader.read(head.statusCode(), body);
+                        Value json = JsonReader.read(body);
+                        T known = reader.read(head.statusCode(), json);
                         if (known == null) {
-                            result.completeExceptionally(refusal(head.statusCode(), body));
+                            result.completeExceptionally(refusal(head.statusCode(), json));
                         } else if (!result.complete(known)) {
                             onLate.accept(known);
                         }
@@ -231,49 +250,45 @@ final class HttpSidecar implements Sidecar {
         return result;
     }
 
-    private Exception refusal(int status, String body) {
-        String detail = text(body, "detail");
+    private Exception refusal(int status, Value body) {
+        String detail = body.text("detail");
         String why = detail.isEmpty() ? address + " returned " + status + ", so it is not a Holdfast sidecar" : detail;
         if (detail.contains("has mode Shards")) {
             return new HoldfastException(detail + ", or in Java with holdfast.shards(lock).run", null);
+        }
+        if (detail.startsWith("no such path")) {
+            return new HoldfastException(
+                    "the sidecar is too old for this call; upgrade Holdfast, and restart the pod", null);
         }
         boolean mayPass = status == 429 || status == 503;
         return mayPass ? new IOException(why) : new HoldfastException(why, null);
     }
 
-    private static Held held(String json) {
+    private static Held held(Value json) {
+        Value tokens = json.get("fencingTokens");
         return new Held(
-                text(json, "leaseId"),
-                number(json, "fencingToken"),
-                (int) number(json, "slot"),
-                Duration.ofMillis(number(json, "waitedMs")),
-                Duration.ofMillis(number(json, "validForMs")),
-                json.contains("\"handingOver\":true"));
+                json.text("leaseId"),
+                json.number("fencingToken"),
+                (int) json.number("slot"),
+                Duration.ofMillis(json.number("waitedMs")),
+                Duration.ofMillis(json.number("validForMs")),
+                json.text("handingOver").equals("true"),
+                json.has("slot"),
+                tokens.fields().keySet().stream().collect(Collectors.toMap(key -> key, tokens::number)));
     }
 
-    private static Share share(String json) {
+    private static Share share(Value json) {
         Map<Integer, Part> shards = new TreeMap<>();
         for (String list : List.of("shards", "leaving")) {
-            for (String shard : objects(json, list)) {
-                int slot = (int) number(shard, "shard");
-                Duration validFor = Duration.ofMillis(number(shard, "validForMs"));
+            for (Value shard : json.get(list).items()) {
+                int slot = (int) shard.number("shard");
+                Duration validFor = Duration.ofMillis(shard.number("validForMs"));
                 Held held = new Held(
-                        "", number(shard, "fencingToken"), slot, Duration.ZERO, validFor, list.equals("leaving"));
-                shards.put(slot, new Part(held, text(shard, "shardSelector")));
+                        "", shard.number("fencingToken"), slot, Duration.ZERO, validFor, list.equals("leaving"));
+                shards.put(slot, new Part(held, shard.text("shardSelector")));
             }
         }
-        return new Share((int) number(json, "of"), shards, text(json, "message"));
-    }
-
-    /** Returns the objects of a list, which must contain no further objects or lists. */
-    private static List<String> objects(String json, String field) {
-        Matcher list = Pattern.compile("\"" + field + "\":\\[([^\\]]*)]").matcher(json);
-        return list.find()
-                ? OBJECT.matcher(list.group(1))
-                        .results()
-                        .map(MatchResult::group)
-                        .toList()
-                : List.of();
+        return new Share((int) json.number("of"), shards, json.text("message"));
     }
 
     private static String locks(String lock) {
@@ -284,16 +299,11 @@ final class HttpSidecar implements Sidecar {
         return URLEncoder.encode(text, StandardCharsets.UTF_8).replace("+", "%20");
     }
 
-    /** Returns 0 if the field is absent or null. The pattern cannot match inside a string, where quotes are escaped. */
-    private static long number(String json, String field) {
-        Matcher found = Pattern.compile("\"" + field + "\":(\\d+)").matcher(json);
-        return found.find() ? Long.parseLong(found.group(1)) : 0;
-    }
-
-    /** Returns an empty string if the field is absent. */
-    private static String text(String json, String field) {
-        Matcher found =
-                Pattern.compile("\"" + field + "\":\"((?:[^\"\\\\]|\\\\.)*)\"").matcher(json);
-        return found.find() ? found.group(1).replaceAll("\\\\(.)", "$1") : "";
+    private static String quoted(String text) {
+        return text.chars()
+                .mapToObj(each -> each < ' ' || each == '"' || each == '\\'
+                        ? "\\u%04x".formatted(each)
+                        : String.valueOf((char) each))
+                .collect(Collectors.joining("", "\"", "\""));
     }
 }

@@ -3,8 +3,11 @@ package dev.holdfast.client;
 import dev.holdfast.client.Sidecar.Answer;
 import dev.holdfast.client.Sidecar.Answer.Held;
 import dev.holdfast.client.Sidecar.Answer.NotHeld;
+import dev.holdfast.client.Sidecar.Wait;
 import java.time.Duration;
 import java.util.ArrayDeque;
+import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
@@ -28,6 +31,8 @@ public final class InMemoryLocks {
 
     /** As long as a sidecar's default lease, so that a slow test does not lose its lock. */
     static final Duration PROMISE = Duration.ofSeconds(10);
+
+    private static final int MOST_KEYS = 16;
 
     private final Map<Name, Entry> entries = new ConcurrentHashMap<>();
 
@@ -92,19 +97,82 @@ public final class InMemoryLocks {
         }
 
         @Override
+        public CompletableFuture<Answer> acquireAll(String lock, List<String> keys, Wait wait) {
+            if (keys.isEmpty() || keys.size() > MOST_KEYS) {
+                throw new HoldfastException(
+                        "the request names " + keys.size() + " keys; allowed: 1 to " + MOST_KEYS, null);
+            }
+            CompletableFuture<Answer> all = new CompletableFuture<>();
+            acquireRest(lock, keys.stream().sorted().toList(), new HashMap<>(), wait, System.nanoTime(), all);
+            return all;
+        }
+
+        private void acquireRest(
+                String lock,
+                List<String> keys,
+                Map<String, Long> tokens,
+                Wait wait,
+                long begun,
+                CompletableFuture<Answer> all) {
+            Duration waited = Duration.ofNanos(System.nanoTime() - begun);
+            if (tokens.size() == keys.size()) {
+                all.complete(new Held(wait.requestId(), 0, 0, waited, PROMISE, false, false, tokens));
+                return;
+            }
+            String key = keys.get(tokens.size());
+            CompletableFuture<Answer> next =
+                    entry(lock, key).acquire(key, wait.longest().minus(waited));
+            all.whenComplete((answer, failure) -> {
+                if (!(answer instanceof Held) && !next.cancel(false) && next.join() instanceof Held held) {
+                    release(lock, held, Duration.ZERO);
+                }
+            });
+            // An entry completes its waiters under its monitor, so the next step needs another thread.
+            next.thenAcceptAsync(answer -> {
+                if (answer instanceof Held held) {
+                    tokens.put(key, held.fencingToken());
+                    acquireRest(lock, keys, tokens, wait, begun, all);
+                } else {
+                    all.complete(answer);
+                }
+            });
+        }
+
+        /** Returns the lease itself, or one for each of its keys. */
+        private List<Held> parts(Held held) {
+            return held.fencingTokens().isEmpty()
+                    ? List.of(held)
+                    : held.fencingTokens().entrySet().stream()
+                            .map(key -> new Held(key.getKey(), key.getValue(), 0, Duration.ZERO, PROMISE, false))
+                            .toList();
+        }
+
+        @Override
+        public CompletableFuture<Boolean> ping() {
+            return CompletableFuture.completedFuture(true);
+        }
+
+        @Override
         public CompletableFuture<Answer> lead(String lock, Duration timeout) {
             return entry(lock, "").acquire("", timeout);
         }
 
         @Override
         public CompletableFuture<Answer> renew(String lock, Held held) {
-            return CompletableFuture.completedFuture(entry(lock, held.leaseId()).renew(held));
+            Held first = parts(held).get(0); // The keys of a lock hand over together.
+            Answer answer = entry(lock, first.leaseId()).renew(first);
+            return CompletableFuture.completedFuture(
+                    answer instanceof Held now
+                            ? new Held(
+                                    held.leaseId(), held.fencingToken(), 0, Duration.ZERO, PROMISE, now.isHandingOver())
+                            : answer);
         }
 
         @Override
         public CompletableFuture<Answer> release(String lock, Held held, Duration keepFor) {
             Duration kept = held.leaseId().isEmpty() ? Duration.ZERO : keepFor; // A leadership cannot be kept.
-            return CompletableFuture.completedFuture(entry(lock, held.leaseId()).release(held, kept));
+            parts(held).forEach(part -> entry(lock, part.leaseId()).release(part, kept));
+            return CompletableFuture.completedFuture(new NotHeld("it was released", false));
         }
 
         @Override
@@ -136,7 +204,7 @@ public final class InMemoryLocks {
 
         @Override
         public Runnable listen(String lock, Held held, Runnable onChange) {
-            entry(lock, held.leaseId()).listener.set(onChange);
+            entry(lock, parts(held).get(0).leaseId()).listener.set(onChange);
             return () -> {};
         }
     }
@@ -186,7 +254,7 @@ public final class InMemoryLocks {
                     : new NotHeld("it was released", false);
         }
 
-        synchronized Answer release(Held of, Duration keepFor) {
+        synchronized void release(Held of, Duration keepFor) {
             if (held != null && held.fencingToken() == of.fencingToken()) {
                 held = null;
                 keptUntil = System.nanoTime() + keepFor.toNanos();
@@ -194,7 +262,6 @@ public final class InMemoryLocks {
                         .execute(this::serve);
                 serve();
             }
-            return new NotHeld("it was released", false);
         }
 
         void handOver() {

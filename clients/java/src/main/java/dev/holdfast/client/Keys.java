@@ -25,7 +25,7 @@ final class Keys {
         }
         byte[] bytes = text.getBytes(StandardCharsets.UTF_8);
         return storedLength(bytes) <= LONGEST
-                ? text
+                ? new String(bytes, StandardCharsets.UTF_8)
                 : "sha256:" + HexFormat.of().formatHex(sha256(bytes));
     }
 
@@ -44,5 +44,10 @@ final class Keys {
         } catch (NoSuchAlgorithmException e) {
             throw new IllegalStateException("every Java must have SHA-256", e);
         }
+    }
+
+    /** Escapes the number sign, because {@link Lease#fence} puts one between a name and its slot. */
+    static String fence(String lock, String key) {
+        return lock + '/' + key.replace("%", "%25").replace("#", "%23");
     }
 }

@@ -7,10 +7,13 @@ import java.io.IOException;
 import java.lang.System.Logger;
 import java.lang.System.Logger.Level;
 import java.time.Duration;
+import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Future;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
@@ -35,6 +38,10 @@ public final class Lease implements AutoCloseable {
     private final Function<Duration, CompletableFuture<Answer>> releaser;
     private final ScheduledExecutorService timer;
     private final Set<Lease> open;
+
+    /** If this lease has several keys: the lease of each, which follows this one. */
+    private final List<Lease> members = new CopyOnWriteArrayList<>();
+
     private final AtomicBoolean isClosed = new AtomicBoolean();
     private volatile Runnable stopListening = () -> {};
     private volatile @Nullable Future<?> nextRenewal;
@@ -81,6 +88,29 @@ public final class Lease implements AutoCloseable {
         promise = answer.validFor();
         deadline = asked + answer.waited().plus(promise).toNanos();
         nextCheck = after(timeToWork(), this::watchDeadline);
+    }
+
+    /** Creates the lease of one of this lease's keys. */
+    synchronized Lease member(String key, String fence) {
+        long token = Objects.requireNonNull(first.fencingTokens().get(key));
+        Lease member = new Lease(
+                fence,
+                new Held("", token, 0, Duration.ZERO, promise, false),
+                deadline - promise.toNanos(),
+                keepFor -> CompletableFuture.failedFuture(
+                        new HoldfastException("several keys are released only together", null)),
+                timer,
+                open);
+        members.add(member);
+        lost.thenAccept(member::lose);
+        return member;
+    }
+
+    /** Returns whether the calling thread runs work under this lease that keeps it from acquiring the key of this name. */
+    boolean blocksThisThread(String key) {
+        return worker == Thread.currentThread()
+                && !first.hasSlots()
+                && (name.equals(key) || members.stream().anyMatch(member -> member.name.equals(key)));
     }
 
     /** Starts to renew this lease with requests of its own. */
@@ -153,13 +183,9 @@ public final class Lease implements AutoCloseable {
         if (!keepFor.isZero()) {
             Holdfast.check(keepFor);
         }
-        if (isClosed.getAndSet(true)) {
+        if (!end()) {
             return false;
         }
-        open.remove(this);
-        stopListening.run();
-        cancel(nextRenewal);
-        cancel(nextCheck);
         // A sidecar that restarts resumes the lease, so it must still learn of the release and of keepFor.
         long begun = System.nanoTime();
         Duration pause = Duration.ZERO; // At first the sidecar may only have closed an idle connection.
@@ -183,6 +209,19 @@ public final class Lease implements AutoCloseable {
             pause = Holdfast.RETRY;
         }
         return false;
+    }
+
+    /** Stops renewing and watching. Returns false if that has already happened. */
+    private boolean end() {
+        if (isClosed.getAndSet(true)) {
+            return false;
+        }
+        open.remove(this);
+        stopListening.run();
+        cancel(nextRenewal);
+        cancel(nextCheck);
+        members.forEach(Lease::end);
+        return true;
     }
 
     /**
@@ -265,6 +304,7 @@ public final class Lease implements AutoCloseable {
 
     /** Moves the deadline only forward, because an earlier promise stays valid. */
     private synchronized void extend(long asked, Duration validFor) {
+        members.forEach(member -> member.extend(asked, validFor));
         long until = asked + validFor.toNanos();
         if (until - deadline > 0) {
             deadline = until;
@@ -300,9 +340,10 @@ public final class Lease implements AutoCloseable {
         }
     }
 
-    /** Returns the time from one renewal to the next. */
+    /** Returns the time from one renewal to the next. The sidecar renews leaders and shards itself, so polls for those cost no
+     * call to Redis, and a fresh deadline lasts through a restart of the sidecar. */
     Duration period() {
-        return promise.dividedBy(3);
+        return promise.dividedBy(first.leaseId().isEmpty() ? 10 : 3);
     }
 
     /**

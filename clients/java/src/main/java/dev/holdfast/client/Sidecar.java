@@ -2,9 +2,11 @@ package dev.holdfast.client;
 
 import dev.holdfast.client.Sidecar.Answer.Held;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ThreadLocalRandom;
 
 /**
  * The requests of this client to the sidecar of its pod. A future fails with an {@link java.io.IOException} if a retry
@@ -13,6 +15,12 @@ import java.util.concurrent.CompletableFuture;
 interface Sidecar {
 
     CompletableFuture<Answer> acquire(String lock, String key, Wait wait);
+
+    /** Acquires all of these distinct keys, or none. */
+    CompletableFuture<Answer> acquireAll(String lock, List<String> keys, Wait wait);
+
+    /** Completes with any response. */
+    CompletableFuture<Boolean> ping();
 
     /** Returns whether this pod leads. Waits up to {@code timeout} until it does. */
     CompletableFuture<Answer> lead(String lock, Duration timeout);
@@ -49,8 +57,7 @@ interface Sidecar {
      *
      * @param longest the longest wait, from zero to five minutes
      * @param onlyForVanished whether to wait only until the holder renews the key, or its lease expires
-     * @param requestId the same for each retry of a call; empty if its retries wait for different times, which the
-     *     sidecar refuses under one id
+     * @param requestId the same for each retry of a request
      */
     record Wait(Duration longest, boolean onlyForVanished, String requestId) {
 
@@ -59,11 +66,23 @@ interface Sidecar {
          * arrived. Without the id, a retry would take that key for the one of another process.
          */
         static Wait forVanished() {
-            return new Wait(Duration.ZERO, true, UUID.randomUUID().toString());
+            return new Wait(Duration.ZERO, true, newId());
         }
 
         static Wait atMost(Duration longest) {
-            return new Wait(longest, false, "");
+            return new Wait(longest, false, newId());
+        }
+
+        /** An id need not be secret, and {@code UUID.randomUUID} makes all threads wait for one generator. */
+        private static String newId() {
+            return new UUID(
+                            ProcessHandle.current().pid(),
+                            ThreadLocalRandom.current().nextLong())
+                    .toString();
+        }
+
+        Wait withoutWaiting() {
+            return new Wait(Duration.ZERO, false, requestId);
         }
     }
 
@@ -78,10 +97,33 @@ interface Sidecar {
          * @param waited how long the call has waited for the lock
          * @param validFor how long no other pod can hold the lock, from the start of the request plus {@code waited}
          * @param isHandingOver whether later answers will not extend {@code validFor}
+         * @param hasSlots whether the lock allows several holders
+         * @param fencingTokens by key, if several were acquired at once; otherwise empty
          */
         record Held(
-                String leaseId, long fencingToken, int slot, Duration waited, Duration validFor, boolean isHandingOver)
-                implements Answer {}
+                String leaseId,
+                long fencingToken,
+                int slot,
+                Duration waited,
+                Duration validFor,
+                boolean isHandingOver,
+                boolean hasSlots,
+                Map<String, Long> fencingTokens)
+                implements Answer {
+
+            Held(
+                    String leaseId,
+                    long fencingToken,
+                    int slot,
+                    Duration waited,
+                    Duration validFor,
+                    boolean isHandingOver) {
+                this(leaseId, fencingToken, slot, waited, validFor, isHandingOver, false, Map.of());
+            }
+        }
+
+        /** The sidecar knows the id of the request with another wait, or its lease has ended. */
+        record KnownRequest() implements Answer {}
 
         /**
          * The pod does not hold the lock.

@@ -307,4 +307,33 @@ abstract class HoldfastContract {
         assertThat(other().withKey("orders", "order-14", Duration.ofSeconds(1), lease -> {}))
                 .isTrue();
     }
+
+    @Test
+    void severalKeysAreHeldTogetherOrNotAtAll() throws Exception {
+        List<Lease> seen = new ArrayList<>();
+
+        boolean hasRun = one().withKeys("orders", List.of("to", "from", "to"), Duration.ofSeconds(20), leases -> {
+            seen.addAll(leases.values());
+            assertThat(seen)
+                    .allMatch(Lease::isHeld)
+                    .extracting(Lease::fence)
+                    .containsExactly("orders/to", "orders/from");
+            assertThat(other().withKeys("orders", List.of("bank", "to"), Duration.ofMillis(50), none -> {}))
+                    .isFalse();
+        });
+
+        assertThat(hasRun).isTrue();
+        assertThat(seen).noneMatch(Lease::isHeld);
+        assertThat(other().withKeys(
+                                "orders",
+                                List.of("bank", "from", "to"),
+                                Duration.ofSeconds(5),
+                                leases -> assertThat(leases)
+                                        .hasEntrySatisfying(
+                                                "to",
+                                                next -> assertThat(next.fencingToken())
+                                                        .isGreaterThan(
+                                                                seen.get(0).fencingToken()))))
+                .isTrue();
+    }
 }

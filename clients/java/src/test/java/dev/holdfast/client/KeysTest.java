@@ -2,7 +2,13 @@ package dev.holdfast.client;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.holdfast.client.Sidecar.Answer.Held;
 import dev.holdfast.sidecar.mutex.Key;
+import io.vertx.core.json.JsonObject;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
@@ -41,6 +47,48 @@ class KeysTest {
             return new Key(text).text().equals(text);
         } catch (IllegalArgumentException refused) {
             return false;
+        }
+    }
+
+    private static List<JsonObject> vectors(String list) throws IOException {
+        return new JsonObject(Files.readString(Path.of("../conformance/vectors.json")))
+                .getJsonArray(list).stream().map(JsonObject.class::cast).toList();
+    }
+
+    private static Lease lease(Holdfast client, String name, int slot) {
+        return client.shardLease(
+                name, new Held("", 1, slot, Duration.ZERO, Duration.ofMinutes(1), false), System.nanoTime());
+    }
+
+    @Test
+    void formatsMatchTheVectorsOfAllLanguages() throws IOException {
+        try (Holdfast client = new InMemoryLocks().pod()) {
+            for (JsonObject vector : vectors("keys")) {
+                String key = vector.getString("key");
+                assertThat(vector.getString("name")).isEqualTo(Keys.of(key)).isEqualTo(new Key(key).text());
+                assertThat(Keys.fence("orders", Keys.of(key))).isEqualTo(vector.getString("fence"));
+                for (var shard : vector.getJsonObject("shards")) {
+                    assertThat(new Shard(
+                                            lease(client, "orders", (Integer) shard.getValue()),
+                                            Integer.parseInt(shard.getKey()),
+                                            "")
+                                    .owns(key))
+                            .as(key)
+                            .isTrue();
+                }
+            }
+            for (JsonObject vector : vectors("ids")) {
+                assertThat(new Shard(lease(client, "orders", 0), vector.getInteger("of"), "")
+                                .numberOf(vector.getLong("id")))
+                        .isEqualTo(vector.getInteger("shard"));
+            }
+            for (JsonObject vector : vectors("fences")) {
+                String lock = vector.getString("lock");
+                String key = vector.getString("key");
+                assertThat(lease(client, key.isEmpty() ? lock : Keys.fence(lock, key), vector.getInteger("slot"))
+                                .fence())
+                        .isEqualTo(vector.getString("fence"));
+            }
         }
     }
 }

@@ -1,0 +1,101 @@
+package dev.holdfast.client;
+
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.regex.MatchResult;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/** Reads the sidecar's responses, so that this client needs no dependency. Use one reader for each text. */
+final class JsonReader {
+
+    /** The groups are a string's content, and any other token. */
+    private static final Pattern TOKEN =
+            Pattern.compile("\\G[\\s,:]*+(?:\"((?:[^\"\\\\]++|\\\\.)*+)\"|([\\[\\]{}]|[\\w.+-]++))");
+
+    private static final Pattern ESCAPE = Pattern.compile("\\\\(u\\p{XDigit}{4}|.)");
+
+    private final Matcher tokens;
+
+    private JsonReader(String text) {
+        tokens = TOKEN.matcher(text);
+    }
+
+    /** A string, a number, a list or an object. Whatever is absent or has another type reads as empty, 0 or false. */
+    record Value(String text, List<Value> items, Map<String, Value> fields) {
+        private static final Value ABSENT = new Value("", List.of(), Map.of());
+
+        Value get(String field) {
+            return fields.getOrDefault(field, ABSENT);
+        }
+
+        boolean has(String field) {
+            return fields.containsKey(field);
+        }
+
+        String text(String field) {
+            return get(field).text;
+        }
+
+        long number(String field) {
+            String digits = text(field);
+            return !digits.isEmpty() && digits.length() < 19 && digits.chars().allMatch(Character::isDigit)
+                    ? Long.parseLong(digits)
+                    : 0;
+        }
+    }
+
+    /** A text that is no JSON has no fields. */
+    static Value read(String text) {
+        return Objects.requireNonNullElse(new JsonReader(text).next(), Value.ABSENT);
+    }
+
+    /** Returns null at the end of a list, an object or the text. */
+    private @Nullable Value next() {
+        if (!tokens.find()) {
+            return null;
+        }
+        String string = tokens.group(1);
+        if (string != null) {
+            return new Value(
+                    string.indexOf('\\') < 0 ? string : ESCAPE.matcher(string).replaceAll(JsonReader::unescape),
+                    List.of(),
+                    Map.of());
+        }
+        return switch (tokens.group(2)) {
+            case "]", "}" -> null;
+            case "null" -> Value.ABSENT;
+            case "[" -> new Value("", items(), Map.of());
+            case "{" -> {
+                List<Value> items = items();
+                Map<String, Value> fields = new HashMap<>();
+                for (int i = 1; i < items.size(); i += 2) {
+                    fields.put(items.get(i - 1).text(), items.get(i));
+                }
+                yield new Value("", List.of(), fields);
+            }
+            default -> new Value(tokens.group(2), List.of(), Map.of());
+        };
+    }
+
+    private List<Value> items() {
+        List<Value> items = new ArrayList<>();
+        for (Value item = next(); item != null; item = next()) {
+            items.add(item);
+        }
+        return items;
+    }
+
+    private static String unescape(MatchResult escape) {
+        String code = escape.group(1);
+        int control = "bfnrt".indexOf(code);
+        char meant = code.length() > 1
+                ? (char) Integer.parseInt(code.substring(1), 16)
+                : control < 0 ? code.charAt(0) : "\b\f\n\r\t".charAt(control);
+        return Matcher.quoteReplacement(String.valueOf(meant));
+    }
+}
