@@ -35,6 +35,7 @@
     <module>clients/shedlock</module>
     <module>clients/jdbc</module>
     <module>clients/spring</module>
+    <module>clients/conformance</module>
     <module>examples/nightly-report</module>
     <module>local</module>
     <module>benchmarks</module>

@@ -129,5 +129,7 @@ jobs:
           .github/release checksums target/release
           gh release upload "$GITHUB_REF_NAME" --clobber target/release/checksums.txt
           gh release edit "$GITHUB_REF_NAME" --draft=false
+          # Go finds the versions of a module in a folder by tags with that prefix.
+          git push origin "HEAD:refs/tags/clients/go/$GITHUB_REF_NAME"
         env:
           GH_TOKEN: ${{ github.token }}

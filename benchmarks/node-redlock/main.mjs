@@ -1,6 +1,4 @@
-// Runs node-redlock. Reads one command per line from standard input, and answers each with one line of JSON.
-//   latency KEY MS            -> nanoseconds of each acquire + release pair, one caller
-//   throughput KEY CALLERS MS -> [pairs, elapsed nanoseconds]
+// Runs a contestant in Node. The class ProcessPairs describes its input and output.
 import { createInterface } from "node:readline";
 import Redis from "ioredis";
 import Redlock from "redlock";
@@ -12,7 +10,9 @@ const clients = ports.map(
 );
 const redlock = new (Redlock.default ?? Redlock)(clients, { retryCount: 0 });
 
-async function pair(key) {
+const pair = /^(CLIENT|BARE_HTTP)$/.test(writes) ? (await import("./sidecar.mjs")).pairs[writes] : pairOfRedlock;
+
+async function pairOfRedlock(key) {
   const lock = await redlock.acquire(key, LEASE_MS);
   await lock.release();
 }

@@ -63,6 +63,15 @@ class ReleaseE2eTest {
     }
 
     @Test
+    void eachClientHasItsPackage() {
+        assertThat(shell("ls"))
+                .contains(
+                        "holdfast-go-" + VERSION + ".tar.gz",
+                        "npm-holdfast-client-" + VERSION + ".tgz",
+                        "holdfast_client-" + VERSION.replaceAll("-.*", ""));
+    }
+
+    @Test
     void projectGetsTheLibraries(@TempDir Path folder) throws IOException {
         shell("tar -xf holdfast-libraries-*.tar.gz -C " + folder);
 

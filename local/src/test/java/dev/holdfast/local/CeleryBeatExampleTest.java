@@ -2,6 +2,7 @@ package dev.holdfast.local;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.holdfast.local.LocalCluster.Pod;
 import java.nio.file.Files;
@@ -28,7 +29,7 @@ class CeleryBeatExampleTest {
 
     @Test
     void commandEndsBeforeItStartsInTheNextPod() throws Exception {
-        Language.PYTHON.assumeInstalled();
+        assumeTrue(Executables.find("python3").isPresent(), "install python3");
         // Both commands append to one file, so its lines have the order in which they were written.
         var journal = Files.createFile(directory.resolve("journal"));
         var lock = Files.readString(FOLDER.resolve("manifests/lock.yaml")).replace("{}", "{leaseDuration: 5s}");

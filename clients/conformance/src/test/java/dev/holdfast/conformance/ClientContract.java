@@ -1,0 +1,511 @@
+package dev.holdfast.conformance;
+
+import static dev.holdfast.conformance.Testbed.LONG;
+import static java.time.Duration.ZERO;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.holdfast.conformance.Driver.Call;
+import dev.holdfast.conformance.Driver.Entry;
+import dev.holdfast.conformance.Testbed.Language;
+import dev.holdfast.sidecar.faults.SidecarProcess;
+import io.vertx.core.json.JsonObject;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.Set;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.awaitility.Awaitility;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.TestMethodOrder;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** The scenarios that each client must pass with each sidecar. Each one also fails if any work has overlapped. */
+@Timeout(150)
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+abstract class ClientContract {
+    static final Duration LEASE = Duration.ofSeconds(4);
+
+    /** A key that a client has leaked would stay held for longer. */
+    static final Duration SHORT = LEASE.dividedBy(2);
+
+    /** These scenarios break their pods. The others share theirs. */
+    private static final int LAST = Integer.MAX_VALUE;
+
+    Testbed bed;
+    private Map<String, List<String>> drivers;
+    private List<String> options;
+    private Path folder;
+
+    /** The options of the JVM of pod a's sidecar. Pod b always has the current one. */
+    abstract List<String> sidecarOptions(Path scratch) throws Exception;
+
+    /** The calls for keys that this sidecar knows. */
+    abstract List<String> keyKinds();
+
+    @BeforeAll
+    @Timeout(900)
+    void build(@TempDir Path scratch) throws Exception {
+        folder = scratch;
+        drivers = Driver.build();
+        options = sidecarOptions(scratch);
+        start(LEASE);
+    }
+
+    private void start(Duration lease) throws Exception {
+        bed = new Testbed(Files.createTempDirectory(folder, "pods"), drivers, lease, options);
+    }
+
+    @BeforeEach
+    void replaceBrokenPods() throws Exception {
+        if (!bed.isReusable()) {
+            bed.close();
+            start(LEASE);
+        }
+    }
+
+    @AfterAll
+    void stop() throws IOException {
+        bed.close();
+    }
+
+    /** Work of one kind in pod a, whose keys are named after that kind. */
+    private record Holder(Language language, String kind, Call call) {
+        int leases() {
+            return kind.equals("keys") || kind.equals("shards") ? 2 : 1;
+        }
+
+        boolean isOfKeys() {
+            return kind.startsWith("key");
+        }
+
+        Holder rival() {
+            return new Holder(language, kind, language.inB(kind, "hold", LONG, kind, "second"));
+        }
+
+        void await(String event) {
+            call.await(event, leases());
+        }
+    }
+
+    private Holder holder(Language each, String kind, String behavior) {
+        Holder holder = new Holder(each, kind, each.inA(kind, behavior, LONG, kind, "second"));
+        if (kind.equals("leader")) {
+            Awaitility.await().atMost(LONG).until(() -> {
+                handOver(bed.b, each.lock(kind));
+                return !holder.call.entries("start").isEmpty();
+            });
+        }
+        holder.await("start");
+        return holder;
+    }
+
+    private List<Holder> holders(Language each, String behavior) {
+        return Stream.concat(Stream.of("leader", "shards"), keyKinds().stream())
+                .map(kind -> holder(each, kind, behavior))
+                .toList();
+    }
+
+    private static List<Holder> rivals(List<Holder> holders) {
+        return holders.stream().map(Holder::rival).toList();
+    }
+
+    private static void handOver(SidecarProcess sidecar, String lock) {
+        sidecar.send("POST", "/v1/locks/" + lock + "/resign", "").join();
+    }
+
+    private static void assertLost(List<Holder> holders) {
+        holders.forEach(holder -> holder.await("stop"));
+        holders.stream()
+                .filter(Holder::isOfKeys)
+                .forEach(holder -> assertThat(holder.call.result()).isEqualTo("lost"));
+    }
+
+    private static void assertUninterrupted(List<Holder> holders) {
+        holders.forEach(holder -> assertThat(holder.call.entries("stop")).isEmpty());
+    }
+
+    private static void assertFree(Language each, String... keys) {
+        for (String key : keys) {
+            assertThat(each.inB("key", "return", SHORT, key).result()).as(key).isEqualTo("ok");
+        }
+    }
+
+    @Test
+    void heldKeyAndWrongCallsHaveTheirOwnErrors() {
+        bed.run(each -> {
+            each.inB("key", "hold", LONG, "taken").await("start", 1);
+            for (String kind : keyKinds()) {
+                for (Duration wait : List.of(ZERO, Duration.ofMillis(200))) {
+                    Call call = each.inA(kind, "return", wait, "taken", "free");
+                    assertThat(call.result()).isEqualTo("held");
+                    assertThat(call.entries("start")).isEmpty();
+                }
+            }
+            for (String kind : List.of("key", "leader", "shards")) {
+                for (String other : List.of("key", "leader", "shards", "unknown")) {
+                    if (!other.equals(kind)) {
+                        assertThat(each.a()
+                                        .call(kind, each.lock(other), "return", ZERO, "x")
+                                        .result())
+                                .as(kind + " on " + other)
+                                .isEqualTo("refused");
+                    }
+                }
+            }
+        });
+    }
+
+    /** The proxy adds an unknown event to each stream. */
+    @Test
+    void workOutlastsItsLeaseDespiteUnknownFieldsAndEvents() {
+        bed.run(each -> {
+            String later =
+                    "{\"later\": {\"validForMs\":0,\"fencingToken\":1,\"handingOver\":true,\"shards\":[[]],\"mode\":\"]}\"}, ";
+            each.proxy().responses = (_, body) -> body.replaceAll("\\{(?=\"(lock|leaseId|shard)\")", later);
+            List<Holder> holders = holders(each, "hold");
+            Thread.sleep(LEASE);
+            assertUninterrupted(holders);
+            holders.forEach(holder -> assertThat(holder.call.cancel().result()).isEqualTo("cancelled"));
+        });
+    }
+
+    @Test
+    void handOverWaitsForTheWorkAndThenResigns() {
+        bed.run(each -> {
+            List<Holder> holders = List.of(holder(each, "leader", "300"), holder(each, "shards", "300"));
+            List<Holder> rivals = rivals(holders);
+            AtomicInteger accepted = new AtomicInteger();
+            each.proxy().responses = (head, body) -> {
+                accepted.addAndGet(head.contains("/resign") && body.contains("\"mode\"") ? 1 : 0);
+                return body;
+            };
+            holders.forEach(holder -> handOver(bed.a, each.lock(holder.kind)));
+            assertLost(holders);
+            rivals.forEach(rival -> rival.call.await("start", 1));
+            Awaitility.await("three resignations before their promises have ended")
+                    .until(() -> accepted.get() >= 3);
+            rivals.forEach(rival -> rival.call.cancel());
+            holders.forEach(holder -> holder.call.await("start", 2 * holder.leases()));
+        });
+    }
+
+    @Test
+    void workThatIgnoresItsCallersCancellationKeepsTheLock() {
+        bed.run(each -> {
+            List<Holder> holders = holders(each, Long.toString(LEASE.toMillis() + 1000));
+            holders.forEach(holder -> holder.call.cancel());
+            // The released Java client begins to hand its shards over at once, so their work has only the rest of its
+            // promise.
+            rivals(holders.stream()
+                            .filter(holder -> !each.lock(holder.kind).equals("java-shards"))
+                            .toList())
+                    .forEach(rival -> rival.await("start"));
+        });
+    }
+
+    @Test
+    void workThatThrowsReleasesItsLock() {
+        bed.run(each -> {
+            for (String kind : keyKinds()) {
+                assertThat(holder(each, kind, "throw").call.result()).isEqualTo("thrown");
+                assertFree(each, kind, "second");
+            }
+            Holder leader = holder(each, "leader", "throw");
+            assertThat(leader.call.result()).isEqualTo("thrown");
+            leader.rival().await("start");
+            assertThat(holder(each, "shards", "throw").call.await("start", 4))
+                    .extracting(entry -> entry.name() + entry.number())
+                    .doesNotHaveDuplicates();
+        });
+    }
+
+    @Test
+    void shardWorkThatReturnsRunsAgainUnderItsToken() {
+        bed.run(each -> assertThat(holder(each, "shards", "return").call.await("start", 5).stream()
+                        .map(entry -> entry.name() + entry.number())
+                        .distinct())
+                .hasSize(Testbed.SHARDS));
+    }
+
+    @Test
+    void newNumberOfShardsStartsAfterAllOldWork() {
+        bed.run(each -> {
+            Holder holder = holder(each, "shards", "500");
+
+            each.proxy().responses =
+                    (_, body) -> body.replace("\"of\":2", "\"of\":32").replace("\"shard\":", "\"shard\":1");
+
+            long started = holder.call.await("start", 3).get(2).at();
+            assertThat(holder.call.await("stop", 2).get(1).at()).isLessThanOrEqualTo(started);
+        });
+    }
+
+    @Test
+    void nestedCallIsRefusedUnlessItCanGetAnotherSlot() {
+        bed.run(each -> {
+            for (String kind : keyKinds()) {
+                assertThat(holder(each, kind, "nest").call.result()).isEqualTo("nested");
+            }
+            assertThat(holder(each, "leader", "nest").call.result()).isEqualTo("nested");
+            assertThat(each.a().call("key", "pairs", "nest", LONG, each.name()).await("stop", 2))
+                    .extracting(Entry::name)
+                    .containsExactlyInAnyOrder("pairs/" + each.name(), "pairs/" + each.name() + "#1");
+            Call first = each.inA("key", "hold", LONG, "shared");
+            first.await("start", 1);
+            assertThat(each.inA("key", "return", Duration.ofMillis(50), "shared")
+                            .result())
+                    .as("another caller of the process")
+                    .isEqualTo("held");
+        });
+    }
+
+    static List<JsonObject> vectors() throws IOException {
+        return new JsonObject(Files.readString(Path.of("vectors.json")))
+                .getJsonArray("keys").stream().map(JsonObject.class::cast).toList();
+    }
+
+    /** All languages contend for the same keys. The sidecar's response shows which key a client has taken. */
+    @Test
+    void allLanguagesAgreeOnKeysFencesAndShards() throws IOException {
+        List<JsonObject> vectors = vectors();
+        bed.run(each -> {
+            for (JsonObject vector : vectors) {
+                Call call = each.a().call("key", "orders", "hold", LONG, vector.getString("key"));
+                Entry start = call.await("start", 1).getFirst();
+                assertThat(start.name()).isEqualTo(vector.getString("fence"));
+                assertThat(new JsonObject(bed.a.ask("/v1/leases?lock=orders").body())
+                                .getJsonArray("leases").stream().map(JsonObject.class::cast))
+                        .anyMatch(held -> held.getString("key").equals(vector.getString("name"))
+                                && held.getLong("fencingToken") == start.number());
+                call.cancel().result();
+            }
+            Call shards = each.inA(
+                    "shards",
+                    "hold",
+                    ZERO,
+                    vectors.stream().map(vector -> vector.getString("key")).toArray(String[]::new));
+            assertThat(shards.await("start", 2))
+                    .extracting(Entry::name)
+                    .containsExactlyInAnyOrder(each.lock("shards"), each.lock("shards") + "#1");
+            assertThat(shards.entries("owns").stream().collect(Collectors.toMap(Entry::name, Entry::number)))
+                    .isEqualTo(vectors.stream()
+                            .collect(Collectors.toMap(
+                                    vector -> vector.getString("key"),
+                                    vector -> vector.getJsonObject("shards").getLong("2"))));
+        });
+    }
+
+    @Test
+    void lostResponsesCostNeitherTheKeyNorTheWork() {
+        bed.run(each -> {
+            Set<String> seen = ConcurrentHashMap.newKeySet();
+            each.proxy().responses = (head, body) -> {
+                if (seen.add(head.lines().findFirst().orElseThrow())) {
+                    throw new IOException("the first response to each request is lost");
+                }
+                return body;
+            };
+            for (String kind : keyKinds()) {
+                for (Duration wait : List.of(ZERO, SHORT)) {
+                    seen.clear();
+                    assertThat(each.inA(kind, "return", wait, "lost").result())
+                            .as(kind + ' ' + wait)
+                            .isEqualTo("ok");
+                    assertFree(each, "lost");
+                }
+            }
+            List<Holder> holders = holders(each, "hold");
+            Thread.sleep(LEASE);
+            assertUninterrupted(holders);
+        });
+    }
+
+    @Test
+    void delayedResignationReleasesNoNewWork() {
+        bed.run(each -> {
+            BlockingQueue<String> delayed = new LinkedBlockingQueue<>();
+            each.proxy().requests = (head, body) -> {
+                if (head.contains("/resign")) {
+                    delayed.add(body);
+                    throw new IOException("the request is still on its way");
+                }
+                return body;
+            };
+            Holder first = holder(each, "leader", "return");
+            assertThat(first.call.result()).isEqualTo("ok");
+            Call second = each.inA("leader", "hold", ZERO);
+            Holder rival = first.rival();
+            Thread.sleep(500);
+            bed.a
+                    .send("POST", "/v1/locks/" + each.lock("leader") + "/resign", delayed.take())
+                    .join();
+            rival.await("start");
+            assertThat(second.entries("start")).isEmpty();
+        });
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"request", "wait", "response"})
+    void cancelledAcquisitionHoldsNothing(String moment) {
+        bed.run(each -> {
+            for (String kind : keyKinds()) {
+                CountDownLatch reached = new CountDownLatch(1);
+                CountDownLatch cancelled = new CountDownLatch(moment.equals("wait") ? 0 : 1);
+                ResponseProxy.Filter pause = (head, body) -> {
+                    if (head.contains(kind.equals("key") ? "/late/acquire" : "-key/acquire")) {
+                        reached.countDown();
+                        cancelled.await();
+                    }
+                    return body;
+                };
+                if (moment.equals("response")) {
+                    each.proxy().responses = pause;
+                } else {
+                    each.proxy().requests = pause;
+                }
+                if (moment.equals("wait")) {
+                    each.inB("key", "hold", LONG, "late").await("start", 1);
+                }
+                Call call = each.inA(kind, "hold", LONG, "late", "early");
+                reached.await();
+
+                assertThat(call.cancel().result()).isEqualTo("cancelled");
+
+                cancelled.countDown();
+                each.b().cancelAll();
+                Thread.sleep(200);
+                assertThat(call.entries("start")).isEmpty();
+                assertFree(each, "late", "early");
+            }
+        });
+    }
+
+    /** Pod b has no proxy, which would change the timing. The lease is long, so that no leaked key expires unnoticed. */
+    @Test
+    void cancellationAtRandomMomentsLeavesNoKeyHeld() {
+        bed.run(each -> {
+            Random random = new Random(22);
+            for (int i = 1; i <= 300; i++) {
+                Call call = each.b().call(i % 2 == 0 ? "key" : "keys", "lasting", "return", LONG, each.name() + i);
+                LockSupport.parkNanos(random.nextLong(1L << random.nextInt(17, 25)));
+                assertThat(call.cancel().result()).isIn("ok", "cancelled");
+                if (i % 30 == 0) {
+                    Awaitility.await()
+                            .atMost(LONG.dividedBy(2))
+                            .untilAsserted(() -> assertThat(
+                                            bed.b.ask("/v1/leases?lock=lasting").body())
+                                    .doesNotContain(each.name()));
+                }
+            }
+        });
+    }
+
+    private List<Holder> failover(Language each, String signal, String behavior) throws Exception {
+        List<Holder> holders = holders(each, behavior);
+        bed.together(() -> bed.a.signal(signal));
+        rivals(holders).forEach(rival -> rival.await("start"));
+        return holders;
+    }
+
+    /** This work swallows its cancellation and returns, which must not count as success. */
+    @Order(LAST)
+    @ParameterizedTest
+    @ValueSource(strings = {"STOP", "KILL", "TERM"})
+    void workEndsBeforeAnotherPodStarts(String signal) {
+        bed.run(each -> assertLost(failover(each, signal, "0")));
+    }
+
+    /** A client that is told a hundred times its lease behaves like one that ignores its deadline. */
+    @Order(LAST)
+    @Test
+    void suiteFailsForAClientThatIgnoresItsDeadline() {
+        List<String> overlaps = bed.overlapsOf(each -> {
+            each.proxy().responses = (_, body) -> body.replaceAll("\"validForMs\":[1-9]\\d*", "$0\\00");
+            failover(each, "STOP", "hold");
+        });
+
+        int fences = 1 + Testbed.SHARDS + (keyKinds().contains("keys") ? 3 : 1);
+        assertThat(overlaps).hasSize(fences * bed.languages());
+    }
+
+    @Order(LAST)
+    @Test
+    void frozenSidecarIsUnavailableButOneThatWaitsForLockDelayIsNot() {
+        bed.run(each -> {
+            each.a().call("key", "delayed", "hold", LONG, each.name()).await("start", 1);
+            bed.together(() -> bed.a.signal("STOP"));
+            Call delayed = each.b().call("key", "delayed", "return", ZERO, each.name());
+            assertThat(each.inA("key", "return", ZERO, "frozen").result()).isEqualTo("unavailable");
+            assertThat(delayed.result()).isEqualTo("ok");
+        });
+    }
+
+    @Order(LAST)
+    @Test
+    void lostMajorityStopsAllWorkUntilItReturns() {
+        bed.run(each -> {
+            List<Holder> holders = holders(each, "hold");
+            bed.together(() -> {
+                bed.nodes.server(0).freeze();
+                bed.nodes.server(1).freeze();
+            });
+            long frozenAt = System.currentTimeMillis();
+            assertThat(each.inA("key", "return", ZERO, "no-quorum").result()).isEqualTo("unavailable");
+            assertLost(holders);
+            holders.forEach(holder ->
+                    assertThat(holder.call.entries("stop")).allMatch(stop -> stop.at() < frozenAt + LEASE.toMillis()));
+            bed.together(() -> {
+                bed.b.kill();
+                bed.nodes.server(0).thaw();
+                bed.nodes.server(1).thaw();
+            });
+            holders.stream()
+                    .filter(holder -> !holder.isOfKeys())
+                    .forEach(holder -> holder.call.await("start", 2 * holder.leases()));
+        });
+    }
+
+    @Order(LAST)
+    @Test
+    void workContinuesThroughARestartOfTheSidecar() throws Exception {
+        Duration lease = Duration.ofSeconds(15);
+        bed.close();
+        start(lease);
+        bed.run(each -> {
+            List<Holder> holders = holders(each, "hold");
+            Call ending = each.inA("key", "hold", LONG, "ending");
+            ending.await("start", 1);
+            bed.together(() -> {
+                bed.a.kill();
+                bed.a.startAgain();
+            });
+            Call starting = each.inA("key", "return", ZERO, "starting");
+            assertThat(ending.cancel().result()).isEqualTo("cancelled");
+            assertFree(each, "ending");
+            assertThat(starting.result()).isEqualTo("ok");
+            Thread.sleep(lease);
+            assertUninterrupted(holders);
+        });
+    }
+}

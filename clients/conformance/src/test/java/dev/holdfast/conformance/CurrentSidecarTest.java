@@ -1,0 +1,58 @@
+package dev.holdfast.conformance;
+
+import static dev.holdfast.conformance.Testbed.LONG;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.holdfast.conformance.Driver.Call;
+import dev.holdfast.conformance.Driver.Entry;
+import io.vertx.core.json.JsonObject;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Random;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+@Tag("thorough")
+class CurrentSidecarTest extends ClientContract {
+    @Override
+    List<String> sidecarOptions(Path scratch) {
+        return List.of();
+    }
+
+    @Override
+    List<String> keyKinds() {
+        return List.of("key", "keys");
+    }
+
+    @Test
+    void allLanguagesTakeSeveralKeysInAnyOrder() throws IOException {
+        List<JsonObject> vectors = vectors();
+        bed.run(each -> {
+            Random random = new Random(each.name().hashCode());
+            for (int round = 0; round < 20; round++) {
+                List<JsonObject> some = random.ints(0, vectors.size())
+                        .distinct()
+                        .limit(1 + random.nextInt(16))
+                        .mapToObj(vectors::get)
+                        .toList();
+                Call call = (round % 2 == 0 ? each.a() : each.b())
+                        .call(
+                                "keys",
+                                "orders",
+                                "hold",
+                                LONG,
+                                some.stream()
+                                        .map(vector -> vector.getString("key"))
+                                        .toArray(String[]::new));
+                assertThat(call.await("start", some.size()))
+                        .allMatch(start -> start.number() > 0)
+                        .extracting(Entry::name)
+                        .isEqualTo(some.stream()
+                                .map(vector -> vector.getString("fence"))
+                                .toList());
+                assertThat(call.cancel().result()).isEqualTo("cancelled");
+            }
+        });
+    }
+}

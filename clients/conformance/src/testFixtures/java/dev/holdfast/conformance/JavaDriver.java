@@ -1,0 +1,117 @@
+package dev.holdfast.conformance;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import dev.holdfast.client.Holdfast;
+import dev.holdfast.client.HoldfastException;
+import dev.holdfast.client.Lease;
+import dev.holdfast.client.LeaseLostException;
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.InputStreamReader;
+import java.net.URLDecoder;
+import java.net.URLEncoder;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.stream.Stream;
+
+/** Connects the Java client to this suite, whose README describes the protocol. */
+record JavaDriver(Holdfast client, String id, String kind, String lock, Duration longest, List<String> keys) {
+
+    public static void main(String[] arguments) {
+        Holdfast client = Holdfast.connect();
+        Map<String, Thread> threads = new HashMap<>();
+        new BufferedReader(new InputStreamReader(System.in, UTF_8)).lines().forEach(line -> {
+            List<String> words = Stream.of(line.split(" "))
+                    .map(word -> URLDecoder.decode(word, UTF_8))
+                    .toList();
+            if (words.get(1).equals("cancel")) {
+                Objects.requireNonNull(threads.get(words.get(0))).interrupt();
+            } else {
+                var call = new JavaDriver(
+                        client,
+                        words.get(0),
+                        words.get(1),
+                        words.get(2),
+                        Duration.ofMillis(Long.parseLong(words.get(4))),
+                        words.subList(5, words.size()));
+                threads.put(
+                        call.id, Thread.ofPlatform().start(() -> call.log("result", call.outcome(words.get(3)), 0)));
+            }
+        });
+        System.exit(0);
+    }
+
+    private void log(String event, String name, long number) {
+        System.out.println(System.currentTimeMillis() + " " + id + " " + event + " " + URLEncoder.encode(name, UTF_8)
+                + " " + number);
+    }
+
+    private String outcome(String behavior) {
+        try {
+            return run(behavior) ? "ok" : "held";
+        } catch (Exception e) {
+            return switch (e) {
+                case LeaseLostException _ -> "lost";
+                case HoldfastException _ -> e.getCause() instanceof IOException ? "unavailable" : "refused";
+                case IllegalStateException _ -> "nested";
+                case InterruptedException _ -> "cancelled";
+                case ArithmeticException _ -> "thrown";
+                default -> e.toString();
+            };
+        }
+    }
+
+    private boolean run(String behavior) throws InterruptedException {
+        switch (kind) {
+            case "key" -> {
+                return client.withKey(lock, keys.getFirst(), longest, lease -> work(behavior, List.of(lease)));
+            }
+            case "keys" -> {
+                return client.withKeys(
+                        lock,
+                        keys,
+                        longest,
+                        leases -> work(behavior, keys.stream().map(leases::get).toList()));
+            }
+            case "leader" -> client.leader(lock).run(lease -> work(behavior, List.of(lease)));
+            default -> {
+                client.shards(lock).join();
+                client.shards(lock).run(shard -> {
+                    keys.stream().filter(shard::owns).forEach(key -> log("owns", key, shard.number()));
+                    work(behavior, Map.of(shard.fence(), shard.fencingToken()));
+                });
+            }
+        }
+        return true;
+    }
+
+    private void work(String behavior, List<Lease> leases) throws InterruptedException {
+        Map<String, Long> tokens = new LinkedHashMap<>();
+        leases.forEach(lease -> tokens.put(lease.fence(), lease.fencingToken()));
+        work(behavior, tokens);
+    }
+
+    private void work(String behavior, Map<String, Long> tokens) throws InterruptedException {
+        tokens.forEach((fence, token) -> log("start", fence, token));
+        try {
+            switch (behavior) {
+                case "return" -> {}
+                case "throw" -> throw new ArithmeticException("the work has failed");
+                case "nest" -> run("return");
+                default -> Thread.sleep(Long.MAX_VALUE);
+            }
+        } catch (InterruptedException e) {
+            if (!behavior.matches("\\d+")) {
+                throw e;
+            }
+            Thread.sleep(Long.parseLong(behavior));
+        } finally {
+            tokens.forEach((fence, token) -> log("stop", fence, token));
+        }
+    }
+}

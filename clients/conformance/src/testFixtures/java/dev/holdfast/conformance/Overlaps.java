@@ -1,0 +1,30 @@
+package dev.holdfast.conformance;
+
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+
+/** Judges the logs of the workers, without asking a sidecar or a client. */
+final class Overlaps {
+    private Overlaps() {}
+
+    /** Under each fence, all work of a token must have stopped before work of a greater one starts, and no token works twice at once. */
+    static List<String> in(List<Driver.Entry> log) {
+        List<String> found = new ArrayList<>();
+        Map<String, Driver.Entry> last = new HashMap<>();
+        log.stream()
+                .filter(entry -> entry.event().matches("start|stop"))
+                .sorted(Comparator.comparingLong(Driver.Entry::number).thenComparingLong(Driver.Entry::at))
+                .forEach(entry -> {
+                    Driver.Entry before = last.put(entry.name(), entry);
+                    if (before != null
+                            && entry.event().equals("start")
+                            && (before.event().equals("start") || before.at() > entry.at())) {
+                        found.add("overlap: " + before + " and " + entry);
+                    }
+                });
+        return found;
+    }
+}

@@ -1,0 +1,3 @@
+module github.com/holdfast-dev/holdfast/clients/go
+
+go 1.22

@@ -1,0 +1,113 @@
+// Command driver connects this client to the conformance suite, whose README describes the protocol.
+package main
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"os"
+	"strconv"
+	"strings"
+	"time"
+
+	holdfast "github.com/holdfast-dev/holdfast/clients/go"
+)
+
+var errThrown = errors.New("the work has failed")
+
+type call struct {
+	id, kind, lock, behavior string
+	wait                     time.Duration
+	keys                     []string
+}
+
+func main() {
+	cancels := map[string]context.CancelFunc{}
+	lines := bufio.NewScanner(os.Stdin)
+	for lines.Scan() {
+		words := strings.Fields(lines.Text())
+		if words[1] == "cancel" {
+			cancels[words[0]]()
+			continue
+		}
+		millis, _ := strconv.Atoi(words[4])
+		c := call{words[0], words[1], words[2], words[3], time.Duration(millis) * time.Millisecond, nil}
+		for _, word := range words[5:] {
+			key, _ := url.QueryUnescape(word)
+			c.keys = append(c.keys, key)
+		}
+		var ctx context.Context
+		ctx, cancels[c.id] = context.WithCancel(context.Background())
+		go func() { c.log("result", outcome(c.run(ctx))) }()
+	}
+}
+
+func (c call) log(words ...any) {
+	fmt.Println(append([]any{time.Now().UnixMilli(), c.id}, words...)...)
+}
+
+func (c call) run(ctx context.Context) error {
+	client := holdfast.New()
+	work := func(ctx context.Context, lease holdfast.Lease) error { return c.work(ctx, lease) }
+	switch c.kind {
+	case "key":
+		return client.WithKey(ctx, c.lock, c.keys[0], work, holdfast.Wait(c.wait))
+	case "keys":
+		return client.WithKeys(ctx, c.lock, c.keys, func(ctx context.Context, byKey map[string]holdfast.Lease) error {
+			var leases []holdfast.Lease
+			for _, key := range c.keys {
+				leases = append(leases, byKey[key])
+			}
+			return c.work(ctx, leases...)
+		}, holdfast.Wait(c.wait))
+	case "leader":
+		return client.Lead(ctx, c.lock, work)
+	}
+	if err := client.JoinShards(ctx, c.lock); err != nil {
+		return err
+	}
+	return client.RunShards(ctx, c.lock, func(ctx context.Context, shard holdfast.Shard) error {
+		for _, key := range c.keys {
+			if shard.Owns(key) {
+				c.log("owns", url.QueryEscape(key), shard.Number())
+			}
+		}
+		return c.work(ctx, shard.Lease)
+	})
+}
+
+func (c call) work(ctx context.Context, leases ...holdfast.Lease) error {
+	for _, lease := range leases {
+		c.log("start", url.QueryEscape(lease.Fence()), lease.FencingToken())
+		defer c.log("stop", url.QueryEscape(lease.Fence()), lease.FencingToken())
+	}
+	switch c.behavior {
+	case "return":
+		return nil
+	case "throw":
+		return errThrown
+	case "nest":
+		c.behavior = "return"
+		return c.run(ctx)
+	}
+	<-ctx.Done()
+	if millis, err := strconv.Atoi(c.behavior); err == nil {
+		time.Sleep(time.Duration(millis) * time.Millisecond)
+		return nil
+	}
+	return context.Cause(ctx)
+}
+
+func outcome(err error) string {
+	for name, kind := range map[string]error{
+		"ok": nil, "held": holdfast.ErrHeld, "lost": holdfast.ErrLost, "unavailable": holdfast.ErrUnavailable,
+		"nested": holdfast.ErrNested, "refused": holdfast.ErrRefused, "cancelled": context.Canceled, "thrown": errThrown,
+	} {
+		if errors.Is(err, kind) {
+			return name
+		}
+	}
+	return url.QueryEscape(err.Error())
+}

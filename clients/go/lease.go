@@ -1,0 +1,167 @@
+package holdfast
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"sync"
+	"time"
+)
+
+// A Lease is a key or a leadership that this process holds. It is safe for concurrent use.
+type Lease struct {
+	term  *term
+	token int64
+	fence string
+	slot  int
+}
+
+// FencingToken is greater than that of every earlier holder. Send it with each write, so that the resource can refuse
+// the late writes of a stalled holder.
+func (l Lease) FencingToken() int64 { return l.token }
+
+// Fence is the name under which a resource stores the token. Compare only tokens of the same name.
+func (l Lease) Fence() string { return l.fence }
+
+// Slot tells several holders of one lock apart, from 0.
+func (l Lease) Slot() int { return l.slot }
+
+// ValidFor returns how long no other process can hold the lock, even if the work must already stop.
+func (l Lease) ValidFor() time.Duration { return l.term.validFor() }
+
+// Check returns an error that wraps [ErrLost] if the work must stop. It reads the clock, so it is also right just
+// after a pause of the process, when the context has not ended yet.
+func (l Lease) Check() error { return l.term.check() }
+
+// A term lasts from an acquisition to its release. Only a response of the sidecar extends its deadline.
+type term struct {
+	ctx    context.Context // of the work
+	cancel context.CancelCauseFunc
+	token  int64
+
+	mu       sync.Mutex
+	deadline time.Time
+	longest  time.Duration // of all validForMs, because the first one may be short
+	timer    *time.Timer
+	lost     error
+}
+
+var errReleased = fmt.Errorf("%w: its work has ended", ErrLost)
+
+func newTerm(ctx context.Context, g grant, sentAt time.Time) *term {
+	t := &term{token: g.FencingToken}
+	t.ctx, t.cancel = context.WithCancelCause(ctx)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.extendLocked(g, sentAt)
+	t.timer = time.AfterFunc(t.timeToWorkLocked(), func() { _ = t.check() })
+	return t
+}
+
+func (t *term) lease(lock, name string, slot int, token int64) Lease {
+	slot = max(slot, 0)
+	return Lease{term: t, token: token, fence: fenceName(lock, name, slot), slot: slot}
+}
+
+// timeToWorkLocked leaves the last tenth of the lease for stopping.
+func (t *term) timeToWorkLocked() time.Duration {
+	return time.Until(t.deadline) - t.longest/10
+}
+
+func (t *term) extendLocked(g grant, sentAt time.Time) {
+	if until := sentAt.Add(time.Duration(g.WaitedMs+g.ValidForMs) * time.Millisecond); until.After(t.deadline) {
+		t.deadline, t.longest = until, max(t.longest, time.Duration(g.ValidForMs)*time.Millisecond)
+	}
+	if g.HandingOver {
+		t.loseLocked("this pod is handing over")
+	}
+}
+
+func (t *term) loseLocked(reason string) {
+	if t.lost == nil {
+		t.lost = fmt.Errorf("%w: %s", ErrLost, reason)
+		t.cancel(t.lost)
+	}
+}
+
+func (t *term) check() error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.timeToWorkLocked() <= 0 {
+		t.loseLocked("the sidecar or most Redis nodes did not respond in time, or maxHold is over")
+	}
+	return t.lost
+}
+
+// update applies a later response. A grant without time or with another token ends the term.
+func (t *term) update(g grant, sentAt time.Time, detail string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if g.FencingToken != t.token || g.ValidForMs == 0 {
+		t.loseLocked(cmp.Or(detail, "this pod no longer holds the lock"))
+		t.deadline = sentAt
+	} else if t.lost == nil {
+		t.extendLocked(g, sentAt)
+		t.timer.Reset(t.timeToWorkLocked())
+	}
+}
+
+func (t *term) validFor() time.Duration {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return max(0, time.Until(t.deadline))
+}
+
+const (
+	renewalsPerLease = 3
+	pollsPerLease    = 10 // The sidecar renews leaders and shards itself, so a poll costs no call to Redis.
+)
+
+func (t *term) interval(perLease time.Duration) time.Duration {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return max(t.longest/perLease, 10*time.Millisecond)
+}
+
+// result is the error of work that has ended. Success counts only if the lease has lasted.
+func (t *term) result(err error) error {
+	if lost := t.check(); lost != nil && !errors.Is(err, lost) {
+		return errors.Join(lost, err)
+	}
+	return err
+}
+
+// renew goes on after the caller's context has ended, because the work may need time to stop.
+func (c *Client) renew(t *term, renewal request, perLease time.Duration, events wakeup) {
+	for t.check() == nil {
+		r, err := c.sendWithin(context.Background(), requestTimeout, renewal)
+		delay := min(retryDelay, t.interval(perLease))
+		if !errors.Is(err, ErrUnavailable) {
+			t.update(r.grant, r.sentAt, r.Detail)
+			delay = t.interval(perLease)
+		}
+		sleep(context.Background(), delay, events)
+	}
+}
+
+// release retries, because a sidecar that restarts resumes the lease. If that fails, the lease expires.
+func (c *Client) release(t *term, r request) {
+	ctx, cancel := context.WithTimeout(context.Background(), min(max(t.validFor(), time.Second), requestTimeout))
+	defer cancel()
+	t.mu.Lock()
+	t.lost, t.deadline = cmp.Or(t.lost, errReleased), time.Now()
+	t.timer.Stop()
+	t.mu.Unlock()
+	t.cancel(errReleased)
+	for ; ctx.Err() == nil; sleep(ctx, retryDelay, nil) {
+		if _, err := c.send(ctx, r); !errors.Is(err, ErrUnavailable) {
+			return
+		}
+	}
+}
+
+func resignation(lock string, body map[string]any) request {
+	return request{http.MethodPost, lockPath(lock) + "/resign", body}
+}

@@ -1,0 +1,167 @@
+package holdfast
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+)
+
+const (
+	requestTimeout = 10 * time.Second
+	retryDelay     = 100 * time.Millisecond
+)
+
+// All clients share their connections, so that a client for each call leaks none.
+var transport = &http.Transport{MaxIdleConnsPerHost: 128, IdleConnTimeout: time.Minute, DisableCompression: true}
+
+type request struct {
+	method, path string
+	body         any
+}
+
+// A grant is what a response says about one key, leadership or shard.
+type grant struct {
+	FencingToken  int64  `json:"fencingToken"`
+	ValidForMs    int64  `json:"validForMs"`
+	WaitedMs      int64  `json:"waitedMs"`
+	HandingOver   bool   `json:"handingOver"`
+	Slot          int    `json:"slot"`
+	Shard         int    `json:"shard"`
+	ShardSelector string `json:"shardSelector"`
+}
+
+// noSlot stands for a lock that has only one holder.
+const noSlot = -1
+
+type response struct {
+	grant
+	LeaseID       string           `json:"leaseId"`
+	FencingTokens map[string]int64 `json:"fencingTokens"`
+	Mode          string           `json:"mode"`
+	Of            int              `json:"of"`
+	Shards        []grant          `json:"shards"`
+	Leaving       []grant          `json:"leaving"`
+	Holder        json.RawMessage  `json:"holder"`
+	Detail        string           `json:"detail"`
+
+	status int // 0 without a response
+	sentAt time.Time
+}
+
+func lockPath(lock string) string {
+	return "/v1/locks/" + url.PathEscape(lock)
+}
+
+func (c *Client) open(ctx context.Context, r request) (*http.Response, error) {
+	var body []byte
+	if r.body != nil {
+		body, _ = json.Marshal(r.body) // Strings and numbers cannot fail.
+	}
+	sent, err := http.NewRequestWithContext(ctx, r.method, c.url+r.path, bytes.NewReader(body))
+	if err != nil || sent.URL.Scheme != "http" {
+		return nil, fmt.Errorf("%w: the sidecar's URL is %q; write it as http://127.0.0.1:4040", ErrRefused, c.url)
+	}
+	received, err := transport.RoundTrip(sent)
+	if err != nil {
+		return nil, fmt.Errorf("%w at %s; does this pod have the label holdfast.dev/inject? %v", ErrUnavailable, c.url, err)
+	}
+	return received, nil
+}
+
+// send returns no error for the statuses 409 and 410, whose meaning depends on the request.
+func (c *Client) send(ctx context.Context, r request) (response, error) {
+	result := response{sentAt: time.Now(), grant: grant{Slot: noSlot}}
+	received, err := c.open(ctx, r)
+	if err != nil {
+		return result, err
+	}
+	defer received.Body.Close()
+	body, err := io.ReadAll(received.Body)
+	if err != nil {
+		return result, fmt.Errorf("%w: its response is incomplete: %v", ErrUnavailable, err)
+	}
+	result.status = received.StatusCode
+	isJSON := len(body) == 0 || json.Unmarshal(body, &result) == nil
+	switch status := result.status; {
+	case status >= 500 || status == http.StatusTooManyRequests || status == http.StatusRequestTimeout:
+		return result, fmt.Errorf("%w: %s", ErrUnavailable, result.Detail)
+	case !isJSON:
+		return result, fmt.Errorf("%w: the response of %s is not that of a sidecar; check the URL and the lock's name", ErrRefused, c.url)
+	case status < 300 || status == http.StatusConflict || status == http.StatusGone:
+		return result, nil
+	case strings.HasPrefix(result.Detail, "no such path"):
+		return result, fmt.Errorf("%w: the sidecar is too old for it; upgrade Holdfast, and restart the pod", ErrRefused)
+	}
+	return result, fmt.Errorf("%w: %s", ErrRefused, result.Detail)
+}
+
+func (c *Client) sendWithin(ctx context.Context, timeout time.Duration, r request) (response, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	return c.send(ctx, r)
+}
+
+// state reads a lock of this mode, and retries until the sidecar responds or ctx ends.
+func (c *Client) state(ctx context.Context, lock, mode, query string, timeout time.Duration) (response, error) {
+	for loggedAt := time.Now(); ctx.Err() == nil; sleep(ctx, retryDelay, nil) {
+		r, err := c.sendWithin(ctx, timeout, request{http.MethodGet, lockPath(lock) + query, nil})
+		if r.status == http.StatusBadRequest || (err == nil && r.Mode != mode) {
+			return r, fmt.Errorf("%w: %s must be a DistributedLock with mode: %s", ErrRefused, lock, mode)
+		}
+		if !errors.Is(err, ErrUnavailable) {
+			return r, err
+		}
+		if ctx.Err() == nil && time.Since(loggedAt) > requestTimeout {
+			loggedAt = time.Now()
+			slog.Warn("waiting for the sidecar", "lock", lock, "error", err)
+		}
+	}
+	return response{}, context.Cause(ctx)
+}
+
+// A wakeup ends a sleep early. Writing to it does so too.
+type wakeup chan struct{}
+
+func (w wakeup) wake() {
+	select {
+	case w <- struct{}{}:
+	default:
+	}
+}
+
+func (w wakeup) Write(data []byte) (int, error) {
+	w.wake()
+	return len(data), nil
+}
+
+// watch wakes its result after each event of a lock, until ctx ends. It ignores the data, which may be old.
+func (c *Client) watch(ctx context.Context, lock string) wakeup {
+	events := make(wakeup, 1)
+	go func() {
+		for ; ctx.Err() == nil; sleep(ctx, time.Second, nil) {
+			if stream, err := c.open(ctx, request{http.MethodGet, lockPath(lock) + "/events", nil}); err == nil {
+				_, _ = io.Copy(events, stream.Body)
+				stream.Body.Close()
+			}
+		}
+	}()
+	return events
+}
+
+func sleep(ctx context.Context, duration time.Duration, early wakeup) {
+	timer := time.NewTimer(duration)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+	case <-early:
+	case <-ctx.Done():
+	}
+}

@@ -1,0 +1,90 @@
+import { keyName } from "./formats.js";
+import { KeyCall } from "./keys.js";
+import { Candidate, lead } from "./leader.js";
+import { ShardRun } from "./shards.js";
+import { Sidecar } from "./sidecar.js";
+import type { KeyOptions, Lease, Options, Shard, Work } from "./types.js";
+
+export * from "./errors.js";
+export { shardOf } from "./formats.js";
+export type { KeyOptions, Lease, Options, Shard, Work };
+
+/** As in `navigator.locks`, the options may be left out. */
+type Arguments<O, W> = [work: W] | [options: O, work: W];
+
+function split<O, W>(rest: Arguments<O, W>): [Partial<O>, W] {
+  return rest.length === 1 ? [{}, rest[0]] : rest;
+}
+
+/**
+ * Runs work in one pod at a time, with the locks of the pod's sidecar. A lock is released when the promise of its work
+ * has settled. A client never uses a proxy, and needs no closing.
+ *
+ * Each method rejects with the reason of its `signal`, with a `NestedError`, or with a `HoldfastError` for a wrong call.
+ */
+export class Holdfast {
+  readonly #sidecar: Sidecar;
+
+  /** @param url the default is `HOLDFAST_URL`, or else `http://127.0.0.1:4040` */
+  constructor(url: string = process.env.HOLDFAST_URL?.trim() || "http://127.0.0.1:4040") {
+    this.#sidecar = new Sidecar(url);
+  }
+
+  /**
+   * Runs work while this process holds a key of a lock of mode Mutex, and returns its result. A key is any string that
+   * is not empty. Rejects with the error of the work, a `HeldError`, a `LeaseLostError` or an `UnavailableError`.
+   */
+  async withKey<T>(lock: string, key: string, ...rest: Arguments<KeyOptions, Work<Lease, T>>): Promise<T> {
+    const [options, work] = split(rest);
+    const name = keyName(key);
+    return await new KeyCall(this.#sidecar, lock, name).run(options, (term, { slot }) => work(term.lease(lock, name, slot)));
+  }
+
+  /**
+   * Like `withKey` for all of 1 to 16 keys, or none. The work gets their leases in the order of `keys`. Such calls never
+   * deadlock, whatever that order. To get the keys of a holder that has crashed, wait for longer than a lease.
+   */
+  async withKeys<const K extends readonly string[], T>(
+    lock: string,
+    keys: K,
+    ...rest: Arguments<KeyOptions, Work<{ [I in keyof K]: Lease }, T>>
+  ): Promise<T> {
+    const [options, work] = split(rest);
+    const names = keys.map(keyName);
+    return await new KeyCall(this.#sidecar, lock, names).run(options, (term, { fencingTokens }) =>
+      work(names.map((name) => term.lease(lock, name, 0, fencingTokens?.[name])) as { [I in keyof K]: Lease }),
+    );
+  }
+
+  /**
+   * Runs work whenever this pod leads a lock of mode Leader. After a hand-over or a loss, it waits until the pod leads
+   * again. It also waits for a sidecar that is unavailable.
+   *
+   * If the work settles while the pod leads, this resigns and settles likewise. The sidecar campaigns as long as the pod
+   * lives, so end the process then, or call this again. All processes of a pod lead together, so call it in only one.
+   */
+  lead<T>(lock: string, ...rest: Arguments<Options, Work<Lease, T>>): Promise<T> {
+    const [{ signal }, work] = split(rest);
+    return lead(this.#sidecar, lock, work, signal);
+  }
+
+  /**
+   * Resolves when the other pods know this one. Call it before the application reports Ready, so that a rollout moves
+   * each shard only once. Then call `runShards` at once.
+   */
+  async joinShards(lock: string, { signal }: Options = {}): Promise<void> {
+    await this.#sidecar.state(lock, "Shards", signal);
+  }
+
+  /**
+   * Runs work for each shard that this pod owns of a lock of mode Shards. Work that resolves runs again after a second.
+   * Work that rejects is logged and gives up its shard, and pauses for 1 to 30 seconds if the shard comes back.
+   *
+   * When the signal aborts, this hands each shard over after its work has ended, and then rejects. All processes of a
+   * pod own the same shards, so call it in only one.
+   */
+  runShards(lock: string, ...rest: Arguments<Options, Work<Shard, unknown>>): Promise<never> {
+    const [{ signal }, work] = split(rest);
+    return Candidate.campaign(this.#sidecar, lock, (self) => new ShardRun(this.#sidecar, lock, self, work).run(signal));
+  }
+}

@@ -1,0 +1,105 @@
+import { AsyncLocalStorage } from "node:async_hooks";
+import { randomUUID } from "node:crypto";
+import { HeldError, HoldfastError, NestedError, UnavailableError } from "./errors.js";
+import { errorOf, lockPath, mayRetry, PING_MS, type Response, RETRY_MS, type Sidecar, TIMEOUT_MS } from "./sidecar.js";
+import { Sleeper } from "./sleeper.js";
+import { RENEWALS_PER_LEASE, Term } from "./term.js";
+import type { KeyOptions } from "./types.js";
+
+const LONGEST_WAIT_MS = 300_000;
+const MOST_LATE_RESPONSES = 3;
+
+/** The keys of the work from which a call comes. */
+const outerWork = new AsyncLocalStorage<{ ids: string[]; term: Term }[]>();
+
+/** One call for a key, or for a list of keys. */
+export class KeyCall {
+  readonly #sidecar: Sidecar;
+  readonly #path: string;
+  readonly #ids: string[];
+  readonly #keys: string[] | undefined;
+  #requestId = "";
+  #body = {};
+
+  constructor(sidecar: Sidecar, lock: string, names: string | string[]) {
+    const isOne = typeof names === "string";
+    this.#sidecar = sidecar;
+    this.#path = `${lockPath(lock)}${isOne ? `/keys/${encodeURIComponent(names)}` : ""}/acquire`;
+    this.#ids = (isOne ? [names] : names).map((name) => `${lock}/${name} at ${sidecar.url}`);
+    this.#keys = isOne ? undefined : names;
+  }
+
+  async run<T>(options: KeyOptions, work: (term: Term, response: Response) => T | PromiseLike<T>): Promise<T> {
+    const outer = outerWork.getStore()?.filter(({ term }) => term.validForMs() > 0) ?? [];
+    const nested = this.#ids.find((id) => outer.some(({ ids }) => ids.includes(id)));
+    if (nested) throw new NestedError(`the caller holds ${nested}; pass its lease to the inner work`);
+    const [term, response] = await this.#acquire(options);
+    const path = `/v1/leases/${response.leaseId}`;
+    const renew = (): void => void term.renew(["POST", `${path}/renew`], RENEWALS_PER_LEASE);
+    const timer = setTimeout(renew, term.intervalMs(RENEWALS_PER_LEASE));
+    if (response.slot === undefined) outer.push({ ids: this.#ids, term });
+    try {
+      return await term.guard(() => outerWork.run(outer, work, term, response));
+    } finally {
+      clearTimeout(timer);
+      await term.release(["DELETE", path]);
+    }
+  }
+
+  async #acquire({ waitMs = 0, signal }: KeyOptions): Promise<[Term, Response]> {
+    if (!(waitMs >= 0)) throw new HoldfastError(`waitMs is ${waitMs}; use 0 or more milliseconds`);
+    const begun = performance.now();
+    let late = 0;
+    let isPending = false;
+    while (!signal?.aborted) {
+      const response: Response = await (isPending ? this.#findLease(signal) : this.#request(waitMs, begun, signal));
+      const elapsed = performance.now() - begun;
+      const hasWaited = !isPending && elapsed >= waitMs;
+      isPending = response.status === 0;
+      if (response.leaseId) {
+        const term = new Term(this.#sidecar, response, response.sentAt, signal);
+        if (term.mayWork()) return [term, response];
+        await term.release(["DELETE", `/v1/leases/${response.leaseId}`]);
+        if (++late === MOST_LATE_RESPONSES) {
+          throw new UnavailableError("each lease was over when its response came; raise leaseDuration");
+        }
+      } else if (response.status === 409) {
+        if (hasWaited) throw new HeldError(response.detail);
+      } else if (mayRetry(response) && (signal?.aborted || elapsed < Math.max(waitMs, TIMEOUT_MS))) {
+        await new Sleeper().sleep(RETRY_MS, signal);
+      } else {
+        throw errorOf(response);
+      }
+    }
+    if (isPending) void this.#abandon();
+    throw signal.reason;
+  }
+
+  #request(waitMs: number, begun: number, signal?: AbortSignal): Promise<Response> {
+    const left = Math.ceil(Math.min(Math.max(begun + waitMs - performance.now(), 0), LONGEST_WAIT_MS));
+    const requestId = (this.#requestId = randomUUID());
+    const keys = this.#keys;
+    this.#body = waitMs === 0 && !keys ? { requestId, waitFor: "vanished" } : { requestId, keys, wait: `${left}ms` };
+    return this.#send(this.#body, left, signal);
+  }
+
+  /** Waits as long as the sidecar lives, because lockDelay may add minutes to the wait. */
+  #send(body: object, waitMs: number, signal?: AbortSignal): Promise<Response> {
+    return this.#sidecar.send(["POST", this.#path, body], waitMs + PING_MS, signal, true);
+  }
+
+  /**
+   * Returns the lease of a request whose response did not arrive, without waiting again. If the sidecar knows the id, it
+   * refuses another wait, and responds to the original request at once.
+   */
+  async #findLease(signal?: AbortSignal): Promise<Response> {
+    const response = await this.#send({ keys: this.#keys, requestId: this.#requestId }, 0, signal);
+    return response.status === 409 && !("holder" in response) ? this.#send(this.#body, 0, signal) : response;
+  }
+
+  /** Releases the lease of an aborted request. Node may have read its response, and dropped it. */
+  async #abandon(): Promise<void> {
+    const { leaseId } = await this.#findLease();
+    if (leaseId) await this.#sidecar.send(["DELETE", `/v1/leases/${leaseId}`]);
+  }
+}

@@ -1,0 +1,146 @@
+import { Agent, type ClientRequest, request } from "node:http";
+import { HoldfastError, UnavailableError } from "./errors.js";
+import { Sleeper } from "./sleeper.js";
+
+export const TIMEOUT_MS = 10_000;
+export const RETRY_MS = 100;
+export const PING_MS = 5000;
+
+// All clients share their connections, so that a client for each call leaks none. Unlike fetch, this uses no proxy.
+const agent = new Agent({ keepAlive: true });
+
+export type Request = readonly [method: string, path: string, body?: object];
+
+/** What a response says about one key, leadership or shard. */
+export interface Grant {
+  fencingToken?: number | null;
+  validForMs?: number;
+  waitedMs?: number;
+  handingOver?: boolean;
+  slot?: number;
+  detail?: string;
+}
+
+export interface ShardGrant extends Grant {
+  shard: number;
+  shardSelector: string;
+}
+
+export interface Response extends Grant {
+  status: number;
+  /** The reading of `performance.now()` before the request. */
+  sentAt: number;
+  leaseId?: string;
+  fencingTokens?: Record<string, number>;
+  holder?: unknown;
+  mode?: string;
+  of?: number;
+  shards?: ShardGrant[];
+  leaving?: ShardGrant[];
+}
+
+export function lockPath(lock: string): string {
+  return `/v1/locks/${encodeURIComponent(lock)}`;
+}
+
+/** The sidecar's HTTP API. */
+export class Sidecar {
+  readonly url: string;
+  readonly #host: string;
+  readonly #port: string;
+
+  constructor(url: string) {
+    if (!url.startsWith("http://") || !URL.canParse(url)) {
+      throw new HoldfastError(`the sidecar's URL is "${url}"; write it as http://127.0.0.1:4040`);
+    }
+    const { origin, hostname, port } = new URL(url);
+    this.url = origin;
+    this.#host = hostname.replace(/[[\]]/g, "");
+    this.#port = port;
+  }
+
+  #open([method, path, body]: Request, signal?: AbortSignal): ClientRequest {
+    return request({ host: this.#host, port: this.#port, agent, method, path, signal }).end(body && JSON.stringify(body));
+  }
+
+  /**
+   * Never rejects. A response that did not arrive has the status 0.
+   *
+   * @param whileAlive whether to wait beyond the timeout, as long as the sidecar responds to other requests
+   */
+  send(what: Request, timeoutMs = TIMEOUT_MS, signal?: AbortSignal, whileAlive = false): Promise<Response> {
+    return new Promise((resolve) => {
+      const sentAt = performance.now();
+      let isDone = false;
+      const finish = (status: number, body: Grant): void => {
+        isDone = true;
+        clearTimeout(timer);
+        resolve(Object.assign(body, { status, sentAt }));
+      };
+      const fail = (error: Error): void => {
+        const advice = "does this pod have the label holdfast.dev/inject?";
+        finish(0, { detail: `no sidecar responds at ${this.url} (${error.message}); ${advice}` });
+      };
+      const onTimeout = async (): Promise<void> => {
+        const isAlive = whileAlive && (await this.send(["GET", "/v1.0/healthz/outbound"], PING_MS)).status > 0;
+        if (isDone) return;
+        if (isAlive) timer = setTimeout(() => void onTimeout(), PING_MS);
+        else sent.destroy(new Error("timeout"));
+      };
+      let timer = setTimeout(() => void onTimeout(), timeoutMs);
+      const sent = this.#open(what, signal).on("error", fail);
+      sent.on("response", (received) => {
+        let text = "";
+        received.setEncoding("utf8").on("error", fail);
+        received.on("data", (part: string) => (text += part));
+        received.on("end", () => {
+          try {
+            finish(received.statusCode ?? 0, text ? (JSON.parse(text) as Grant) : {});
+          } catch {
+            fail(new Error("the response is no JSON"));
+          }
+        });
+      });
+    });
+  }
+
+  /** Reads a lock of this mode, and retries until the sidecar responds or the signal aborts. */
+  async state(lock: string, mode: "Leader" | "Shards", signal?: AbortSignal): Promise<Response> {
+    const [query, waitMs] = mode === "Leader" ? ["?until=held&timeout=30s", 30_000] : ["", 0];
+    for (let loggedAt = performance.now(); ; await new Sleeper().sleep(RETRY_MS, signal)) {
+      signal?.throwIfAborted();
+      const response = await this.send(["GET", lockPath(lock) + query], waitMs + TIMEOUT_MS, signal);
+      if (response.mode === mode) return response;
+      if ([200, 400].includes(response.status)) throw new HoldfastError(`${lock} must be a DistributedLock with mode: ${mode}`);
+      if (!mayRetry(response)) throw errorOf(response);
+      if (!signal?.aborted && performance.now() - loggedAt > TIMEOUT_MS) {
+        loggedAt = performance.now();
+        console.warn(`holdfast: ${lock}: ${response.detail}`);
+      }
+    }
+  }
+
+  /** Wakes a sleeper after each event of a lock, until the signal aborts. It ignores the data, which may be old. */
+  async watch(lock: string, sleeper: Sleeper, signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      await new Promise((resolve) => {
+        this.#open(["GET", `${lockPath(lock)}/events`], signal)
+          .on("response", (stream) => stream.on("data", () => sleeper.wake()))
+          .on("error", resolve)
+          .on("close", resolve);
+      });
+      await new Sleeper().sleep(1000, signal);
+    }
+  }
+}
+
+export function mayRetry({ status }: Response): boolean {
+  return status === 0 || status === 408 || status === 429 || status >= 500;
+}
+
+export function errorOf(response: Response): HoldfastError {
+  const detail = response.detail ?? `the status ${response.status} is not that of a sidecar; check HOLDFAST_URL`;
+  if (mayRetry(response)) return new UnavailableError(detail);
+  const isOld = detail.startsWith("no such path");
+  return new HoldfastError(isOld ? "the sidecar is too old for this call; upgrade Holdfast, and restart the pod" : detail);
+}

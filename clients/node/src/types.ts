@@ -1,0 +1,42 @@
+/** A key or a leadership that this process holds. You can destructure it. */
+export interface Lease {
+  /** Greater than that of every earlier holder. Send it with each write, so that the resource can refuse late writes. */
+  readonly fencingToken: number;
+  /** The name under which a resource stores the token. Compare only tokens of the same name. */
+  readonly fence: string;
+  /** Tells several holders of one lock apart, from 0. */
+  readonly slot: number;
+  /** Aborts with a `LeaseLostError` before another pod can hold the lock, or with the reason of the caller's signal. */
+  readonly signal: AbortSignal;
+  /** Throws the reason if the work must stop. It reads the clock, so it is also right after a blocked event loop. */
+  readonly check: () => void;
+  /** Returns how long no other process can hold the lock, even if the work must already stop. */
+  readonly validForMs: () => number;
+}
+
+/** One part of a lock's work, which this process owns under one fencing token. */
+export interface Shard extends Lease {
+  /** From 0 to `of` - 1. */
+  readonly number: number;
+  /** The number of shards. Use it instead of a constant, because the lock's number can change. */
+  readonly of: number;
+  /** The `shardSelector` with which a controller lists and watches the objects of this shard. */
+  readonly selector: string;
+  /** Returns whether a key or an integer belongs to this shard, by `shardOf`. */
+  readonly owns: (key: string | number | bigint) => boolean;
+}
+
+export interface Options {
+  /** Ends the wait, or tells the work to stop. The lock is renewed until the work has ended. */
+  signal?: AbortSignal | undefined;
+}
+
+export interface KeyOptions extends Options {
+  /**
+   * How long to wait while another caller holds a key. Without it, `withKey` waits only until that holder shows that it
+   * lives, for a third of its lease at most, and takes the key of a holder that has crashed.
+   */
+  waitMs?: number | undefined;
+}
+
+export type Work<L, T> = (lease: L) => T | PromiseLike<T>;

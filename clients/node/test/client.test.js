@@ -1,0 +1,31 @@
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { test } from "node:test";
+import { fenceName, keyName } from "../dist/formats.js";
+import { Holdfast, HoldfastError, LeaseLostError, shardOf } from "../dist/index.js";
+import { Term } from "../dist/term.js";
+
+test("the formats match the vectors", () => {
+  const vectors = JSON.parse(readFileSync(new URL("../../conformance/vectors.json", import.meta.url)));
+  for (const { key, name, fence, shards } of vectors.keys) {
+    assert.equal(keyName(key), name);
+    assert.equal(fenceName("orders", name, 0), fence);
+    for (const [of, shard] of Object.entries(shards)) assert.equal(shardOf(key, Number(of)), shard);
+  }
+  for (const { id, of, shard } of vectors.ids) assert.equal(shardOf(id, of), shard);
+  for (const { lock, key, slot, fence } of vectors.fences) assert.equal(fenceName(lock, key, slot), fence);
+});
+
+test("wrong keys and URLs are refused", () => {
+  for (const key of ["", "\ud83d", 7, undefined]) assert.throws(() => keyName(key), HoldfastError);
+  assert.throws(() => new Holdfast("localhost:4040"), /write it as http/);
+});
+
+test("check reads the clock while the event loop is blocked", () => {
+  const { check, signal } = new Term(null, { fencingToken: 1, validForMs: 20 }, performance.now()).lease("orders", "a");
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20);
+
+  assert.equal(signal.aborted, false);
+  assert.throws(check, LeaseLostError);
+  assert.equal(signal.aborted, true);
+});

@@ -1,0 +1,35 @@
+"""These results are the same in all languages and versions, or two pods could work on the same row."""
+
+import hashlib
+import re
+import struct
+
+from ._errors import HoldfastError
+
+_LONGEST_KEY = 256
+_UNESCAPED = bytes(byte for byte in range(0x21, 0x7F) if byte not in b"%#")
+_TEXT = re.compile("[^\ud800-\udfff]+")
+
+
+def shard_of(key: str | int, of: int) -> int:
+    """Returns the shard of a key or an id, from 0 to ``of - 1``. A key goes by Java's ``String.hashCode``."""
+    if isinstance(key, int):
+        return key % of
+    code = 0
+    for (unit,) in struct.iter_unpack(">H", key.encode("utf-16-be", "surrogatepass")):
+        code = (31 * code + unit) % 2**32
+    return (code if code < 2**31 else code - 2**32) % of
+
+
+def key_name(key: str) -> str:
+    """Returns the key itself, or its hash if it is too long for released sidecars."""
+    if not isinstance(key, str) or not _TEXT.fullmatch(key):
+        raise HoldfastError(f"the key is {key!r}; use a str of whole Unicode characters that is not empty")
+    data = key.encode()
+    stored = len(data) + 2 * len(data.translate(None, _UNESCAPED))
+    return key if stored <= _LONGEST_KEY else "sha256:" + hashlib.sha256(data).hexdigest()
+
+
+def fence_name(lock: str, name: str, slot: int) -> str:
+    """Takes an empty name for a leader or a shard."""
+    return lock + (name and "/" + name.replace("%", "%25").replace("#", "%23")) + (f"#{slot}" if slot else "")

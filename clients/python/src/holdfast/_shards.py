@@ -1,0 +1,98 @@
+import asyncio
+import contextlib
+import functools
+import time
+from collections.abc import Awaitable, Callable
+from typing import NoReturn
+
+from ._formats import fence_name
+from ._leader import Candidate
+from ._lease import POLLS_PER_LEASE, Shard, Term
+from ._runtime import pause
+from ._sidecar import RETRY_DELAY, Request, Response, Sidecar, lock_path, log
+
+_LONGEST_BACKOFF = 30
+
+Round = Callable[[Term, Shard, float], Awaitable[None]]
+"""Sleeps for some seconds, and then runs the work once."""
+
+
+class ShardRun:
+    """Starts and stops the work of each shard, as the sidecar's responses say."""
+
+    def __init__(self, sidecar: Sidecar, lock: str, candidate: Candidate, run_round: Round) -> None:
+        self._sidecar = sidecar
+        self._lock = lock
+        self._candidate = candidate
+        self._run_round = run_round
+        self._changed = sidecar.runtime.event()
+        self._running: dict[int, Term] = {}
+        self._failures: dict[int, tuple[float, float]] = {}  # The backoff, and the time of the failure.
+        self._of = 0
+        self._goes_on = True
+
+    async def run(self) -> NoReturn:
+        response = await self._sidecar.state(self._lock, "Shards")
+        self._sidecar.runtime.start(lambda: self._sidecar.watch(self._lock, self._changed, lambda: self._goes_on))
+        try:
+            while True:
+                self._update(response)
+                intervals = (term.interval(POLLS_PER_LEASE) for term in self._running.copy().values())
+                await pause(min(intervals, default=1), self._changed)
+                response = await self._sidecar.state(self._lock, "Shards")
+        finally:
+            await self._drain()
+
+    def _update(self, response: Response) -> None:
+        if "of" not in response.body:
+            return
+        running = self._running.copy()
+        grants = {grant["shard"]: grant for grant in response.body["shards"]}
+        grants |= {grant["shard"]: grant | {"handingOver": True} for grant in response.body["leaving"]}
+        if not running:
+            self._of = response.body["of"]
+        elif self._of != response.body["of"]:
+            grants = {}  # Any old shard may have rows of a new one, so all old work ends first.
+        for number, term in running.items():
+            term.update(grants.pop(number, {}), response.sent_at)
+        for number, grant in grants.items():
+            body = {"shard": number, "fencingToken": grant["fencingToken"]}
+            resignation = Request("POST", lock_path(self._lock) + "/resign", body)
+            term = self._running[number] = Term(self._sidecar, grant, response.sent_at, resignation)
+            fence = fence_name(self._lock, "", number)
+            shard = Shard(term, term.token, fence, number, self._of, grant["shardSelector"])
+            self._sidecar.runtime.start(functools.partial(self._own, term, shard))
+
+    async def _own(self, term: Term, shard: Shard) -> None:
+        try:
+            if self._candidate.may_start(shard.number, term) and self._goes_on:
+                await self._repeat(term, shard)
+        finally:
+            with contextlib.suppress(asyncio.CancelledError):
+                await term.release()
+            del self._running[shard.number]
+            self._changed.set()
+
+    async def _repeat(self, term: Term, shard: Shard) -> None:
+        backoff, failed_at = self._failures.pop(shard.number, (0, 0))
+        delay = max(0, failed_at + backoff - time.monotonic())
+        try:
+            while not term.error():
+                await self._run_round(term, shard, delay)
+                backoff, delay = 0, 1
+        except Exception:
+            if not term.error():
+                self._failures[shard.number] = (min(max(2 * backoff, 1), _LONGEST_BACKOFF), time.monotonic())
+                log.exception("the work has failed, so this pod gives up shard %d of %s", shard.number, self._lock)
+
+    async def _drain(self) -> None:
+        """Renews the shards until their work has ended. Only then does the pod leave, which ends all renewals."""
+        self._goes_on = False
+        for term in self._running.copy().values():
+            term.stop()
+        while self._running:
+            self._update(await self._sidecar.send(Request("GET", lock_path(self._lock) + "?more=false"), 1))
+            await pause(RETRY_DELAY, self._changed)
+        self._update(await self._sidecar.send(Request("POST", lock_path(self._lock) + "/resign"), 1))
+        while self._running:
+            await pause(RETRY_DELAY, self._changed)

@@ -1,0 +1,171 @@
+"""The sidecar's HTTP API. It uses sockets, because the standard library has no HTTP client for asyncio."""
+
+import contextlib
+import json
+import logging
+import os
+import re
+import socket
+import time
+import weakref
+from collections.abc import Callable
+from typing import Any, NamedTuple
+from urllib.parse import quote
+
+from ._errors import ClosedError, HoldfastError, UnavailableError
+from ._runtime import Event, Tasks, Threads, pause
+
+TIMEOUT = 10.0
+RETRY_DELAY = 0.1
+PING_TIMEOUT = 5.0
+_POLL = 0.25  # How soon a blocked thread notices that it should stop.
+_HEAD = re.compile(rb"HTTP/1\.[01] (\d{3})(?:.*\r\n)+?\r\n")
+_LENGTH = re.compile(rb"(?i)\ncontent-length: *(\d+)")
+
+log = logging.getLogger("holdfast")
+Json = dict[str, Any]
+
+
+class Request(NamedTuple):
+    method: str
+    path: str
+    body: Json | None = None
+
+
+class Response(NamedTuple):
+    status: int  # 0 if no response has arrived
+    body: Json
+    sent_at: float
+
+    def may_retry(self) -> bool:
+        return self.status in (0, 408, 429) or self.status >= 500
+
+    def error(self) -> HoldfastError:
+        detail = self.body.get("detail", f"the status {self.status} is not that of a sidecar; check HOLDFAST_URL")
+        if detail.startswith("no such path"):
+            detail = "the sidecar is too old for this call; upgrade Holdfast, and restart the pod"
+        return UnavailableError(detail) if self.may_retry() else HoldfastError(detail)
+
+
+def lock_path(lock: str) -> str:
+    if not lock:
+        raise HoldfastError("the name of the lock is empty; name a DistributedLock of this pod")
+    return "/v1/locks/" + quote(lock, safe="")
+
+
+def parse(data: bytes) -> tuple[int, Json] | None:
+    """Returns None if the response is incomplete. The sidecar sends each body but a stream with its length."""
+    head = _HEAD.match(data)
+    if not head:
+        return None
+    length, body = _LENGTH.search(head[0]), data[head.end() :]
+    if not length and head[1] != b"204":
+        raise ValueError("the response has no Content-Length")
+    if length and len(body) < int(length[1]):
+        return None
+    return int(head[1]), json.loads(body) if body else {}
+
+
+def _close_all(idle: list[socket.socket]) -> None:
+    with contextlib.suppress(IndexError):
+        while True:
+            idle.pop().close()
+
+
+class Sidecar:
+    def __init__(self, url: str | None, runtime: Threads | Tasks) -> None:
+        self.url = (url or os.environ.get("HOLDFAST_URL", "").strip() or "http://127.0.0.1:4040").rstrip("/")
+        address = re.fullmatch(r"http://([\w.-]+)(?::(\d{1,5}))?", self.url)
+        if not address:
+            raise HoldfastError(f"the sidecar's URL is {self.url!r}; write it as http://127.0.0.1:4040")
+        self.runtime = runtime
+        self.is_closed = False
+        self.on_close: set[Callable[[], object]] = set()
+        self._address = (address[1], int(address[2] or 80))
+        self._idle: list[socket.socket] = []
+        self._pid = os.getpid()
+        weakref.finalize(self, _close_all, self._idle)
+
+    def require_open(self) -> None:
+        if self.is_closed:
+            raise ClosedError("the client was closed")
+
+    async def sleep(self, seconds: float) -> None:
+        await pause(seconds, self.runtime.event())
+
+    async def _open(self, request: Request, timeout: float) -> socket.socket:
+        if self._pid != os.getpid():  # A forked process must not read its parent's responses.
+            _close_all(self._idle)
+            self._pid = os.getpid()
+        try:
+            sock, address = self._idle.pop(), None
+        except IndexError:
+            sock, address = socket.socket(), self._address
+        body = json.dumps(request.body) if request.body else ""
+        head = f"{request.method} {request.path} HTTP/1.1\r\nHost: {self._address[0]}\r\nContent-Length: {len(body)}"
+        try:
+            await self.runtime.send(sock, f"{head}\r\n\r\n{body}".encode(), address, timeout)
+        except BaseException:
+            sock.close()
+            raise
+        return sock
+
+    async def send(self, request: Request, timeout: float = TIMEOUT, *, waits: bool = False) -> Response:
+        """A request that waits ends with the client. It outlasts its timeout while the sidecar responds to others."""
+        sent_at, data, sock = time.monotonic(), b"", None
+        try:
+            sock = await self._open(request, min(timeout, TIMEOUT))
+            while not (parsed := parse(data)):
+                try:
+                    if not (part := await self.runtime.receive(sock, _POLL)):
+                        raise ConnectionError("the connection has ended")
+                    data += part
+                except TimeoutError:
+                    if waits:
+                        self.require_open()
+                    if time.monotonic() - sent_at > timeout:
+                        if not waits or not await self._is_alive():
+                            raise
+                        timeout += PING_TIMEOUT
+            self._idle.append(sock)
+            sock = None
+            return Response(*parsed, sent_at)
+        except (OSError, ValueError) as error:
+            _close_all(self._idle)
+            detail = f"no sidecar responds at {self.url} ({error!r}); does this pod have the label holdfast.dev/inject?"
+            return Response(0, {"detail": detail}, sent_at)
+        finally:
+            if sock:
+                sock.close()
+
+    async def _is_alive(self) -> bool:
+        return (await self.send(Request("GET", "/v1.0/healthz/outbound"), PING_TIMEOUT)).status > 0
+
+    async def state(self, lock: str, mode: str) -> Response:
+        """Reads a lock of this mode, and retries until the sidecar responds."""
+        query, wait = ("?until=held&timeout=30s", 30) if mode == "Leader" else ("", 0)
+        logged_at = time.monotonic()
+        while True:
+            self.require_open()
+            response = await self.send(Request("GET", lock_path(lock) + query), wait + TIMEOUT, waits=True)
+            if response.body.get("mode") == mode:
+                return response
+            if response.status in (200, 400):
+                raise HoldfastError(f"{lock} must be a DistributedLock with mode: {mode}")
+            if not response.may_retry():
+                raise response.error()
+            if time.monotonic() - logged_at > TIMEOUT:
+                logged_at = time.monotonic()
+                log.warning("%s: %s", lock, response.error())
+            await self.sleep(RETRY_DELAY)
+
+    async def watch(self, lock: str, changed: Event, goes_on: Callable[[], bool]) -> None:
+        """Sets ``changed`` after each event of a lock. It ignores the data, which may be old."""
+        while goes_on():
+            with contextlib.suppress(OSError), await self._open(Request("GET", lock_path(lock) + "/events"), 1) as sock:
+                while goes_on():
+                    with contextlib.suppress(TimeoutError):
+                        if not await self.runtime.receive(sock, _POLL):
+                            break
+                        changed.set()
+            await self.sleep(1)
