@@ -17,7 +17,7 @@ record BenchmarkOptions(
         Path home) {
     static final String USAGE = """
             usage: benchmarks/run [--quick] [--only ROW]... [--contestant NAME]... [--redis-server PATH] [--report FILE]
-              ROW    pair, callers, http, busy, hand-over, waiters, renewals, take-over, application-dies, footprint
+              ROW    pair, callers, http, clients, busy, hand-over, waiters, renewals, take-over, application-dies, footprint
                      or pod
               NAME   as in the report, or the start of it""";
 

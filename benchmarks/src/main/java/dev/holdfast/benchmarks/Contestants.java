@@ -17,7 +17,10 @@ final class Contestants {
     final Contestant nodeRedlock;
     final Contestant nodeRedlockPipelining;
 
+    private final Path home;
+
     Contestants(Path home) {
+        this.home = home;
         image = SidecarImage.builtBeside(home);
         var sources = home.resolve("node-redlock");
         var installation = home.resolve("target/node-redlock");
@@ -30,6 +33,7 @@ final class Contestants {
                 new Pair(this),
                 new Callers(this),
                 new Http(this),
+                new ClientPairs(this, home),
                 new Busy(this),
                 new HandoverTimes(this),
                 new Waiters(this),

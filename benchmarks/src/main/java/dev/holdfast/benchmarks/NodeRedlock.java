@@ -1,14 +1,9 @@
 package dev.holdfast.benchmarks;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
-import java.io.BufferedReader;
 import java.io.IOException;
-import java.io.Writer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 
@@ -56,7 +51,7 @@ final class NodeRedlock implements Contestant {
     public void prepare(Testbed testbed) throws Exception {
         Files.createDirectories(installation);
         var changed = false;
-        for (var name : List.of("package.json", "package-lock.json", "main.mjs")) {
+        for (var name : List.of("package.json", "package-lock.json", "main.mjs", "sidecar.mjs")) {
             var from = sources.resolve(name);
             var to = installation.resolve(name);
             if (!Files.exists(to) || Files.mismatch(from, to) >= 0) {
@@ -83,42 +78,7 @@ final class NodeRedlock implements Contestant {
 
     @Override
     public PairLoop pairs(Testbed testbed) throws IOException {
-        var command = new ProcessBuilder("node", "main.mjs", writes.name());
-        testbed.redisPorts().forEach(port -> command.command().add(port.toString()));
-        var process = command.directory(installation.toFile())
-                .redirectError(ProcessBuilder.Redirect.INHERIT)
-                .start();
-        testbed.killAtEnd(process);
-        return new Loop(process, process.outputWriter(UTF_8), process.inputReader(UTF_8));
-    }
-
-    private record Loop(Process process, Writer requests, BufferedReader answers) implements PairLoop {
-        @Override
-        public long[] latencies(Duration time) throws IOException {
-            return ask("latency node " + time.toMillis());
-        }
-
-        @Override
-        public double throughput(int callers, Duration time) throws IOException {
-            var answer = ask("throughput node " + callers + " " + time.toMillis());
-            return answer[0] * 1e9 / answer[1];
-        }
-
-        private long[] ask(String request) throws IOException {
-            requests.write(request + "\n");
-            requests.flush();
-            var answer = answers.readLine();
-            if (answer == null) {
-                throw new IOException("node-redlock's process ended");
-            }
-            return Arrays.stream(answer.substring(1, answer.length() - 1).split(","))
-                    .mapToLong(Long::parseLong)
-                    .toArray();
-        }
-
-        @Override
-        public void close() throws IOException {
-            requests.close(); // The process ends when its input ends.
-        }
+        return ProcessPairs.start(
+                testbed, new ProcessBuilder("node", "main.mjs", writes.name()).directory(installation.toFile()));
     }
 }

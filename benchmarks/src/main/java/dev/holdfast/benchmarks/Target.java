@@ -13,6 +13,7 @@ enum Target {
     ONE_CALLER_WHEN_BUSY("busy machine, one caller, p50", Bound.AT_MOST, 1.2, "× node-redlock"),
     MANY_CALLERS_WHEN_BUSY("busy machine, 64 callers, pairs/s", Bound.AT_LEAST, 3, "× node-redlock"),
     MANY_CALLERS_BY_HTTP_WHEN_BUSY("busy machine, 64 callers by HTTP, pairs/s", Bound.AT_LEAST, 1, "× node-redlock"),
+    CLIENT_OVERHEAD("time of a pair with a client, the highest ratio", Bound.AT_MOST, 1.25, "× bare HTTP calls"),
     HANDOVER_P50("hand-over, p50", Bound.AT_MOST, 1, "ms"),
     HANDOVER_P99("hand-over, p99", Bound.AT_MOST, 5, "ms"),
     TAKE_OVER("take-over after kill -9, the slowest, minus the lease", Bound.AT_MOST, 100, "ms"),

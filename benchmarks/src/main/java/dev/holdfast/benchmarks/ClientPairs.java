@@ -1,0 +1,189 @@
+package dev.holdfast.benchmarks;
+
+import dev.holdfast.benchmarks.Rounds.Result;
+import dev.holdfast.client.Holdfast;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/** Measures the client of each language beside bare HTTP calls in that language, and beside its usual library. */
+record ClientPairs(Contestants all, Path home) implements Row {
+    private static final int CALLERS = 64;
+    private static final Duration ROUND = Duration.ofMillis(250);
+    private static final String PIP =
+            "python3 -m venv target/python && target/python/bin/pip install -q -r python/requirements.txt ../clients/python";
+
+    private enum Way {
+        CLIENT,
+        BARE_HTTP,
+        LIBRARY
+    }
+
+    /** The commands run in the folder of the benchmarks. */
+    private enum Language {
+        GO("Go", "net/http", "redsync", "go", "go build -C go -o ../target/go-pairs", "target/go-pairs"),
+        THREADS(
+                "Python, threads",
+                "http.client",
+                "redis-py",
+                "python3",
+                PIP,
+                "target/python/bin/python python/with_threads.py"),
+        ASYNCIO(
+                "Python, asyncio",
+                "aiohttp",
+                "redis-py",
+                "python3",
+                PIP,
+                "target/python/bin/python python/with_asyncio.py"),
+        NODE(
+                "Node",
+                "node:http",
+                "node-redlock",
+                "npm",
+                "../clients/node/build && mkdir -p target/node_modules/@holdfast-dev && ln -sfn \"$PWD/../clients/node\" target/node_modules/@holdfast-dev/client",
+                "node target/node-redlock/main.mjs"),
+        JAVA("Java", "java.net.http", "Redisson RedLock", "bash", "true", "");
+
+        private final String title;
+        private final String http;
+        private final String library;
+        private final String program;
+        private final String build;
+        private final String command;
+
+        Language(String title, String http, String library, String program, String build, String command) {
+            this.title = title;
+            this.http = http;
+            this.library = library;
+            this.program = program;
+            this.build = build;
+            this.command = command;
+        }
+    }
+
+    private record Entrant(Language language, Way way) implements Contestant {
+        @Override
+        public String name() {
+            return language.title + ": "
+                    + switch (way) {
+                        case CLIENT -> "Holdfast's client";
+                        case BARE_HTTP -> "bare calls with " + language.http;
+                        case LIBRARY -> language.library;
+                    };
+        }
+
+        @Override
+        public Optional<String> missing() {
+            return Executables.find(language.program).isPresent()
+                    ? Optional.empty()
+                    : Optional.of("no " + language.program + " on the PATH");
+        }
+
+        @Override
+        public LockClient client(Testbed testbed, Duration lease) {
+            throw new UnsupportedOperationException("needs the sidecar of its row");
+        }
+    }
+
+    /** Both are times, so that all ratios read alike. */
+    private record Sample(double p50, double secondsPerPair) {}
+
+    @Override
+    public String name() {
+        return "clients";
+    }
+
+    @Override
+    public List<Contestant> contestants() {
+        return Stream.of(Language.values()).flatMap(ClientPairs::entrants).toList();
+    }
+
+    private static Stream<Contestant> entrants(Language language) {
+        return Stream.of(Way.values()).map(way -> new Entrant(language, way));
+    }
+
+    @Override
+    public Section run(Testbed testbed, List<Contestant> present, boolean quick) throws Exception {
+        var rounds = quick ? new Rounds(8, 8) : new Rounds(20, 30);
+        var lines = new ArrayList<List<String>>();
+        var overheads = new ArrayList<Double>();
+        try (var sidecar = MeasuredSidecar.start(testbed, "pod", Duration.ofSeconds(30))) {
+            for (var language : Language.values()) {
+                var entrants = entrants(language).filter(present::contains).toList();
+                if (!entrants.isEmpty()) {
+                    build(testbed, language);
+                }
+                var results = rounds.alternate(
+                        entrants,
+                        entrant -> open(testbed, sidecar, (Entrant) entrant),
+                        loop -> new Sample(
+                                Statistics.p50Of(loop.latencies(ROUND)) / 1e6, 1 / loop.throughput(CALLERS, ROUND)));
+                for (var result : results) {
+                    var client = new Entrant(language, Way.CLIENT);
+                    var one = Result.ratio(client, result.contestant(), results, Sample::p50);
+                    var many = Result.ratio(client, result.contestant(), results, Sample::secondsPerPair);
+                    lines.add(List.of(
+                            result.contestant().name(),
+                            String.format(Locale.ROOT, "%.3f", Statistics.median(result.rounds(), Sample::p50)),
+                            Rounds.times(one),
+                            String.format(
+                                    Locale.ROOT,
+                                    "%,.0f",
+                                    1 / Statistics.median(result.rounds(), Sample::secondsPerPair)),
+                            Rounds.times(many)));
+                    if (result.contestant().equals(new Entrant(language, Way.BARE_HTTP))) {
+                        one.ifPresent(overheads::add);
+                        many.ifPresent(overheads::add);
+                    }
+                }
+            }
+        }
+        return new Section(
+                "Acquire + release with each client, 3 local nodes",
+                rounds.measured() + " rounds of " + ROUND.toMillis() + " ms with one caller and as long with " + CALLERS
+                        + ". The contestants of a language take turns. A ratio is the client's time for a pair divided by that of the line, as the median of all rounds. Above 1, the client is slower.",
+                List.of(
+                        "contestant",
+                        "one caller, p50 ms",
+                        "client / this",
+                        CALLERS + " callers, pairs/s",
+                        "client / this"),
+                lines,
+                overheads.stream().max(Double::compare).map(Target.CLIENT_OVERHEAD::judge).stream()
+                        .toList());
+    }
+
+    private void build(Testbed testbed, Language language) throws Exception {
+        if (language == Language.NODE) {
+            all.nodeRedlock.prepare(testbed);
+        }
+        if (new ProcessBuilder("bash", "-c", language.build)
+                        .directory(home.toFile())
+                        .inheritIO()
+                        .start()
+                        .waitFor()
+                != 0) {
+            throw new IOException("this command has failed: " + language.build);
+        }
+    }
+
+    private PairLoop open(Testbed testbed, MeasuredSidecar sidecar, Entrant entrant) throws Exception {
+        if (entrant.language == Language.JAVA) {
+            return switch (entrant.way) {
+                case CLIENT -> new InProcessPairs(new JavaClients.Client(Holdfast.connect(sidecar.uri(""))), "java");
+                case BARE_HTTP -> new InProcessPairs(new JavaClients.BareHttp(sidecar), "java");
+                case LIBRARY -> all.redissonRedLock.pairs(testbed);
+            };
+        }
+        var command = new ProcessBuilder((entrant.language.command + " " + entrant.way).split(" ", -1))
+                .directory(home.toFile());
+        command.environment().put("HOLDFAST_URL", "http://" + sidecar.uri("").getAuthority());
+        return ProcessPairs.start(testbed, command);
+    }
+}

@@ -1,0 +1,53 @@
+package dev.holdfast.benchmarks;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.Writer;
+import java.time.Duration;
+import java.util.Arrays;
+
+/**
+ * The loop of a contestant in another language, which measures the times itself. Its process reads one request per line,
+ * and responds with a list of JSON. {@code latency KEY MS} returns the nanoseconds of each pair, and
+ * {@code throughput KEY CALLERS MS} the number of pairs and the elapsed nanoseconds.
+ */
+record ProcessPairs(Process process, Writer requests, BufferedReader answers) implements PairLoop {
+
+    /** Appends the ports of the Redis nodes to the command. */
+    static PairLoop start(Testbed testbed, ProcessBuilder command) throws IOException {
+        testbed.redisPorts().forEach(port -> command.command().add(port.toString()));
+        var process = command.redirectError(ProcessBuilder.Redirect.INHERIT).start();
+        testbed.killAtEnd(process);
+        return new ProcessPairs(process, process.outputWriter(UTF_8), process.inputReader(UTF_8));
+    }
+
+    @Override
+    public long[] latencies(Duration time) throws IOException {
+        return ask("latency node " + time.toMillis());
+    }
+
+    @Override
+    public double throughput(int callers, Duration time) throws IOException {
+        var answer = ask("throughput node " + callers + " " + time.toMillis());
+        return answer[0] * 1e9 / answer[1];
+    }
+
+    private long[] ask(String request) throws IOException {
+        requests.write(request + "\n");
+        requests.flush();
+        var answer = answers.readLine();
+        if (answer == null) {
+            throw new IOException("a contestant's process ended");
+        }
+        return Arrays.stream(answer.substring(1, answer.length() - 1).split(", ?"))
+                .mapToLong(Long::parseLong)
+                .toArray();
+    }
+
+    @Override
+    public void close() throws IOException {
+        requests.close(); // The process ends when its input ends.
+    }
+}
