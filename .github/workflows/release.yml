@@ -60,7 +60,7 @@ jobs:
           GH_TOKEN: ${{ github.token }}
       - name: Push the images of the release
         run: |
-          for name in operator sidecar; do
+          for name in operator sidecar run; do
             image=$REGISTRY/$name:${GITHUB_REF_NAME#v}
             docker load --input target/release/holdfast-"$name"-*.tar
             docker tag "$image" "$image-${{ matrix.architecture }}"
@@ -90,6 +90,8 @@ jobs:
             cosign sign --yes "$image"
             cosign attest --yes --type cyclonedx --predicate sbom.json "$image"
           done
+          image=$(.github/release join "$REGISTRY/run")
+          cosign sign --yes "$image"
       - name: Push and sign the chart
         run: |
           chart=$(.github/release chart "$REGISTRY")

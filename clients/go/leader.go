@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"sync"
 	"time"
+
+	"github.com/holdfast-dev/holdfast/clients/go/internal/supervision"
 )
 
 // A candidate is this process's part in a lock of mode Leader or Shards. The sidecar cannot tell two clients of a pod
@@ -60,7 +62,13 @@ func (c *Client) Lead(ctx context.Context, lock string, work func(context.Contex
 
 func (c *Client) leadOnce(ctx context.Context, lock string, self *candidate, r response, work func(context.Context, Lease) error) (isDone bool, err error) {
 	t := newTerm(ctx, r.grant, r.sentAt)
-	defer c.release(t, resignation(lock, map[string]any{"fencingToken": t.token}))
+	defer func() {
+		body := map[string]any{"fencingToken": t.token}
+		if report := supervision.Of(ctx); report != nil && report.HasFailed.Load() {
+			body["standDown"] = "10s"
+		}
+		c.release(t, resignation(lock, body))
+	}()
 	if !self.mayStart(0, t) {
 		return false, nil
 	}

@@ -8,6 +8,9 @@ import (
 	"net/http"
 	"sync"
 	"time"
+
+	"github.com/holdfast-dev/holdfast/clients/go/internal/clock"
+	"github.com/holdfast-dev/holdfast/clients/go/internal/supervision"
 )
 
 // A Lease is a key or a leadership that this process holds. It is safe for concurrent use.
@@ -42,7 +45,7 @@ type term struct {
 	token  int64
 
 	mu       sync.Mutex
-	deadline time.Time
+	deadline time.Duration // a reading of clock.Now
 	longest  time.Duration // of all validForMs, because the first one may be short
 	timer    *time.Timer
 	lost     error
@@ -50,7 +53,7 @@ type term struct {
 
 var errReleased = fmt.Errorf("%w: its work has ended", ErrLost)
 
-func newTerm(ctx context.Context, g grant, sentAt time.Time) *term {
+func newTerm(ctx context.Context, g grant, sentAt time.Duration) *term {
 	t := &term{token: g.FencingToken}
 	t.ctx, t.cancel = context.WithCancelCause(ctx)
 	t.mu.Lock()
@@ -67,11 +70,11 @@ func (t *term) lease(lock, name string, slot int, token int64) Lease {
 
 // timeToWorkLocked leaves the last tenth of the lease for stopping.
 func (t *term) timeToWorkLocked() time.Duration {
-	return time.Until(t.deadline) - t.longest/10
+	return t.deadline - clock.Now() - t.longest/10
 }
 
-func (t *term) extendLocked(g grant, sentAt time.Time) {
-	if until := sentAt.Add(time.Duration(g.WaitedMs+g.ValidForMs) * time.Millisecond); until.After(t.deadline) {
+func (t *term) extendLocked(g grant, sentAt time.Duration) {
+	if until := sentAt + time.Duration(g.WaitedMs+g.ValidForMs)*time.Millisecond; until > t.deadline {
 		t.deadline, t.longest = until, max(t.longest, time.Duration(g.ValidForMs)*time.Millisecond)
 	}
 	if g.HandingOver {
@@ -96,12 +99,12 @@ func (t *term) check() error {
 }
 
 // update applies a later response. A grant without time or with another token ends the term.
-func (t *term) update(g grant, sentAt time.Time, detail string) {
+func (t *term) update(g grant, sentAt time.Duration, detail string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if g.FencingToken != t.token || g.ValidForMs == 0 {
 		t.loseLocked(cmp.Or(detail, "this pod no longer holds the lock"))
-		t.deadline = sentAt
+		t.deadline = 0
 	} else if t.lost == nil {
 		t.extendLocked(g, sentAt)
 		t.timer.Reset(t.timeToWorkLocked())
@@ -111,7 +114,7 @@ func (t *term) update(g grant, sentAt time.Time, detail string) {
 func (t *term) validFor() time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return max(0, time.Until(t.deadline))
+	return max(0, t.deadline-clock.Now())
 }
 
 const (
@@ -120,6 +123,9 @@ const (
 )
 
 func (t *term) interval(perLease time.Duration) time.Duration {
+	if supervision.Of(t.ctx) != nil {
+		perLease *= 4 // A supervisor stops its program seconds before the deadline, so it needs a fresher one.
+	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return max(t.longest/perLease, 10*time.Millisecond)
@@ -136,7 +142,7 @@ func (t *term) result(err error) error {
 // renew goes on after the caller's context has ended, because the work may need time to stop.
 func (c *Client) renew(t *term, renewal request, perLease time.Duration, events wakeup) {
 	for t.check() == nil {
-		r, err := c.sendWithin(context.Background(), requestTimeout, renewal)
+		r, err := c.sendWithin(context.WithoutCancel(t.ctx), requestTimeout, renewal)
 		delay := min(retryDelay, t.interval(perLease))
 		if !errors.Is(err, ErrUnavailable) {
 			t.update(r.grant, r.sentAt, r.Detail)
@@ -148,10 +154,10 @@ func (c *Client) renew(t *term, renewal request, perLease time.Duration, events 
 
 // release retries, because a sidecar that restarts resumes the lease. If that fails, the lease expires.
 func (c *Client) release(t *term, r request) {
-	ctx, cancel := context.WithTimeout(context.Background(), min(max(t.validFor(), time.Second), requestTimeout))
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.ctx), min(max(t.validFor(), time.Second), requestTimeout))
 	defer cancel()
 	t.mu.Lock()
-	t.lost, t.deadline = cmp.Or(t.lost, errReleased), time.Now()
+	t.lost, t.deadline = cmp.Or(t.lost, errReleased), 0
 	t.timer.Stop()
 	t.mu.Unlock()
 	t.cancel(errReleased)

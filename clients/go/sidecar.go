@@ -12,6 +12,9 @@ import (
 	"net/url"
 	"strings"
 	"time"
+
+	"github.com/holdfast-dev/holdfast/clients/go/internal/clock"
+	"github.com/holdfast-dev/holdfast/clients/go/internal/supervision"
 )
 
 const (
@@ -53,7 +56,7 @@ type response struct {
 	Detail        string           `json:"detail"`
 
 	status int // 0 without a response
-	sentAt time.Time
+	sentAt time.Duration
 }
 
 func lockPath(lock string) string {
@@ -69,6 +72,9 @@ func (c *Client) open(ctx context.Context, r request) (*http.Response, error) {
 	if err != nil || sent.URL.Scheme != "http" {
 		return nil, fmt.Errorf("%w: the sidecar's URL is %q; write it as http://127.0.0.1:4040", ErrRefused, c.url)
 	}
+	if report := supervision.Of(ctx); report != nil {
+		sent.Header.Set(supervision.Header, report.Value())
+	}
 	received, err := transport.RoundTrip(sent)
 	if err != nil {
 		return nil, fmt.Errorf("%w at %s; does this pod have the label holdfast.dev/inject? %v", ErrUnavailable, c.url, err)
@@ -78,7 +84,7 @@ func (c *Client) open(ctx context.Context, r request) (*http.Response, error) {
 
 // send returns no error for the statuses 409 and 410, whose meaning depends on the request.
 func (c *Client) send(ctx context.Context, r request) (response, error) {
-	result := response{sentAt: time.Now(), grant: grant{Slot: noSlot}}
+	result := response{sentAt: clock.Now(), grant: grant{Slot: noSlot}}
 	received, err := c.open(ctx, r)
 	if err != nil {
 		return result, err

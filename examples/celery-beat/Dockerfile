@@ -1,4 +1,6 @@
 FROM docker.io/library/python:3.13-slim
 RUN pip install --no-cache-dir 'celery[redis]==5.*'
 WORKDIR /app
-COPY tasks.py while_held.py ./
+COPY tasks.py ./
+COPY --from=ghcr.io/holdfast-dev/run:0.1.0-SNAPSHOT /holdfast-run /usr/local/bin/
+ENTRYPOINT ["holdfast-run", "beat", "--", "celery", "-A", "tasks", "beat", "--loglevel", "INFO"]

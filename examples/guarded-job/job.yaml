@@ -1,10 +1,10 @@
-# This Job runs only while its pod holds the lock. It stops itself before the lease expires.
+# This Job runs only while its pod holds the key "migrate". Its image needs no change.
 apiVersion: batch/v1
 kind: Job
 metadata:
   name: guarded
 spec:
-  # If a pod stops itself, the Job starts a new one, which waits for the lock again.
+  # If the work had to stop, the Job starts a new one, which waits for the lock again.
   backoffLimit: 3
   template:
     metadata:
@@ -12,9 +12,7 @@ spec:
         app: guarded
         holdfast.dev/inject: "true"
       annotations:
-        holdfast.dev/locks: guarded
-        # The containers below start once this pod holds the lock.
-        holdfast.dev/start: WhenHeld
+        holdfast.dev/locks: migrations
     spec:
       restartPolicy: Never
       securityContext:
@@ -22,24 +20,34 @@ spec:
         runAsUser: 65532
         seccompProfile:
           type: RuntimeDefault
+      volumes:
+        - {name: tools, emptyDir: {}}
+      initContainers:
+        - name: install
+          image: ghcr.io/holdfast-dev/run:0.1.0-SNAPSHOT
+          imagePullPolicy: IfNotPresent
+          args: [--install, /tools/holdfast-run]
+          volumeMounts:
+            - {name: tools, mountPath: /tools}
+          resources:
+            requests:
+              cpu: 10m
+              memory: 16Mi
+            limits:
+              memory: 64Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
       containers:
         - name: work
           image: docker.io/library/buildpack-deps:bookworm-curl
           imagePullPolicy: IfNotPresent
-          command:
-            - sh
-            - -c
-            - |
-              sleep 5 & work=$!   # your work
-              {
-                  # The stream ends when the sidecar does.
-                  curl -sN --noproxy '*' "$HOLDFAST_URL/v1/locks/guarded/events" | {
-                      reason=$(grep -m1 -E '^event: (at-risk|lost)|"held":false')
-                      echo "stopped: ${reason:-the sidecar is gone}"
-                      kill "$work"; sleep 1; kill -9 "$work"
-                  }
-              } 2> /dev/null &
-              wait "$work" && echo done
+          command: [/tools/holdfast-run, --once, --key, migrate, migrations, --]
+          args: [sh, -c, "echo working; sleep 5 && echo done"]
+          volumeMounts:
+            - {name: tools, mountPath: /tools, readOnly: true}
           resources:
             requests:
               cpu: 10m

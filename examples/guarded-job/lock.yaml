@@ -1,6 +1,8 @@
-# With the default leaseDuration of 10s, the Job has five seconds to stop.
 apiVersion: holdfast.dev/v1alpha1
 kind: DistributedLock
 metadata:
-  name: guarded
-spec: {}
+  name: migrations
+spec:
+  mode: Mutex
+  # The work goes on even if a restart of the sidecar takes ten seconds.
+  leaseDuration: 20s

@@ -5,6 +5,8 @@ metadata:
   name: beat
 spec:
   replicas: 2
+  # With the readiness probe, this stops a release that crashes at its first pod.
+  minReadySeconds: 30
   selector:
     matchLabels:
       app: beat
@@ -23,10 +25,12 @@ spec:
           type: RuntimeDefault
       containers:
         - name: beat
-          # Your application's image, with while_held.py.
+          # Your application's image, whose ENTRYPOINT is holdfast-run.
           image: celery-beat:latest
           imagePullPolicy: IfNotPresent
-          command: [python3, while_held.py, beat, celery, -A, tasks, beat, --loglevel, INFO]
+          readinessProbe:
+            exec:
+              command: [holdfast-run, --ready, beat]
           env:
             # The broker of your workers.
             - name: CELERY_BROKER_URL

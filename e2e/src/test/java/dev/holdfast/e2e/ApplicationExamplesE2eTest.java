@@ -31,25 +31,61 @@ class ApplicationExamplesE2eTest extends EachInItsNamespace {
     }
 
     @Test
-    void guardedJobStopsItselfBeforeItsLeaseExpires() {
+    void guardedJobSurvivesARestartOfItsSidecarAndFailsWithoutAQuorum() {
         in("guarded");
+        installation.load(Images.buildSupervisor());
         NodeShell shell = NodeShell.start(kube, Images.app());
-        Example.named("guarded-job").applyTo(kube);
+        Kubectl.find(installation.kubeconfig(), kube.namespace())
+                .orElseThrow()
+                .run(
+                        "label",
+                        "namespace",
+                        kube.namespace(),
+                        "pod-security.kubernetes.io/enforce=restricted",
+                        "--overwrite")
+                .orThrow();
+        Example.named("guarded-job")
+                .applyTo(
+                        kube,
+                        yaml -> yaml.replace("sleep 5 ", "sleep 25 ").replace("backoffLimit: 3", "backoffLimit: 0"));
         ExamplePods pods = new ExamplePods(kube, "guarded", "work");
-        pods.awaitLine("the Job is done", "done"::equals);
+        pods.awaitLine("the Job works", "working"::equals);
+        shell.signal("KILL", pods.all().getFirst(), "holdfast");
+        assertThat(exitCodeOfJob()).isZero();
         kube.client().batch().v1().jobs().inNamespace(kube.namespace()).delete();
         await("no pods of the Job")
                 .atMost(PATIENCE)
                 .until(() -> kube.pods("app", "guarded").isEmpty());
 
-        Example.named("guarded-job").applyTo(kube, yaml -> yaml.replace("sleep 5 &", "sleep 300 &"));
-        await("the Job runs").atMost(PATIENCE).until(() -> pods.all().stream().anyMatch(this::runs));
+        Example.named("guarded-job")
+                .applyTo(
+                        kube,
+                        yaml -> yaml.replace("sleep 5 ", "sleep 300 ").replace("backoffLimit: 3", "backoffLimit: 0"));
+        pods.awaitLine("the Job works", "working"::equals);
         List<Pod> nodes =
                 installation.operator().pods("holdfast.dev/node-set", "cluster").subList(0, 2);
         nodes.forEach(node -> shell.signal("STOP", node, "redis"));
+        try {
+            assertThat(exitCodeOfJob()).isEqualTo(75);
+        } finally {
+            nodes.forEach(node -> shell.signal("CONT", node, "redis"));
+        }
+    }
 
-        pods.awaitLine("the Job has stopped itself", "stopped: event: at-risk"::equals);
-        nodes.forEach(node -> shell.signal("CONT", node, "redis"));
+    private int exitCodeOfJob() {
+        return await("the end of the Job")
+                .atMost(PATIENCE)
+                .ignoreExceptions()
+                .until(
+                        () -> kube.pods("app", "guarded")
+                                .getFirst()
+                                .getStatus()
+                                .getContainerStatuses()
+                                .getFirst()
+                                .getState()
+                                .getTerminated()
+                                .getExitCode(),
+                        _ -> true);
     }
 
     /** Runs worker.sh in two pods. One of them works. After its deletion, the other one works. */

@@ -72,6 +72,12 @@ class ReleaseE2eTest {
     }
 
     @Test
+    void supervisorPrintsTheVersion() {
+        assertThat(shell("./holdfast-run-*-linux-$(go env GOARCH) --version").strip())
+                .isEqualTo("holdfast-run " + VERSION);
+    }
+
+    @Test
     void projectGetsTheLibraries(@TempDir Path folder) throws IOException {
         shell("tar -xf holdfast-libraries-*.tar.gz -C " + folder);
 

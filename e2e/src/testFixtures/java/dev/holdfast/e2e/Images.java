@@ -1,5 +1,7 @@
 package dev.holdfast.e2e;
 
+import java.nio.file.Path;
+import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -36,11 +38,24 @@ final class Images {
     /** The image of the example nightly-report, which this build creates. */
     static final String NIGHTLY_REPORT = "nightly-report:latest";
 
+    /** Builds the image of holdfast-run, and returns its tar. */
+    static Path buildSupervisor() {
+        return Path.of(ProgramRun.of(
+                        Duration.ofMinutes(10),
+                        Project.ROOT
+                                .resolve("clients/go/cmd/holdfast-run/build")
+                                .toString(),
+                        Project.ROOT.resolve("e2e/target/run").toString())
+                .orThrow()
+                .strip());
+    }
+
     /** Returns all images that the examples may use. */
     static Set<String> ofExamples() {
         Set<String> images = new HashSet<>();
         PUBLIC.keySet().forEach(image -> images.add(REGISTRY + image));
         images.add(NIGHTLY_REPORT);
+        images.add("ghcr.io/holdfast-dev/run:0.1.0-SNAPSHOT");
         return images;
     }
 

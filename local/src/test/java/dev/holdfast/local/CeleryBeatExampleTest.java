@@ -15,29 +15,33 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Runs while_held.py of examples/celery-beat in two pods. Its command is worse than Celery, because it ignores SIGTERM. */
+/** Runs holdfast-run with the lock of examples/celery-beat in two local pods. Its command is worse than Celery, because it ignores SIGTERM. */
 @Tag("slice-1")
 @Timeout(120)
 class CeleryBeatExampleTest {
     private static final Path FOLDER = Path.of("..", "examples", "celery-beat");
     private static final Duration PATIENCE = Duration.ofSeconds(40);
     private static final String SCHEDULER =
-            "trap '' TERM; while true; do echo \"$FENCING_TOKEN $HOSTNAME\" >>\"$JOURNAL\"; sleep 0.05; done";
+            "trap '' TERM; while true; do echo \"$HOLDFAST_FENCING_TOKEN $HOSTNAME\" >>\"$JOURNAL\"; sleep 0.05; done";
 
     @TempDir
     Path directory;
 
     @Test
     void commandEndsBeforeItStartsInTheNextPod() throws Exception {
-        assumeTrue(Executables.find("python3").isPresent(), "install python3");
+        assumeTrue(Executables.find("go").isPresent() && Files.exists(Path.of("/dev/shm")), "install Go, on Linux");
         // Both commands append to one file, so its lines have the order in which they were written.
         var journal = Files.createFile(directory.resolve("journal"));
         var lock = Files.readString(FOLDER.resolve("manifests/lock.yaml")).replace("{}", "{leaseDuration: 5s}");
-        var script = FOLDER.resolve("while_held.py").toRealPath().toString();
-        var command = List.of("python3", script, "beat", "bash", "-c", SCHEDULER);
+        var binary = directory.resolve("holdfast-run").toString();
+        assertThat(new ProcessBuilder("go", "build", "-C", "../clients/go/cmd/holdfast-run", "-o", binary)
+                        .start()
+                        .waitFor())
+                .isZero();
+        var command = List.of(binary, "--grace", "200ms", "beat", "--", "bash", "-c", SCHEDULER);
         try (var cluster = ExampleCluster.of(Files.writeString(directory.resolve("lock.yaml"), lock), 2)) {
             for (var pod : cluster.pods()) {
-                var environment = Map.of("JOURNAL", journal.toString(), "STOP_SECONDS", "0.2");
+                var environment = Map.of("JOURNAL", journal.toString());
                 cluster.example("beat-" + pod.name(), pod, command, environment);
             }
             await().atMost(PATIENCE).until(() -> !Files.readAllLines(journal).isEmpty());

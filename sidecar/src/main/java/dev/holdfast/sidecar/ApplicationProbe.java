@@ -4,6 +4,7 @@ import dev.holdfast.contract.LockFile.AppHealth;
 import dev.holdfast.redlock.Tick;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Election.Condition;
+import dev.holdfast.redlock.election.Leadership;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.HttpURLConnection;
@@ -26,6 +27,9 @@ final class ApplicationProbe implements AutoCloseable {
     /** The default timeout of a kubelet's probes. */
     private static final int TIMEOUT_MILLIS = 1000;
 
+    /** How long a program of holdfast-run may take until its first success. */
+    private static final Duration STARTUP_TIMEOUT = Duration.ofMinutes(1);
+
     private final Election election;
     private final Runnable onSuccess;
     private final Thread thread = Thread.ofVirtual().name("application-probe").unstarted(this::run);
@@ -34,6 +38,8 @@ final class ApplicationProbe implements AutoCloseable {
     private boolean isStarting;
     private @Nullable Boolean reported;
     private int failures;
+    private long token;
+    private @Nullable Tick startingSince;
     private boolean isClosed;
 
     /**
@@ -84,13 +90,37 @@ final class ApplicationProbe implements AutoCloseable {
             while (true) {
                 Tick began = election.now();
                 AppHealth asked = health();
-                judge(failure(asked));
+                judge(election.isSupervised() ? failureOfSupervised(asked) : probe(asked));
                 Duration pause = asked.period().minusNanos(election.now().mostSince(began));
                 Thread.sleep(pause.isNegative() ? Duration.ZERO : pause);
             }
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
         }
+    }
+
+    /** Under holdfast-run a standby has no program, and each term starts it anew. Both count as healthy. */
+    private Optional<Exception> failureOfSupervised(AppHealth asked) {
+        long now = election.leadership() instanceof Leadership.Leading leading ? leading.fencingToken() : 0;
+        if (now != token) {
+            token = now;
+            startingSince = election.now();
+        }
+        Optional<Exception> failure = token == 0 ? Optional.empty() : probe(asked);
+        if (failure.isEmpty()) {
+            startingSince = null;
+        }
+        return startingSince != null && election.now().leastSince(startingSince) < STARTUP_TIMEOUT.toNanos()
+                ? Optional.empty()
+                : failure;
+    }
+
+    private Optional<Exception> probe(AppHealth asked) {
+        Optional<Exception> failure = failure(asked);
+        if (failure.isEmpty()) {
+            onSuccess.run();
+        }
+        return failure;
     }
 
     /** Sends one request. Returns why it failed, or empty if the application is healthy. */
@@ -118,9 +148,6 @@ final class ApplicationProbe implements AutoCloseable {
     }
 
     private synchronized void judge(Optional<Exception> failure) {
-        if (failure.isEmpty()) {
-            onSuccess.run();
-        }
         failures = failure.isEmpty() ? 0 : failures + 1;
         boolean isRefused = failure.filter(ConnectException.class::isInstance).isPresent();
         isStarting = failure.isPresent() && (isStarting || (startsWhenHeld && isRefused));

@@ -156,6 +156,26 @@ public final class Election implements AutoCloseable {
     }
 
     /**
+     * Says that a supervisor starts and stops the application with each term. From now on, the next holder waits for
+     * {@code lockDelay} after each term without {@link #confirmStop}, because its application may have been killed.
+     */
+    public void supervise() {
+        if (!isSupervised()) {
+            driver.submit(state::supervise);
+        }
+    }
+
+    /** Whether {@link #supervise} has taken effect. */
+    public boolean isSupervised() {
+        return state.isSupervised();
+    }
+
+    /** Says that the supervised application has ended in order under this token. Call it before {@link #resign}. */
+    public void confirmStop(long fencingToken) {
+        state.confirmStop(fencingToken);
+    }
+
+    /**
      * Releases the lock at once, because the application has stopped its work under this token.
      *
      * @param standDown how long this process does not campaign; one second if absent

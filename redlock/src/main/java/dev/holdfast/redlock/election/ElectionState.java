@@ -72,6 +72,7 @@ class ElectionState {
     private volatile Predicate<Lease> mayBegin = _ -> true;
     private volatile boolean isStopping;
     private volatile int shards;
+    private volatile long stoppedToken;
 
     // Only inputs write these fields, except that a resumed term sets the phase before the first input.
     private volatile ElectionPhase phase = new Idle();
@@ -79,6 +80,7 @@ class ElectionState {
     private volatile Set<Condition> unmet = Set.of();
     private volatile Standing standing = Standing.WORKS;
     private volatile boolean isSuspended;
+    private volatile boolean isSupervised;
     private int preference;
     private boolean isWanted = true;
     private Duration standDown = Duration.ZERO;
@@ -113,6 +115,14 @@ class ElectionState {
 
     boolean isSuspended() {
         return isSuspended;
+    }
+
+    boolean isSupervised() {
+        return isSupervised;
+    }
+
+    void confirmStop(long token) {
+        stoppedToken = token;
     }
 
     boolean isStopping() {
@@ -225,6 +235,13 @@ class ElectionState {
             Optional<Holder> holder = holder(phase);
             restartCampaign();
             emit(new ElectionEvent.HolderChanged(holder));
+        }
+    }
+
+    void supervise() {
+        isSupervised = true;
+        if (phase.contender() != null) {
+            emit(new ElectionEvent.HolderChanged(holder(phase)));
         }
     }
 
@@ -428,7 +445,10 @@ class ElectionState {
     }
 
     void onListenersFinished(Term term) {
-        await(term.lease.release(term.successor(), term.departure()), () -> onReleaseFinished(term));
+        boolean mayStillWork = isSupervised && stoppedToken != term.lease.fencingToken();
+        await(
+                term.lease.release(term.successor(), mayStillWork ? Departure.VANISHED : term.departure()),
+                () -> onReleaseFinished(term));
     }
 
     void onReleaseFinished(Term term) {

@@ -45,6 +45,8 @@ final class Call {
     private final List<String> path;
     private final List<String> names;
     private final boolean endsConnection;
+    private final boolean isFromSupervisor;
+    private final boolean reportsKill;
     private final List<Runnable> atEnd = new ArrayList<>(4);
     private @Nullable Buffer body;
     private boolean awaitsBody;
@@ -63,6 +65,9 @@ final class Call {
         this.connections = connections;
         this.path = path;
         this.names = names;
+        String supervisor = request.getHeader("Holdfast-Supervisor");
+        this.isFromSupervisor = supervisor != null;
+        this.reportsKill = "killed".equals(supervisor);
         this.endsConnection = request.version() == HttpVersion.HTTP_1_0
                 || request.headers().contains(HttpHeaders.CONNECTION, HttpHeaders.CLOSE, true);
         request.response().endHandler(_ -> end()).closeHandler(_ -> end()).exceptionHandler(_ -> end());
@@ -79,6 +84,16 @@ final class Call {
     /** Whether the caller expects this side to close the connection after the answer. */
     boolean endsConnection() {
         return endsConnection;
+    }
+
+    /** Whether the caller is holdfast-run. It says so in a header, because older sidecars refuse unknown fields. */
+    boolean isFromSupervisor() {
+        return isFromSupervisor;
+    }
+
+    /** Whether holdfast-run's program has ended with SIGKILL, so that its requests may still be running. */
+    boolean reportsKill() {
+        return reportsKill;
     }
 
     HttpServerResponse response() {

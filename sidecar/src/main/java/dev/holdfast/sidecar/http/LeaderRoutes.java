@@ -69,7 +69,7 @@ final class LeaderRoutes {
      * passes.
      */
     private static void state(Call call, LockEvents lock) {
-        Election election = lock.election();
+        Election election = electionOf(call, lock);
         Input query = Input.ofQuery(call, "until", "timeout");
         Optional<String> until = query.text("until");
         Optional<Duration> timeout = query.duration("timeout", Input.SHORTEST, Input.LONGEST_WAIT);
@@ -99,6 +99,13 @@ final class LeaderRoutes {
         }
     }
 
+    private static Election electionOf(Call call, LockEvents lock) {
+        if (call.isFromSupervisor()) {
+            lock.election().supervise();
+        }
+        return lock.election();
+    }
+
     private static void held(Call call, LockEvents lock) {
         Input.ofQuery(call);
         lock.onRequest();
@@ -112,7 +119,7 @@ final class LeaderRoutes {
     }
 
     private static void resign(Call call, LockEvents lock) {
-        Election election = lock.election();
+        Election election = electionOf(call, lock);
         Input.ofQuery(call);
         Input body = Input.ofBody(
                 call,
@@ -121,6 +128,7 @@ final class LeaderRoutes {
                 "standDown");
         Optional<Long> token = body.number("fencingToken");
         Optional<Duration> standDown = body.duration("standDown", Input.SHORTEST, LONGEST_STAND_DOWN);
+        token.filter(_ -> !call.reportsKill()).ifPresent(election::confirmStop);
         CompletableFuture<Boolean> leaving =
                 token.map(its -> election.resign(its, standDown)).orElseGet(() -> election.handOver(standDown));
         call.when(leaving, wasLeading -> {

@@ -63,6 +63,9 @@ final class LeaseRoutes {
             Optional<Grant> lease = leases.find(id);
             if (lease.isPresent()) {
                 lease.get().confirm();
+                if (call.isFromSupervisor() && lease.get() instanceof KeyLease key) {
+                    key.supervise();
+                }
                 action.accept(call, lease.get());
             } else if (Leases.isId(id)) {
                 call.refuse(gone(leases.ending(id)));
@@ -79,16 +82,19 @@ final class LeaseRoutes {
     private static void release(Call call, Grant lease) {
         Optional<Duration> keepFor =
                 Input.ofQuery(call, "keepFor").duration("keepFor", SHORTEST_KEPT, KeyLease.LONGEST_KEPT);
-        call.when(lease.release(keepFor), release -> {
-            if (release == ReleaseResult.NOT_HELD) {
-                call.refuse(gone(lease.ending()));
-            } else if (release == ReleaseResult.UNCONFIRMED && keepFor.isPresent()) {
-                call.refuse(Problem.unavailable("the key is released, but too few Redis nodes have confirmed keepFor;"
-                        + " another caller may acquire the key when its lease has expired"));
-            } else {
-                call.response().setStatusCode(204).end();
-            }
-        });
+        call.when(
+                call.reportsKill() && lease instanceof KeyLease key ? key.releaseAfterKill() : lease.release(keepFor),
+                release -> {
+                    if (release == ReleaseResult.NOT_HELD) {
+                        call.refuse(gone(lease.ending()));
+                    } else if (release == ReleaseResult.UNCONFIRMED && keepFor.isPresent()) {
+                        call.refuse(Problem.unavailable(
+                                "the key is released, but too few Redis nodes have confirmed keepFor;"
+                                        + " another caller may acquire the key when its lease has expired"));
+                    } else {
+                        call.response().setStatusCode(204).end();
+                    }
+                });
     }
 
     private static void renew(Call call, Grant lease) {

@@ -227,6 +227,9 @@ final class MutexRoutes {
                 .put("waitedMs", waited / 1_000_000);
         if (lease instanceof KeyLease key) {
             key.slot().ifPresent(slot -> json.put("slot", slot));
+            if (call.isFromSupervisor()) {
+                key.supervise();
+            }
         }
         call.answer(status, json).onFailure(_ -> unread.run());
     }

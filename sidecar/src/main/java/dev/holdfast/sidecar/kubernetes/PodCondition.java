@@ -6,6 +6,7 @@ import dev.holdfast.contract.HoldReport;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.contract.ShardReport;
 import dev.holdfast.contract.ShardReport.OwnedShard;
+import dev.holdfast.contract.SupervisorMark;
 import dev.holdfast.redlock.Acquisition.Holder;
 import dev.holdfast.redlock.NodeStatus;
 import dev.holdfast.redlock.election.Election;
@@ -42,6 +43,20 @@ record PodCondition(
     }
 
     static PodCondition of(Election election) {
+        PodCondition plain = ofLeadership(election);
+        boolean isMarked = election.isSupervised() && (plain.held || plain.reason.equals(ConditionReasons.CAMPAIGNING));
+        return isMarked
+                ? new PodCondition(
+                        plain.lock,
+                        plain.held,
+                        plain.reason,
+                        SupervisorMark.addTo(plain.message),
+                        plain.fencingToken,
+                        plain.slot)
+                : plain;
+    }
+
+    private static PodCondition ofLeadership(Election election) {
         String lock = election.lock();
         return switch (election.leadership()) {
             // This pod leaves the lock's endpoint at once. The election releases the lock when the last promise

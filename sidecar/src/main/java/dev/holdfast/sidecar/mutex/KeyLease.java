@@ -62,6 +62,7 @@ public final class KeyLease implements Grant {
     /** How many answers the application may have read. */
     private final AtomicInteger reports = new AtomicInteger();
 
+    private volatile boolean isSupervised;
     private Duration leaseDuration;
     private Tick renewedAt;
     private Environment.@Nullable Timer deadline;
@@ -233,6 +234,16 @@ public final class KeyLease implements Grant {
                 () -> keepFor.map(lease::releaseAndKeep).orElseGet(lease::release));
     }
 
+    /** Like {@link #release}, but the next holder waits for {@code lockDelay}. */
+    public CompletableFuture<ReleaseResult> releaseAfterKill() {
+        return end(Ending.RELEASED, false, () -> lease.release("", Departure.VANISHED));
+    }
+
+    /** Says that a supervisor releases this key. If this process stops without that, the program was killed. */
+    public void supervise() {
+        isSupervised = true;
+    }
+
     @Override
     public Runnable report() {
         reports.incrementAndGet();
@@ -330,8 +341,11 @@ public final class KeyLease implements Grant {
         if (kept.toMillis() > 0) {
             return end(why, true, () -> lease.releaseAndKeep(kept));
         }
-        boolean isVanished =
-                why == Ending.EXPIRED || why == Ending.LOST || why == Ending.ABANDONED || why == Ending.RESTARTED;
+        boolean isVanished = isSupervised
+                || why == Ending.EXPIRED
+                || why == Ending.LOST
+                || why == Ending.ABANDONED
+                || why == Ending.RESTARTED;
         return end(why, false, () -> lease.release("", isVanished ? Departure.VANISHED : Departure.IN_ORDER));
     }
 

@@ -48,7 +48,7 @@ public record Succession(DistributedLockSpec spec, LockHolders pods, List<Ranked
         Succession plain = new Succession(spec, pods, rank(spec, pods, cordons, Revisions.NONE), now);
         boolean mayMove = plain.movable().stream()
                 .map(plain::holder)
-                .anyMatch(holder -> plain.isExposed()
+                .anyMatch(holder -> plain.ranked.stream().anyMatch(plain::takesOverInRollout)
                         || holder.isCordoned()
                         || plain.ranked.stream().anyMatch(pod -> pod.rank() < holder.rank()));
         return mayMove ? new Succession(spec, pods, rank(spec, pods, cordons, revisions.get()), now) : plain;
@@ -129,7 +129,7 @@ public record Succession(DistributedLockSpec spec, LockHolders pods, List<Ranked
         return switch (cause) {
             case CORDON -> holder.isCordoned() && !pod.isCordoned();
             case ROLLOUT ->
-                isExposed()
+                takesOverInRollout(pod)
                         && holder.isOutdated()
                         && !pod.isOutdated()
                         && pod.workload().equals(holder.workload())
@@ -140,10 +140,11 @@ public record Succession(DistributedLockSpec spec, LockHolders pods, List<Ranked
 
     /**
      * With the readiness gate, a rollout could not complete without a hand-over. With a Service, the lock moves only once,
-     * and while both pods run.
+     * and while both pods run. Under holdfast-run, only a term shows whether the new program starts.
      */
-    private boolean isExposed() {
-        return spec.exposure().readinessGate() != ReadinessGate.Off
+    private boolean takesOverInRollout(RankedPod pod) {
+        return LockHolders.isSupervised(pods.lock(), pod.pod())
+                || spec.exposure().readinessGate() != ReadinessGate.Off
                 || spec.exposure().service() != null;
     }
 

@@ -3,10 +3,12 @@ package dev.holdfast.operator.lock.pods;
 import dev.holdfast.contract.CandidateReport.Cause;
 import dev.holdfast.contract.LockFile;
 import io.fabric8.kubernetes.api.model.Pod;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 
 /**
@@ -18,6 +20,9 @@ public final class EndedPods {
 
     /** The oldest first. */
     private final LinkedHashMap<Id, LastLeases> known = new LinkedHashMap<>();
+
+    /** If holdfast-run has not released such a lease, its program was killed. */
+    private final Set<Id> supervised = new HashSet<>();
 
     private record Id(String namespace, String lock, String podUid) {}
 
@@ -44,15 +49,22 @@ public final class EndedPods {
                         now.getMetadata().getUid());
                 Map<Integer, Long> tokens = tokens(lock, before);
                 Optional.ofNullable(known.get(id)).ifPresent(earlier -> earlier.tokens.forEach(tokens::putIfAbsent));
+                if (LockHolders.isSupervised(lock, before)) {
+                    supervised.add(id);
+                }
                 if (!tokens.isEmpty()) {
                     known.putLast(
                             id,
                             new LastLeases(
-                                    now.getMetadata().getName(), tokens, LockHolders.hasStopped(now), !isStopping));
+                                    now.getMetadata().getName(),
+                                    tokens,
+                                    LockHolders.hasStopped(now),
+                                    !isStopping || supervised.contains(id)));
                 }
                 if (known.size() > MOST) {
                     known.pollFirstEntry();
                 }
+                supervised.retainAll(known.keySet());
             }
         }
     }

@@ -6,6 +6,7 @@ import static java.util.stream.Collectors.toSet;
 import dev.holdfast.contract.ConditionReasons;
 import dev.holdfast.contract.HoldReport;
 import dev.holdfast.contract.PodContract;
+import dev.holdfast.contract.SupervisorMark;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockStatus;
 import io.fabric8.kubernetes.api.model.ContainerState;
@@ -218,6 +219,13 @@ public record LockHolders(String lock, List<Hold> holds, List<Pod> claims, List<
                 .flatMap(status -> status.getConditions().stream())
                 .filter(condition -> condition.getType().equals(PodContract.conditionType(lock)))
                 .findAny();
+    }
+
+    /** Whether the pod's program runs under holdfast-run, and so only while the pod holds the lock. */
+    public static boolean isSupervised(String lock, Pod pod) {
+        return condition(lock, pod)
+                .filter(it -> SupervisorMark.isIn(it.getMessage()))
+                .isPresent();
     }
 
     static Optional<Hold> hold(String lock, Pod pod) {

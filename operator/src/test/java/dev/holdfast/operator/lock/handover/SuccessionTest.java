@@ -9,6 +9,7 @@ import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.contract.PodContract;
+import dev.holdfast.contract.SupervisorMark;
 import dev.holdfast.operator.lock.handover.Succession.Transfer;
 import io.fabric8.kubernetes.api.model.OwnerReferenceBuilder;
 import java.util.ArrayList;
@@ -61,6 +62,17 @@ class SuccessionTest {
         lock.add("c2", "c", 2).run(ofHours(1)).add("b2", "b", 2).add("a2", "a", 2);
 
         assertThat(lock.run(ofHours(1)).moves()).containsExactly("a1>c2 ROLLOUT", "c2>a2 PREFERENCE");
+    }
+
+    @Test
+    void aRolloutWithoutExposureTriesOnlyAPodOfHoldfastRunAndOnlyOnce() {
+        ContestedLock lock = heldInZoneC("holders: 1").add("new", "c", 2);
+        assertThat(lock.due()).isEmpty();
+
+        lock.broken.add("new");
+        lock.pod("new").getStatus().getConditions().getLast().setMessage(SupervisorMark.addTo("follows pod c"));
+
+        assertThat(lock.run(ofHours(1)).moves()).containsExactly("c>new ROLLOUT");
     }
 
     @Test

@@ -1,0 +1,166 @@
+package dev.holdfast.conformance;
+
+import static dev.holdfast.conformance.Testbed.LONG;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.sun.net.httpserver.HttpServer;
+import dev.holdfast.redlock.redis.RedisCluster;
+import dev.holdfast.sidecar.faults.SidecarProcess;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** What holdfast-run needs from a real sidecar. Its own tests have a fake one. */
+@Tag("thorough")
+@Timeout(120)
+class SupervisorTest {
+    private static final Duration LEASE = Duration.ofSeconds(6);
+
+    @TempDir
+    Path folder;
+
+    private final List<Process> supervisors = new ArrayList<>();
+    private RedisCluster nodes;
+    private SidecarProcess sidecar;
+
+    private void start(String setting, Object value) throws Exception {
+        Shell.run(
+                Shell.CLIENTS, "CGO_ENABLED=0 go build -C go -o ../conformance/target/holdfast-run ./cmd/holdfast-run");
+        nodes = new RedisCluster(3, LONG);
+        Path locks = Files.createDirectory(folder.resolve("locks"));
+        Files.writeString(
+                locks.resolve("reports.json"),
+                SidecarProcess.config(
+                                "reports",
+                                "Leader",
+                                LEASE,
+                                nodes.set(),
+                                nodes.set().nodes())
+                        .put(setting, value)
+                        .encode());
+        Files.writeString(
+                locks.resolve("orders.json"),
+                SidecarProcess.config(
+                                "orders",
+                                "Mutex",
+                                LEASE,
+                                nodes.set(),
+                                nodes.set().nodes())
+                        .put("lockDelay", "5m")
+                        .encode());
+        sidecar = new SidecarProcess(
+                "pod",
+                "reports",
+                LEASE,
+                nodes.set(),
+                nodes.set().nodes(),
+                Map.of("HOLDFAST_CONFIG", folder.toString()),
+                List.of());
+    }
+
+    @AfterEach
+    void stop() {
+        supervisors.forEach(Process::destroyForcibly);
+        sidecar.close();
+        nodes.close();
+    }
+
+    private Process run(String lock, String script) throws IOException {
+        var builder =
+                new ProcessBuilder(("target/holdfast-run --once --grace 0s " + lock + " -- sh -c").split(" ", -1));
+        builder.command().add(script);
+        builder.environment().put("HOLDFAST_URL", sidecar.base());
+        supervisors.add(builder.start());
+        return supervisors.getLast();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"reports", "--key k orders"})
+    void lockDelayAppliesOnlyAfterSigkill(String lock) throws Exception {
+        start("lockDelay", "5m");
+
+        assertThat(run(lock, "true").waitFor()).isZero();
+        assertThat(run(lock, "trap '' TERM; sleep 100 &").waitFor()).isZero();
+
+        assertThat(run(lock, "true").waitFor(4, TimeUnit.SECONDS)).isFalse();
+        assertThat(nodes.server(0).heldBy("pod"))
+                .anyMatch(key -> key.contains(lock.equals("reports") ? lock : "orders/k"));
+    }
+
+    @Test
+    void lockDelayAppliesIfTheSupervisorWasKilledAndItsPodEnds() throws Exception {
+        start("lockDelay", "5m");
+        for (String lock : List.of("reports", "--key k orders")) {
+            Process supervisor = run(lock, "echo working; exec sleep 100");
+            assertThat(supervisor.inputReader(UTF_8).readLine()).isEqualTo("working");
+            supervisor.destroyForcibly().waitFor();
+        }
+
+        sidecar.terminate();
+        sidecar.startAgain();
+
+        Process leader = run("reports", "true");
+        assertThat(run("--key k orders", "true").waitFor(6, TimeUnit.SECONDS)).isFalse();
+        assertThat(leader.isAlive()).isTrue();
+        assertThat(nodes.server(0).heldBy("pod")).hasSize(2);
+    }
+
+    @Test
+    void appHealthCountsOnlyOnceTheProgramHasResponded() throws Exception {
+        AtomicInteger status = new AtomicInteger(503);
+        Semaphore probes = new Semaphore(0);
+        HttpServer health = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+        health.createContext("/", exchange -> {
+            try (exchange) {
+                exchange.sendResponseHeaders(status.get(), -1);
+                probes.release();
+            }
+        });
+        health.start();
+        try {
+            start(
+                    "appHealth",
+                    Map.of(
+                            "path",
+                            "/",
+                            "port",
+                            health.getAddress().getPort(),
+                            "period",
+                            "300ms",
+                            "failureThreshold",
+                            1));
+            Process first = run("reports", "echo working; exec sleep 100");
+            assertThat(first.inputReader(UTF_8).readLine()).isEqualTo("working");
+            for (int next : List.of(200, 503)) {
+                probes.drainPermits();
+                probes.acquire(2);
+                assertThat(first.isAlive()).isTrue();
+                status.set(next);
+            }
+
+            assertThat(first.waitFor()).isEqualTo(75);
+            assertThat(run("reports", "true").waitFor())
+                    .as("the standby campaigns again")
+                    .isZero();
+        } finally {
+            health.stop(0);
+        }
+    }
+}

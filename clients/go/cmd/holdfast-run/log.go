@@ -1,0 +1,47 @@
+//go:build linux
+
+package main
+
+import (
+	"log"
+	"os"
+	"time"
+)
+
+// A logQueue drops lines instead of blocking, because a full pipe must not delay SIGKILL.
+type logQueue chan func()
+
+func startLog() logQueue {
+	queue := make(logQueue, 64)
+	go func() {
+		for write := range queue {
+			write()
+		}
+	}()
+	log.SetOutput(queue)
+	log.SetFlags(0)
+	log.SetPrefix("holdfast-run: ")
+	return queue
+}
+
+func (q logQueue) add(write func()) {
+	select {
+	case q <- write:
+	default:
+	}
+}
+
+func (q logQueue) Write(data []byte) (int, error) {
+	line := string(data)
+	q.add(func() { _, _ = os.Stderr.WriteString(line) })
+	return len(data), nil
+}
+
+func (q logQueue) flush() {
+	done := make(chan struct{})
+	q.add(func() { close(done) })
+	select {
+	case <-done:
+	case <-time.After(margin / 10):
+	}
+}

@@ -1,0 +1,140 @@
+//go:build linux
+
+// Command holdfast-run runs a program only while its pod holds a lock. See docs/run.md.
+package main
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"io/fs"
+	"log"
+	"os"
+	"os/exec"
+	"runtime"
+	"time"
+)
+
+const usage = `usage: holdfast-run [--key KEY] [--once] [--grace 2s] LOCK -- PROGRAM [ARGUMENT]...
+       holdfast-run [--key KEY] --ready LOCK
+       holdfast-run [--key KEY] --live-after 30s LOCK -- CHECK [ARGUMENT]...
+       holdfast-run --install FILE
+
+Runs PROGRAM only while this pod holds LOCK, with HOLDFAST_FENCING_TOKEN and HOLDFAST_SLOT.
+
+  --key         the key, for a lock of mode Mutex
+  --once        exit with 75 if PROGRAM had to stop, instead of waiting for the lock again
+  --grace       the time from SIGTERM to SIGKILL when the lease runs out, from 0s to 6s
+  --ready       a readiness probe, which fails after PROGRAM has failed to start
+  --live-after  a liveness probe, which runs CHECK only when PROGRAM has run for this long
+  --install     copy this binary to FILE
+  --version     print the version`
+
+// The exit codes follow sysexits.h and timeout(1).
+const (
+	exitInterrupted = 75
+	exitOwnFailure  = 125
+	exitCannotStart = 126
+	exitNotFound    = 127
+	exitSignal      = 128
+)
+
+// A release sets this.
+var version = "0.1.0-SNAPSHOT"
+
+type options struct {
+	lock, key, install   string
+	once, ready, version bool
+	grace                time.Duration
+	liveAfter            *time.Duration
+	command              []string
+}
+
+// The kernel sends Pdeathsig when the thread that started the program ends, so that must be the main thread.
+func init() { runtime.LockOSThread() }
+
+func main() {
+	output := startLog()
+	exit := func(code int, err error) {
+		if err != nil {
+			log.Print(err)
+		}
+		output.flush()
+		os.Exit(code)
+	}
+	exit(run(os.Args[1:], exit))
+}
+
+// run returns the exit code. Only abort ends the process without releasing the lock.
+func run(arguments []string, abort func(int, error)) (int, error) {
+	o, err := parse(arguments)
+	switch {
+	case errors.Is(err, flag.ErrHelp):
+		fmt.Println(usage)
+		return 0, nil
+	case err != nil:
+		return exitOwnFailure, fmt.Errorf("%w\n%s", err, usage)
+	case o.version:
+		fmt.Println("holdfast-run", version)
+		return 0, nil
+	case o.install != "":
+		return install(o.install)
+	case o.ready:
+		return probeReadiness(o)
+	}
+	path, err := exec.LookPath(o.command[0]) // Also in a standby, so that a wrong command shows at once.
+	switch {
+	case errors.Is(err, exec.ErrNotFound) || errors.Is(err, fs.ErrNotExist):
+		return exitNotFound, err
+	case err != nil:
+		return exitCannotStart, err
+	case o.liveAfter != nil:
+		return probeLiveness(o, path)
+	}
+	return supervise(o, path, abort)
+}
+
+func parse(arguments []string) (o options, err error) {
+	flags := flag.NewFlagSet("holdfast-run", flag.ContinueOnError)
+	flags.SetOutput(io.Discard)
+	flags.StringVar(&o.key, "key", "", "")
+	flags.StringVar(&o.install, "install", "", "")
+	flags.BoolVar(&o.once, "once", false, "")
+	flags.BoolVar(&o.ready, "ready", false, "")
+	flags.BoolVar(&o.version, "version", false, "")
+	flags.DurationVar(&o.grace, "grace", 2*time.Second, "")
+	flags.Func("live-after", "", func(text string) error {
+		after, err := time.ParseDuration(text)
+		o.liveAfter = &after
+		return err
+	})
+	if err := flags.Parse(arguments); err != nil || o.version || o.install != "" {
+		return o, err
+	}
+	switch o.lock = flags.Arg(0); {
+	case o.lock == "":
+		return o, errors.New("name a lock")
+	case o.ready && flags.NArg() > 1:
+		return o, errors.New("write nothing after the lock of --ready")
+	case o.ready:
+		return o, nil
+	case flags.NArg() < 3 || flags.Arg(1) != "--":
+		return o, errors.New("write the options first, then the lock, then -- and the program")
+	case o.grace < 0 || o.grace > longestGrace:
+		return o, errors.New("--grace must be from 0s to 6s, because a sidecar promises 10s at most")
+	}
+	o.command = flags.Args()[2:]
+	return o, nil
+}
+
+func install(file string) (int, error) {
+	self, err := os.ReadFile("/proc/self/exe")
+	if err == nil {
+		err = os.WriteFile(file, self, 0o755)
+	}
+	if err != nil {
+		return exitOwnFailure, fmt.Errorf("%w; name a file in a writable volume", err)
+	}
+	return 0, nil
+}

@@ -1,0 +1,57 @@
+//go:build linux
+
+package main
+
+import (
+	"errors"
+	"fmt"
+	"log"
+	"os"
+	"syscall"
+	"time"
+
+	"github.com/holdfast-dev/holdfast/clients/go/internal/clock"
+)
+
+const probedSuffix = ".probed"
+
+// awaitState waits a moment, because the first probe may come before the supervisor has begun.
+func awaitState(o options) (*state, error) {
+	for range 25 {
+		if s, err := readState(o); err == nil {
+			return s, nil
+		}
+		time.Sleep(20 * time.Millisecond)
+	}
+	return nil, fmt.Errorf("no holdfast-run of this pod uses %s; give the probe the lock and the --key of the program", o.lock)
+}
+
+func probeReadiness(o options) (int, error) {
+	s, err := awaitState(o)
+	if err != nil {
+		return 1, err
+	}
+	_ = os.Mkdir(o.statePath()+probedSuffix, 0o755) // It only silences a warning.
+	if s.HasFailed {
+		return 1, errors.New("the program failed at its last start; see kubectl logs --previous, and delete the pod if the cause has passed")
+	}
+	return 0, nil
+}
+
+func probeLiveness(o options, check string) (int, error) {
+	s, err := awaitState(o)
+	if err != nil {
+		return 1, err
+	}
+	if s.StartedAt == 0 || clock.Now()-s.StartedAt < *o.liveAfter {
+		return 0, nil
+	}
+	return exitCannotStart, syscall.Exec(check, o.command, os.Environ())
+}
+
+// warnUnlessProbed covers an ENTRYPOINT, which the cluster's policy cannot see.
+func warnUnlessProbed(o options) {
+	if _, err := os.Stat(o.statePath() + probedSuffix); err != nil && os.Getenv("KUBERNETES_SERVICE_HOST") != "" && !o.once && o.key == "" {
+		log.Printf("a release that crashes would replace all pods; add the readiness probe [holdfast-run, --ready, %s] and minReadySeconds: 30", o.lock)
+	}
+}

@@ -1,0 +1,37 @@
+// Package supervision carries what holdfast-run needs from the client beyond its public API.
+package supervision
+
+import (
+	"context"
+	"sync/atomic"
+)
+
+// Header tells the sidecar that the application runs only while its pod holds the lock. Older sidecars ignore it.
+const Header = "Holdfast-Supervisor"
+
+// A Report says how the work has ended. The client sends it with the release.
+type Report struct {
+	WasKilled atomic.Bool // Its requests may still be running, so the next holder waits for lockDelay.
+	HasFailed atomic.Bool // It has failed to start, so other pods go first for a while.
+}
+
+// Value returns the value of [Header].
+func (r *Report) Value() string {
+	if r.WasKilled.Load() {
+		return "killed"
+	}
+	return "true"
+}
+
+type key struct{}
+
+// With marks the calls that get this context as those of a supervisor.
+func With(ctx context.Context, report *Report) context.Context {
+	return context.WithValue(ctx, key{}, report)
+}
+
+// Of returns nil for the call of an ordinary application.
+func Of(ctx context.Context) *Report {
+	report, _ := ctx.Value(key{}).(*Report)
+	return report
+}
