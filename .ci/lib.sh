@@ -78,6 +78,13 @@ from_apt() {
         || fail "apt-get could not install ${packages[*]}"
 }
 
+# Installs Python packages into the cache, whose programs are then in PYTHON_TOOLS: from_pypi ARGUMENT_OF_PIP...
+PYTHON_TOOLS=$CACHE/python/bin
+from_pypi() {
+    [[ -x $PYTHON_TOOLS/pip ]] || python3 -m venv "$CACHE/python"
+    "$PYTHON_TOOLS/pip" install --quiet --disable-pip-version-check "$@"
+}
+
 # Installs the programs of Kubernetes, for a cluster and for the tests that need only an API server.
 install_kubernetes() {
     from_conda kubernetes=1.34 kube-apiserver kube-controller-manager kube-scheduler kubelet kube-proxy kubectl

@@ -68,8 +68,8 @@ spec:
                     minimum: 1.0
                     type: "integer"
                   httpGet:
-                    description: "The request that a healthy application answers with\
-                      \ a status from 200 to 399."
+                    description: "The request to which a healthy application responds\
+                      \ with a status from 200 to 399."
                     properties:
                       path:
                         description: "The path, such as /healthz."
@@ -249,10 +249,10 @@ spec:
                   rule: "oldSelf.hasValue() || self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')"
               prefer:
                 description: "Labels of the pods that should hold the lock, the best\
-                  \ first. A pod has the rank of the first entry whose labels it has\
-                  \ all. Other pods come last, and are never excluded. The lock moves\
-                  \ back to a better pod that has been ready for 5 minutes. Only for\
-                  \ mode Leader with one holder."
+                  \ first. A pod has the rank of the first entry that it fully matches.\
+                  \ Other pods come last, and are never excluded. The lock moves back\
+                  \ to a better pod that has been ready for 5 minutes. Only for mode\
+                  \ Leader with one holder."
                 items:
                   additionalProperties:
                     maxLength: 317
@@ -275,10 +275,9 @@ spec:
                     \ wildcards"
                   rule: "self.all(labels, labels.all(name, labels[name].matches('^([A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?$')))"
               shards:
-                description: "How many shards the pods divide among them. Take 4 times\
-                  \ as many as you will ever have pods. Another number pauses the\
-                  \ lock for some seconds, and restarts no pod. Required in mode Shards,\
-                  \ and only for it."
+                description: "How many shards the pods divide among them. Choose about\
+                  \ four for each pod. Another number pauses the lock for some seconds,\
+                  \ and restarts no pod. Required in mode Shards, and only for it."
                 format: "int64"
                 maximum: 64.0
                 minimum: 2.0
@@ -336,7 +335,7 @@ spec:
                 type: "string"
               clusters:
                 description: "The clusters that share the lock, as its nodes show\
-                  \ them. Absent while too few nodes answer."
+                  \ them. Absent while too few Redis nodes respond."
                 items:
                   properties:
                     candidates:
@@ -413,13 +412,13 @@ spec:
                 maxLength: 2048
                 type: "string"
               history:
-                description: "The last 20 turns, newest last. A lock with many holders\
-                  \ keeps all turns that still run, and 10 that have ended; in mode\
+                description: "The last 20 terms, newest last. A lock with many holders\
+                  \ keeps all terms that still run, and 10 that have ended; in mode\
                   \ Shards, 32. Absent in mode Mutex."
                 items:
                   properties:
                     ended:
-                      description: "How the turn ended: Released, HandedOver, Suspended,\
+                      description: "How the term ended: Released, HandedOver, Suspended,\
                         \ PodDeleted, Unhealthy, LostQuorum, Vanished or Unknown.\
                         \ Later versions may add words. Absent while the pod holds."
                       maxLength: 64
@@ -439,7 +438,7 @@ spec:
                       type: "string"
                     since:
                       description: "When the pod acquired the lock, by the clock of\
-                        \ its machine."
+                        \ its Kubernetes node."
                       maxLength: 64
                       type: "string"
                     slot:
@@ -448,7 +447,7 @@ spec:
                       format: "int64"
                       type: "integer"
                     until:
-                      description: "When the turn ended, or when the end was noticed.\
+                      description: "When the term ended, or when the end was noticed.\
                         \ Absent while the pod holds."
                       maxLength: 64
                       type: "string"
@@ -475,7 +474,7 @@ spec:
                     type: "string"
                   since:
                     description: "When the pod acquired the lock, by the clock of\
-                      \ its machine."
+                      \ its Kubernetes node."
                     maxLength: 317
                     type: "string"
                   slot:
@@ -510,7 +509,7 @@ spec:
                       type: "string"
                     since:
                       description: "When the pod acquired the lock, by the clock of\
-                        \ its machine."
+                        \ its Kubernetes node."
                       maxLength: 317
                       type: "string"
                     slot:

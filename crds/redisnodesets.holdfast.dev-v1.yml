@@ -52,8 +52,8 @@ spec:
                   clusters:
                     description: "The clusters that share the locks of this set, by\
                       \ the chart's clusterName. Apply the same set in each, with\
-                      \ the same namespace and name. A place that only has a node\
-                      \ is no cluster. Remove a cluster that is gone for good."
+                      \ the same namespace and name. Do not list witness sites. Remove\
+                      \ a cluster that is gone for good."
                     items:
                       maxLength: 317
                       type: "string"
@@ -74,15 +74,16 @@ spec:
                     minLength: 1
                     type: "string"
                   durable:
-                    description: "Whether each node keeps everything through a restart:\
-                      \ appendonly yes, appendfsync always, and a volume. It then\
-                      \ votes again at once. Holdfast can check only appendonly. A\
-                      \ set with storage is durable anyway if the operators run all\
-                      \ its nodes."
+                    description: "Whether each Redis node keeps everything through\
+                      \ a restart: appendonly yes, appendfsync always, and a volume.\
+                      \ It then votes again at once. Holdfast can check only appendonly.\
+                      \ A set with storage is durable anyway if the operators run\
+                      \ all its nodes."
                     type: "boolean"
                   endpoints:
                     description: "The nodes as host:port, without redis://. List 1,\
-                      \ 3, 5, 7 or 9. Write either this or nodes."
+                      \ 3, 5, 7 or 9. Each must be a server of its own. Write either\
+                      \ this or nodes."
                     items:
                       maxLength: 317
                       type: "string"
@@ -181,7 +182,8 @@ spec:
                         rule: "self.run || !has(self.serviceAnnotations) && self.serviceType\
                           \ == 'LoadBalancer'"
                     description: "Instead of endpoints: 1, 3, 5, 7 or 9 nodes, each\
-                      \ under the clusterName of its cluster. It needs clusters."
+                      \ under the clusterName of its cluster. Each must be a server\
+                      \ of its own. It needs clusters."
                     maxProperties: 9
                     minProperties: 1
                     type: "object"
@@ -235,8 +237,8 @@ spec:
                     \ && oldSelf.durable)"
               image:
                 default: "docker.io/valkey/valkey:8.1-alpine"
-                description: "The nodes' image. Valkey, or Redis 6.2 or later. The\
-                  \ cluster's Redis needs Redis 7 or later."
+                description: "The image of the Redis nodes. Valkey, or Redis 6.2 or\
+                  \ later. The cluster's Redis needs Redis 7 or later."
                 maxLength: 512
                 minLength: 1
                 type: "string"
@@ -286,20 +288,20 @@ spec:
               pods:
                 default: 1000
                 description: "How many pods may use the locks of this node set. This\
-                  \ number sets each node's connection limit, and its memory limit\
-                  \ unless resources has one."
+                  \ number sets each Redis node's connection limit, and its memory\
+                  \ limit unless resources has one."
                 format: "int64"
                 maximum: 100000.0
                 minimum: 1.0
                 type: "integer"
               resources:
-                description: "Requests and limits of each node's container."
+                description: "Requests and limits of each Redis node's container."
                 properties:
                   limits:
                     additionalProperties:
                       maxLength: 317
                       type: "string"
-                    description: "The most that each node may use."
+                    description: "The most that each Redis node may use."
                     maxProperties: 50
                     type: "object"
                     x-kubernetes-validations:
@@ -312,7 +314,7 @@ spec:
                     additionalProperties:
                       maxLength: 317
                       type: "string"
-                    description: "What each node requests."
+                    description: "What each Redis node requests."
                     maxProperties: 50
                     type: "object"
                     x-kubernetes-validations:
@@ -323,37 +325,37 @@ spec:
                       rule: "self.all(name, size(name) <= 317)"
                 type: "object"
               scheduling:
-                description: "Where nodes may run."
+                description: "Where Redis nodes may run."
                 properties:
                   nodeSelector:
                     additionalProperties:
                       maxLength: 317
                       type: "string"
-                    description: "Labels that a machine must have, in addition to\
-                      \ kubernetes.io/os: linux."
+                    description: "Labels that a Kubernetes node must have, in addition\
+                      \ to kubernetes.io/os: linux."
                     maxProperties: 50
                     type: "object"
                     x-kubernetes-validations:
                     - message: "a name has at most 317 characters"
                       rule: "self.all(name, size(name) <= 317)"
                   priorityClassName:
-                    description: "The PriorityClass of the node pods. The default\
+                    description: "The PriorityClass of the Redis pods. The default\
                       \ is that of the cluster."
                     maxLength: 253
                     minLength: 1
                     type: "string"
                   spread:
                     default: "Preferred"
-                    description: "Preferred: Kubernetes tries to use different machines,\
-                      \ and the operator moves nodes that share one. Required: a node\
-                      \ waits for a machine of its own. Nodes that share one already\
-                      \ are moved first."
+                    description: "Preferred: the scheduler tries to use different\
+                      \ Kubernetes nodes, and the operator moves Redis nodes that\
+                      \ share one. Required: a Redis node waits for a Kubernetes node\
+                      \ of its own."
                     enum:
                     - "Preferred"
                     - "Required"
                     type: "string"
                   tolerations:
-                    description: "Tolerations of the node pods."
+                    description: "Tolerations of the Redis pods."
                     items:
                       properties:
                         effect:
@@ -370,8 +372,8 @@ spec:
                           maxLength: 317
                           type: "string"
                         tolerationSeconds:
-                          description: "Seconds a pod stays on a machine after a NoExecute\
-                            \ taint is added."
+                          description: "Seconds a pod stays on a Kubernetes node after\
+                            \ a NoExecute taint is added."
                           format: "int64"
                           type: "integer"
                         value:
@@ -383,8 +385,8 @@ spec:
                     type: "array"
                 type: "object"
               storage:
-                description: "A volume for each node. Without it, a node that restarts\
-                  \ loses its data and goes into quarantine."
+                description: "A volume for each Redis node. Without it, a node that\
+                  \ restarts loses its data and goes into quarantine."
                 properties:
                   size:
                     description: "The volume's size, such as 1Gi."

@@ -1,4 +1,4 @@
-// Package cluster reads and changes the pods and locks of a cluster. It knows the names that docs/compatibility.md
+// Package cluster reads and changes the pods and locks of a cluster. It knows the names that compatibility/FORMATS.md
 // lists, and ignores all other fields.
 package cluster
 

@@ -3,11 +3,10 @@
 import { writeFile } from "node:fs/promises";
 import { Browser } from "./browser.js";
 import { FakeApi } from "./fake-api.js";
-import { manyLocks, threeLocks } from "./made-up.js";
+import { threeLocks } from "./made-up.js";
 
 const PICTURES = [
   { name: "page.png", objects: threeLocks(), choices: "#open=billing/payments", ready: ".votes", screen: { height: 690 } },
-  { name: "page-300-locks.png", objects: manyLocks(), choices: "#last=day", ready: ".lane", screen: { height: 640, dark: true } },
 ];
 
 const browser = await Browser.start();

@@ -132,18 +132,19 @@ public record DistributedLockSpec(
         @Nullable
         Boolean suspend,
 
-        @JsonPropertyDescription(
-                "How many shards the pods divide among them. Take 4 times as many as you will ever have pods. Another"
-                        + " number pauses the lock for some seconds, and restarts no pod. Required in mode Shards, and only for it.")
+        @JsonPropertyDescription("How many shards the pods divide among them. Choose about four for each pod. Another "
+                + "number pauses the lock for some seconds, and restarts no pod. Required in mode Shards, "
+                + "and only for it.")
         @Min(2)
         @Max(LockFile.MOST_SHARDS)
         @Nullable
         Integer shards,
 
         @JsonPropertyDescription(
-                "Labels of the pods that should hold the lock, the best first. A pod has the rank of the first entry"
-                        + " whose labels it has all. Other pods come last, and are never excluded. The lock moves back"
-                        + " to a better pod that has been ready for 5 minutes. Only for mode Leader with one holder.")
+                "Labels of the pods that should hold the lock, the best first. A pod has the rank of the "
+                        + "first entry that it fully matches. Other pods come last, and are never excluded. The "
+                        + "lock moves back to a better pod that has been ready for 5 minutes. Only for mode Leader "
+                        + "with one holder.")
         @Size(max = Preference.MOST_ENTRIES)
         @ValidationRule(
                 value = "self.all(labels, size(labels) > 0)",
@@ -315,7 +316,8 @@ public record DistributedLockSpec(
 
     /** An unhealthy application resigns and does not campaign. */
     public record AppHealth(
-            @JsonPropertyDescription("The request that a healthy application answers with a status from 200 to 399.")
+            @JsonPropertyDescription(
+                    "The request to which a healthy application responds with a status from 200 to 399.")
             @Required
             HttpGet httpGet,
 

@@ -46,8 +46,8 @@ public record DistributedLockStatus(
         long observedGeneration,
 
         @JsonPropertyDescription(
-                "The last 20 turns, newest last. A lock with many holders keeps all turns that still run, and 10 that"
-                        + " have ended; in mode Shards, 32. Absent in mode Mutex.")
+                "The last 20 terms, newest last. A lock with many holders keeps all terms that still run,"
+                        + " and 10 that have ended; in mode Shards, 32. Absent in mode Mutex.")
         @Size(max = LONGEST_HISTORY)
         @Nullable
         List<Turn> history,
@@ -61,8 +61,8 @@ public record DistributedLockStatus(
         @Nullable
         String cluster,
 
-        @JsonPropertyDescription(
-                "The clusters that share the lock, as its nodes show them. Absent while too few nodes answer.")
+        @JsonPropertyDescription("The clusters that share the lock, as its nodes show them. Absent while too few Redis "
+                + "nodes respond.")
         @Size(max = 9)
         @Nullable
         List<ClusterShare> clusters,
@@ -184,7 +184,7 @@ public record DistributedLockStatus(
             @JsonPropertyDescription("The holder's fencing token. It is greater than every earlier one of the slot.")
             long fencingToken,
 
-            @JsonPropertyDescription("When the pod acquired the lock, by the clock of its machine.") @Nullable
+            @JsonPropertyDescription("When the pod acquired the lock, by the clock of its Kubernetes node.") @Nullable
             String since,
 
             @JsonPropertyDescription("The pod's cluster. Absent unless clusters share the lock.")
@@ -210,17 +210,18 @@ public record DistributedLockStatus(
 
             @JsonPropertyDescription("Its fencing token.") long fencingToken,
 
-            @JsonPropertyDescription("When the pod acquired the lock, by the clock of its machine.") @Size(max = 64)
+            @JsonPropertyDescription("When the pod acquired the lock, by the clock of its Kubernetes node.")
+            @Size(max = 64)
             String since,
 
-            @JsonPropertyDescription("When the turn ended, or when the end was noticed. Absent while the pod holds.")
+            @JsonPropertyDescription("When the term ended, or when the end was noticed. Absent while the pod holds.")
             @Size(max = 64)
             @Nullable
             String until,
 
             @JsonPropertyDescription(
-                    "How the turn ended: Released, HandedOver, Suspended, PodDeleted, Unhealthy, LostQuorum, Vanished"
-                            + " or Unknown. Later versions may add words. Absent while the pod holds.")
+                    "How the term ended: Released, HandedOver, Suspended, PodDeleted, Unhealthy, LostQuorum, "
+                            + "Vanished or Unknown. Later versions may add words. Absent while the pod holds.")
             @Size(max = 64)
             @Nullable
             String ended,

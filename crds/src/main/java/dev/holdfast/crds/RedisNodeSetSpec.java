@@ -48,16 +48,16 @@ public record RedisNodeSetSpec(
         @ValidationRule(value = "self == oldSelf", message = "nodes never changes; make a new node set")
         int nodes,
 
-        @JsonPropertyDescription(
-                "How many pods may use the locks of this node set. This number sets each node's connection limit, and"
-                        + " its memory limit unless resources has one.")
+        @JsonPropertyDescription("How many pods may use the locks of this node set. This number sets each Redis node's "
+                + "connection limit, and its memory limit unless resources has one.")
         @Default("1000")
         @Min(1)
         @Max(100_000)
         int pods,
 
         @JsonPropertyDescription(
-                "The nodes' image. Valkey, or Redis 6.2 or later. The cluster's Redis needs Redis 7 or later.")
+                "The image of the Redis nodes. Valkey, or Redis 6.2 or later. The cluster's Redis needs "
+                        + "Redis 7 or later.")
         @Default(QUALIFIED_IMAGE)
         @Size(min = 1, max = 512)
         String image,
@@ -81,12 +81,13 @@ public record RedisNodeSetSpec(
         Duration maxLeaseDuration,
 
         @JsonPropertyDescription(
-                "A volume for each node. Without it, a node that restarts loses its data and goes into quarantine.")
+                "A volume for each Redis node. Without it, a node that restarts loses its data and goes "
+                        + "into quarantine.")
         @ValidationRule(value = "self == oldSelf", message = "storage never changes; make a new node set")
         @Nullable
         Storage storage,
 
-        @JsonPropertyDescription("Requests and limits of each node's container.")
+        @JsonPropertyDescription("Requests and limits of each Redis node's container.")
         Resources resources,
 
         @JsonPropertyDescription(TLS_DESCRIPTION)
@@ -96,7 +97,8 @@ public record RedisNodeSetSpec(
                 message = "tls never changes, because running pods could not reach the nodes; make a new node set")
         Tls tls,
 
-        @JsonPropertyDescription("Where nodes may run.") Scheduling scheduling,
+        @JsonPropertyDescription("Where Redis nodes may run.")
+        Scheduling scheduling,
 
         @JsonPropertyDescription("Redis nodes that exist already, or that several clusters share.") @Nullable
         External external) {
@@ -197,11 +199,11 @@ public record RedisNodeSetSpec(
 
     /** Kubernetes quantities by resource name. */
     public record Resources(
-            @JsonPropertyDescription("What each node requests.")
+            @JsonPropertyDescription("What each Redis node requests.")
             @ValidationRule(value = IS_QUANTITIES, message = "write amounts such as 100m for cpu and 128Mi for memory")
             Map<String, String> requests,
 
-            @JsonPropertyDescription("The most that each node may use.")
+            @JsonPropertyDescription("The most that each Redis node may use.")
             @ValidationRule(value = IS_QUANTITIES, message = "write amounts such as 100m for cpu and 128Mi for memory")
             Map<String, String> limits) {
         private static final String IS_QUANTITIES =
@@ -224,19 +226,20 @@ public record RedisNodeSetSpec(
 
     @JsonInclude(JsonInclude.Include.NON_NULL)
     public record Scheduling(
-            @JsonPropertyDescription("Labels that a machine must have, in addition to kubernetes.io/os: linux.")
+            @JsonPropertyDescription("Labels that a Kubernetes node must have, in addition to kubernetes.io/os: linux.")
             Map<String, String> nodeSelector,
 
-            @JsonPropertyDescription("Tolerations of the node pods.") @Size(max = 20)
+            @JsonPropertyDescription("Tolerations of the Redis pods.") @Size(max = 20)
             List<Toleration> tolerations,
 
             @JsonPropertyDescription(
-                    "Preferred: Kubernetes tries to use different machines, and the operator moves nodes that share one."
-                            + " Required: a node waits for a machine of its own. Nodes that share one already are moved first.")
+                    "Preferred: the scheduler tries to use different Kubernetes nodes, and the operator moves "
+                            + "Redis nodes that share one. Required: a Redis node waits for a Kubernetes node of its "
+                            + "own.")
             @Default("Preferred")
             Spread spread,
 
-            @JsonPropertyDescription("The PriorityClass of the node pods. The default is that of the cluster.")
+            @JsonPropertyDescription("The PriorityClass of the Redis pods. The default is that of the cluster.")
             @Size(min = 1, max = 253)
             @Nullable
             String priorityClassName) {
@@ -263,7 +266,8 @@ public record RedisNodeSetSpec(
             @JsonPropertyDescription("NoSchedule, PreferNoSchedule or NoExecute.") @Nullable
             String effect,
 
-            @JsonPropertyDescription("Seconds a pod stays on a machine after a NoExecute taint is added.") @Nullable
+            @JsonPropertyDescription("Seconds a pod stays on a Kubernetes node after a NoExecute taint is added.")
+            @Nullable
             Long tolerationSeconds) {}
 
     /** Redis nodes that exist already, or that several clusters share. */
@@ -289,7 +293,8 @@ public record RedisNodeSetSpec(
             message = "durable never changes; make a new node set")
     public record External(
             @JsonPropertyDescription(
-                    "The nodes as host:port, without redis://. List 1, 3, 5, 7 or 9. Write either this or nodes.")
+                    "The nodes as host:port, without redis://. List 1, 3, 5, 7 or 9. Each must be a server of"
+                            + " its own. Write either this or nodes.")
             @Size(min = 1, max = 9)
             @ValidationRule(value = "size(self) in [1, 3, 5, 7, 9]", message = "list 1, 3, 5, 7 or 9 endpoints")
             @ValidationRule(
@@ -336,9 +341,9 @@ public record RedisNodeSetSpec(
             Tls tls,
 
             @JsonPropertyDescription(
-                    "The clusters that share the locks of this set, by the chart's clusterName. Apply the same set in each,"
-                            + " with the same namespace and name. A place that only has a node is no cluster. Remove a"
-                            + " cluster that is gone for good.")
+                    "The clusters that share the locks of this set, by the chart's clusterName. Apply the "
+                            + "same set in each, with the same namespace and name. Do not list witness sites. Remove a "
+                            + "cluster that is gone for good.")
             @Size(min = 1, max = 9)
             @ValidationRule(
                     value = "self.all(name, name.matches('^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$'))",
@@ -349,15 +354,15 @@ public record RedisNodeSetSpec(
             List<String> clusters,
 
             @JsonPropertyDescription(
-                    "Whether each node keeps everything through a restart: appendonly yes, appendfsync always, and a"
-                            + " volume. It then votes again at once. Holdfast can check only appendonly. A set"
-                            + " with storage is durable anyway if the operators run all its nodes.")
+                    "Whether each Redis node keeps everything through a restart: appendonly yes, appendfsync "
+                            + "always, and a volume. It then votes again at once. Holdfast can check only appendonly. A"
+                            + " set with storage is durable anyway if the operators run all its nodes.")
             @Nullable
             Boolean durable,
 
             @JsonPropertyDescription(
-                    "Instead of endpoints: 1, 3, 5, 7 or 9 nodes, each under the clusterName of its cluster. It needs"
-                            + " clusters.")
+                    "Instead of endpoints: 1, 3, 5, 7 or 9 nodes, each under the clusterName of its cluster. "
+                            + "Each must be a server of its own. It needs clusters.")
             @Size(min = 1, max = 9)
             @ValidationRule(value = "size(self) in [1, 3, 5, 7, 9]", message = "list 1, 3, 5, 7 or 9 nodes")
             @ValidationRule(

@@ -166,6 +166,7 @@ final class ResourcesPage {
                 .map(FACT::matcher)
                 .filter(Matcher::find)
                 .map(Matcher::group)
+                .distinct()
                 .filter(fact -> !field.getDescription().toLowerCase(Locale.ROOT).contains(fact))
                 .map(fact -> fact.substring(0, 1).toUpperCase(Locale.ROOT) + fact.substring(1) + '.');
     }

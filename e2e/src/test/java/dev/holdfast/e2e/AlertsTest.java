@@ -68,9 +68,7 @@ class AlertsTest {
         for (var part : page.split("(?m)^### ", -1)) {
             var name = part.lines().findFirst().orElseThrow();
             if (headings.contains(name)) {
-                assertThat(part)
-                        .as(name)
-                        .contains("**What it means.**", "**What users feel.**", "**Look.**", "**Do.**");
+                assertThat(part).as(name).contains("**Cause:**", "**Impact:**", "**Check:**", "**Fix:**");
             }
         }
     }

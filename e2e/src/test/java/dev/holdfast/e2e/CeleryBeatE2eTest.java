@@ -92,6 +92,12 @@ class CeleryBeatE2eTest extends EachInItsNamespace {
                 .run(arguments);
     }
 
+    private void awaitRollout() {
+        await().atMost(PATIENCE)
+                .until(() -> kubectl("rollout", "status", "deployment/beat", "--timeout=20s")
+                        .succeeded());
+    }
+
     private static int restarts(Pod pod) {
         return pod.getStatus().getContainerStatuses().getFirst().getRestartCount();
     }
@@ -99,9 +105,7 @@ class CeleryBeatE2eTest extends EachInItsNamespace {
     @Test
     void badReleasesStopAtTheirFirstPodAndAGoodOneRollsOut() throws Exception {
         start("beat-releases", yaml -> yaml);
-        await().atMost(PATIENCE)
-                .until(() -> kubectl("rollout", "status", "deployment/beat", "--timeout=20s")
-                        .succeeded());
+        awaitRollout();
         failover("a release crashes", _ -> {
             beat.apply("crashing", yaml -> yaml);
             await().atMost(PATIENCE)
@@ -119,6 +123,8 @@ class CeleryBeatE2eTest extends EachInItsNamespace {
                 holder -> beat.handOver(
                         holder, beat.podsOf("crashing").getFirst().getMetadata().getName()));
         failover("a release crashes, then the holder is deleted", holder -> kube.deleteWithGrace(holder.pod()));
+        beat.apply("first", yaml -> yaml);
+        awaitRollout();
         beat.apply(
                 "missing",
                 yaml -> yaml.replace("celery-beat:latest", "missing:1").replace("IfNotPresent", "Never"));
@@ -128,9 +134,7 @@ class CeleryBeatE2eTest extends EachInItsNamespace {
         failover("a release has no image, then the holder is deleted", holder -> kube.deleteWithGrace(holder.pod()));
         failover("a good release", _ -> {
             beat.apply("good", yaml -> yaml);
-            await().atMost(PATIENCE)
-                    .until(() -> kubectl("rollout", "status", "deployment/beat", "--timeout=20s")
-                            .succeeded());
+            awaitRollout();
         });
     }
 

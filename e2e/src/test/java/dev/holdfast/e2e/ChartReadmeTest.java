@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -46,7 +47,8 @@ class ChartReadmeTest {
                 leaves("", Manifests.read(Files.readString(VALUES)).getFirst()).collect(Collectors.toSet());
         assertThat(leaves)
                 .hasSizeGreaterThan(30)
-                .allSatisfy(leaf -> assertThat(table).contains("| `" + leaf + "` | `"));
+                .allSatisfy(
+                        leaf -> assertThat(table).containsPattern(Pattern.quote("| `" + leaf + "` |") + "[^|]*\\| `"));
     }
 
     private static Stream<String> leaves(String path, JsonNode node) {

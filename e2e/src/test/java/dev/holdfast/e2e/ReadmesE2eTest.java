@@ -13,6 +13,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -178,6 +179,46 @@ class ReadmesE2eTest {
                         (command, expected) -> assertThat(kube.exec(holder, "app", "sh", "-c", command))
                                 .contains(expected));
         kube.end();
+    }
+
+    @Test
+    @Order(9)
+    void quickStartRunsOnACluster() throws IOException {
+        uninstall();
+        String page = Project.read(Project.ROOT.resolve("docs/first-steps.md"));
+        Readme steps = new Readme(
+                "today",
+                page.substring(page.indexOf("### Install Holdfast"), page.indexOf("### Clean up the cluster")));
+        Path example = Files.createDirectories(scratch.resolve("examples/leader-election"));
+        for (String file : List.of("lock.yaml", "deployment.yaml")) {
+            Files.writeString(
+                    example.resolve(file),
+                    Images.into(Project.read(
+                            Example.named("leader-election").folder().resolve(file))));
+        }
+        Kube kube = installation.namespace("quick-start");
+        try {
+            ProgramRun run = shell("set -e; kubectl config set-context --current --namespace " + kube.namespace() + '\n'
+                    + String.join("\n", steps.commands())
+                            .replace(
+                                    "--create-namespace",
+                                    "--create-namespace"
+                                            + Images.redis()
+                                                    .map(" --set clusterNodeSet.image="::concat)
+                                                    .orElse("")));
+
+            assertThat(run.orThrow()).contains("HandOverRequested");
+            assertThat(Pattern.compile("\"leads\":true,\"fencingToken\":(\\d+)")
+                            .matcher(run.output())
+                            .results()
+                            .map(token -> Long.valueOf(token.group(1))))
+                    .as(run.output())
+                    .hasSize(2)
+                    .doesNotHaveDuplicates()
+                    .isSorted();
+        } finally {
+            kube.end();
+        }
     }
 
     /** Runs the README's command, unless the same one has installed the chart already. */

@@ -29,7 +29,7 @@ class StaleStateE2eTest {
     private static final Duration PATIENCE = Duration.ofMinutes(3);
     private static final Duration OUTAGE = Duration.ofSeconds(10);
 
-    /** The limit in docs/rollouts.md#when-kubernetes-shows-an-old-holder, if the API server and the operator are up. */
+    /** The limit in docs/guarantees.md#when-kubernetes-shows-an-old-holder, if the API server and the operator are up. */
     private static final Duration HIDDEN_AT_MOST = Duration.ofSeconds(5);
 
     private static final String NAME = "beacon";

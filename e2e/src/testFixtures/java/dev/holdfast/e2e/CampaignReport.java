@@ -51,7 +51,7 @@ final class CampaignReport {
         return """
                 # Gaps in the work, run by run
 
-                %s. All times are seconds. [The manual](../../docs/rollouts.md#measured-gaps) explains the method.
+                %s. All times are seconds. [The manual](../../docs/measurements.md#measured-gaps) explains the method.
 
                 | event | %s | bound | kept |
                 |---|%s|---|---|

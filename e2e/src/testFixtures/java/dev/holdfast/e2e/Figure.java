@@ -4,7 +4,7 @@ import java.math.BigDecimal;
 import java.time.Duration;
 import java.util.Locale;
 
-/** A time that each trial measures. docs/rollouts.md explains them. */
+/** A time that each trial measures. e2e/README.md explains them. */
 enum Figure {
     /** The longest time between two steps of work. */
     GAP("gap"),

@@ -1,5 +1,6 @@
 package dev.holdfast.e2e;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -8,7 +9,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/** Converts values.yaml to a table. Each value has the comment above it as its description. */
+/** Converts values.yaml to a table. Each value has the comment above it as its description, and the type of the schema. */
 final class ValuesTable {
 
     private static final Pattern COMMENT = Pattern.compile(" *# ?(.*)");
@@ -17,7 +18,10 @@ final class ValuesTable {
 
     private final Deque<String> path = new ArrayDeque<>();
     private final List<String> comment = new ArrayList<>();
-    private final List<String> rows = new ArrayList<>(List.of("| value | default | meaning |", "|---|---|---|"));
+    private final List<String> rows =
+            new ArrayList<>(List.of("| value | type | default | meaning |", "|---|---|---|---|"));
+
+    private final JsonNode schema = Kube.json(Project.read(Project.CHART.resolve("values.schema.json")));
 
     private ValuesTable() {}
 
@@ -47,9 +51,24 @@ final class ValuesTable {
         }
         path.addLast(key);
         if (value != null || !comment.isEmpty()) {
-            rows.add("| `" + String.join(".", path) + "` | " + (value == null ? "" : '`' + value + '`') + " | "
-                    + String.join(" ", comment).replace("|", "\\|") + " |");
+            rows.add("| `" + String.join(".", path) + "` | " + type() + " | " + (value == null ? "" : '`' + value + '`')
+                    + " | " + String.join(" ", comment).replace("|", "\\|") + " |");
         }
         comment.clear();
+    }
+
+    private String type() {
+        JsonNode node = schema;
+        for (String key : path) {
+            node = node.path("properties").path(key);
+            while (node.has("$ref")) {
+                node = schema.at(node.get("$ref").asText().substring(1));
+            }
+        }
+        return node.path(node.has("enum") ? "enum" : "type")
+                .toString()
+                .replaceAll("[\\[\\]\"]", "")
+                .replace(",null", "")
+                .replace(",", ", ");
     }
 }

@@ -7,11 +7,15 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Checks that pages show the current text of files, and that their links lead to files. */
 class DocumentsTest {
@@ -19,7 +23,7 @@ class DocumentsTest {
     private static final Path DOCS = ROOT.resolve("docs");
     private static final Pattern INCLUDED =
             Pattern.compile("<!-- the text of (\\S+) -->\n(?:\n```\\w*\n.*?\n```\n)?", Pattern.DOTALL);
-    private static final Pattern LINK = Pattern.compile("\\]\\(([^)#\\s]+)(#[^)\\s]*)?\\)");
+    private static final Pattern LINK = Pattern.compile("\\]\\(([^)#\\s]*)(#[^)\\s]*)?\\)");
 
     /** Inline code, which may look like a link. */
     private static final Pattern CODE = Pattern.compile("`[^`\\n]+`");
@@ -63,14 +67,54 @@ class DocumentsTest {
                 var target = matcher.group(1);
                 if (!target.contains(":")) {
                     links++;
-                    if (!Files.exists(page.resolveSibling(target))) {
-                        broken.add(page + ": " + target);
+                    if (!exists(target.isEmpty() ? page : page.resolveSibling(target), matcher.group(2))) {
+                        broken.add(page + ": " + matcher.group());
                     }
                 }
             }
         }
         assertThat(broken).isEmpty();
         assertThat(links).isPositive();
+    }
+
+    /** Derives the anchors of a page as GitHub does. */
+    private static boolean exists(Path file, @Nullable String anchor) throws IOException {
+        if (anchor == null || !Files.exists(file)) {
+            return Files.exists(file);
+        }
+        return Files.readAllLines(Files.isDirectory(file) ? file.resolve("README.md") : file).stream()
+                .filter(line -> line.startsWith("#"))
+                .map(line -> "#"
+                        + line.toLowerCase(Locale.ROOT)
+                                .replaceAll("[^\\w -]", "")
+                                .strip()
+                                .replace(' ', '-'))
+                .anyMatch(anchor::equals);
+    }
+
+    /** Released programs print these addresses. AlertsTest checks those of the alerts. */
+    @ParameterizedTest
+    @CsvSource({
+        "clusters.md,",
+        "injection.md,",
+        "install.md, #the-webhooks-certificate",
+        "network.md, #when-the-api-server-cannot-reach-the-webhook",
+        "redis-nodes.md,",
+        "upgrade.md, #uninstall"
+    })
+    void printedAddressLeadsToItsSection(String page, @Nullable String anchor) throws IOException {
+        assertThat(exists(DOCS.resolve(page), anchor)).isTrue();
+    }
+
+    @Test
+    void manualNamesNoCommitsAndNoTests() throws IOException {
+        for (var page : pages()) {
+            if (page.startsWith(DOCS)) {
+                assertThat(Files.readString(page).replaceAll("<!--.*-->", ""))
+                        .as(page.toString())
+                        .doesNotContainPattern("`[0-9a-f]{7,8}`|[a-z2]Test\\b");
+            }
+        }
     }
 
     @Test

@@ -18,7 +18,7 @@ class NamedTestsTest {
     private static final Pattern NAMED = Pattern.compile("`([A-Z]\\w+Test)`");
 
     @ParameterizedTest
-    @ValueSource(strings = {"SECURITY.md", "docs/outages.md"})
+    @ValueSource(strings = {"SECURITY.md", "e2e/README.md"})
     void everyNamedTestExists(String page) throws IOException {
         var named = NAMED.matcher(Files.readString(ROOT.resolve(page)))
                 .results()

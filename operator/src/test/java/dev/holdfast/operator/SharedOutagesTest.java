@@ -37,7 +37,7 @@ import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 
-/** What teams can still do without the operator, and without the cluster's Redis, as {@code docs/outages.md} says. */
+/** What teams can still do without the operator, and without the cluster's Redis, as {@code docs/guarantees.md} says. */
 @Tag("slice-2")
 @Timeout(120)
 @ExtendWith(RealApiServer.class)

@@ -10,7 +10,6 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
-import java.util.stream.Stream;
 
 /**
  * The result file of a campaign: a comment with its setting, the names of the columns, and a line for each run.
@@ -84,32 +83,21 @@ record Gaps(String setting, Map<String, List<Run>> events) {
         return new Run(cells);
     }
 
-    /** Markdown, with a line for each event. */
+    /** Markdown for the manual, with a line for each event. */
     String table() {
-        return """
-                %s. Each cell has the median and the worst run, in seconds.
-
-                | event | gap | beyond the event | without answers | Service late | bound | runs that kept it |
-                |---|---|---|---|---|---|---|
-                """.formatted(setting) + events.values().stream().map(Gaps::line).collect(joining());
+        return (setting + ".\n\n| event | runs | median gap | worst gap |\n|---|---|---|---|\n"
+                        + events.values().stream().map(Gaps::line).collect(joining()))
+                .replace("machine", "Kubernetes node")
+                .replace("killed for its memory", "OOM-killed");
     }
 
     private static String line(List<Run> runs) {
-        return "| %s | %s | %s | %d of %d |\n"
+        return "| %s | %d | %s |\n"
                 .formatted(
                         runs.getFirst().cell("description"),
-                        Stream.of("gap_ms", "beyond_ms", "unanswered_ms", "service_ms")
-                                .map(column ->
-                                        Spread.of(runs, column).map(Gaps::cell).orElse("a run failed"))
-                                .collect(joining(" | ")),
-                        runs.getFirst().cell("bound"),
-                        runs.stream()
-                                .filter(run -> run.cell("kept").equals("yes"))
-                                .count(),
-                        runs.size());
-    }
-
-    private static String cell(Spread spread) {
-        return spread.worst == 0 ? "0" : String.format(Locale.ROOT, "%.1f · %.1f", spread.median, spread.worst);
+                        runs.size(),
+                        Spread.of(runs, "gap_ms")
+                                .map(gap -> String.format(Locale.ROOT, "%.1f s | %.1f s", gap.median, gap.worst))
+                                .orElse("a run failed |"));
     }
 }

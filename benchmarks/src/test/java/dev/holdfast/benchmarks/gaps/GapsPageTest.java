@@ -5,19 +5,17 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 /** The manual shows the figures of the last campaign. With {@code -Ddocs.update}, this test writes them. */
 class GapsPageTest {
 
-    private static final Path PAGE = Path.of("../docs/rollouts.md");
+    private static final Path PAGE = Path.of("../docs/measurements.md");
 
     @Test
     void pageShowsTheFiguresOfTheResultFile() throws IOException {
         Gaps gaps = Gaps.parse(Files.readString(Path.of("reports/gaps.tsv")));
         String page = fill(Files.readString(PAGE), "gaps", gaps.table());
-        page = fill(page, "month", gaps.events().isEmpty() ? "" : new Month(gaps, Map.of()).table());
         if (System.getProperty("docs.update") != null) {
             Files.writeString(PAGE, page);
         }

@@ -56,15 +56,12 @@ class MonthTest {
 
         assertThatIllegalArgumentException().isThrownBy(month(result)::table).withMessageContaining("--drains 0");
         assertThat(month(result, "--drains", "0").table()).contains("| all | | 17.0 s | 36.0 s |");
-        assertThat(Gaps.parse(result).table())
-                .contains("| a drain | a run failed |")
-                .contains("| 1 of 2 |");
+        assertThat(Gaps.parse(result).table()).contains("| a drain | 2 | a run failed |");
     }
 
     @Test
     void tableOfGapsHasTheMedianAndTheWorstRun() {
-        assertThat(Gaps.parse(RESULT).table())
-                .contains("| a rollout | 0.4 · 0.6 | 0.2 · 0.6 | 0 | 0.2 · 0.3 | b | 2 of 3 |");
+        assertThat(Gaps.parse(RESULT).table()).contains("| a rollout | 3 | 0.4 s | 0.6 s |");
     }
 
     @ParameterizedTest

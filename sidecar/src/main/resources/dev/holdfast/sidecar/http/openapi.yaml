@@ -4,11 +4,11 @@ info:
   version: v1
   summary: Does this pod hold the lock, with which fencing token, and for how long?
   description: |
-    For the containers of the same pod, on 127.0.0.1 only. Each answer is computed when it is written, so an expired lock is never
+    For the containers of the same pod, on 127.0.0.1 only. Each response is computed when it is written, so an expired lock is never
     reported as held, even without a network. Read the clock, send the request, and count `validForMs` from that reading. Check it
     before each guarded action, and send `fencingToken` to the resource.
 
-    `validForMs` is a promise: no other pod holds the lock before it has passed, however the lock changes hands. Only you can end it
+    `validForMs` is the validity: no other pod holds the lock before it has passed, however the lock changes hands. Only you can end it
     earlier, by `resign` with the token, or by releasing a key.
 
     At most 2000 connections are open at once. For a new one, the oldest connection that is idle or has an unfinished request is closed.
@@ -17,12 +17,12 @@ info:
 
     A boolean may also be `True`, `TRUE` or `1`, and a whole number `7.0` or `"7"`.
 
-    Send a request within 10 seconds from its first byte. Unfinished requests and unread answers may take 3 MiB of memory together,
+    Send a request within 10 seconds from its first byte. Unfinished requests and unread responses may take 3 MiB of memory together,
     and beyond that the oldest gives way. In both cases the sidecar closes the connection. If it was waiting for the body, it first
-    answers with a problem of status 408 or 503. That call has not run, so you can send it again.
+    responds with a problem of status 408 or 503. That call has not run, so you can send it again.
 
     If only the sidecar restarts, after a crash or for an upgrade, your connections end and new ones are refused for a moment. Every
-    `validForMs` still holds, so work on until it has passed, and repeat your call. The new process resumes before its first answer:
+    `validForMs` still holds, so work on until it has passed, and repeat your call. The new process resumes before its first response:
 
     - Locks, shards and keys keep their `fencingToken`. Keys also keep their `leaseId`, deadline, `requestId` and Dapr's `lockOwner`.
     - A lease that has expired meanwhile is never resumed. Neither is one that the sidecar could not save, or whose file the application has changed.
@@ -31,13 +31,13 @@ info:
       `leaseId` or repeat its `requestId` within one `leaseDuration` after the restart, or the key is released.
     - Calls that waited are forgotten, and so is each `requestId` whose lease had ended.
 
-    A copy of a pod by `kubectl debug` takes no lock. Its sidecar answers each call about a lock, a key or a lease with status 503 and a
+    A copy of a pod by `kubectl debug` takes no lock. Its sidecar responds to each call about a lock, a key or a lease with status 503 and a
     problem that says so.
 servers:
   - url: http://127.0.0.1:4040
 tags:
   - name: locks
-    description: The locks of this pod. The sidecar campaigns for those of mode Leader, and for shards while you ask for them.
+    description: The locks of this pod. The sidecar campaigns for those of mode Leader, and for shards while you poll.
   - name: keys
     description: Keys of locks of mode Mutex. Each has one holder at a time.
   - name: leases
@@ -51,7 +51,7 @@ paths:
       operationId: listLocks
       tags: [locks]
       summary: The state of every lock of this pod
-      description: For mode Shards this call does not count as asking, and promises nothing. Each `validForMs` of such a lock is 0.
+      description: For mode Shards this call does not count as polling, and guarantees nothing. Each `validForMs` of such a lock is 0.
       responses:
         "200":
           description: One state per lock, by name.
@@ -73,12 +73,12 @@ paths:
       tags: [locks]
       summary: The state of a lock, now or as soon as this pod holds it
       description: |
-        For mode Shards the answer lists the shards of this pod, and asking is joining. The first answer comes when the other pods can see
-        this one, after 5 seconds at most, and usually has no shards yet. The pod hands them over 10 seconds after your last question, or after one lease if that is longer.
+        For mode Shards the response lists the shards of this pod, which gets shards only while it polls. The first response comes when the other pods can see
+        this one, after 5 seconds at most, and usually has no shards yet. The pod hands them over 10 seconds after your last request, or after one lease if that is longer.
       parameters:
         - name: until
           in: query
-          description: Answers as soon as this pod holds the lock, or with the state when `timeout` has passed. Only for mode Leader.
+          description: Responds as soon as this pod holds the lock, or with the state when `timeout` has passed. Only for mode Leader.
           schema: {type: string, enum: [held]}
           example: held
         - name: timeout
@@ -94,11 +94,11 @@ paths:
           schema: {type: boolean, default: false}
         - name: more
           in: query
-          description: "Only for mode Shards. false: this pod gets no further shard, until you ask without it."
+          description: "Only for mode Shards. false: this pod gets no further shard, until you poll without it."
           schema: {type: boolean, default: true}
       responses:
         "200":
-          description: The state at the instant of the answer.
+          description: The state at the instant of the response.
           content:
             application/json:
               schema:
@@ -129,7 +129,7 @@ paths:
             application/json:
               schema: {$ref: "#/components/schemas/LockState"}
         "503":
-          description: This pod does not hold the lock, and too few nodes vote.
+          description: This pod does not hold the lock, and too few Redis nodes vote.
           content:
             application/json:
               schema: {$ref: "#/components/schemas/LockState"}
@@ -141,7 +141,7 @@ paths:
       tags: [locks]
       summary: Whether a pod of this cluster holds the lock, as a status code
       description: |
-        For cron jobs and load balancers, if clusters share the lock. If they do not, any holder is here. The answer promises nothing,
+        For cron jobs and load balancers, if clusters share the lock. If they do not, any holder is here. The response guarantees nothing,
         so do not guard work with it. A pod that does not hold the lock asks the nodes, which takes half a second if one is silent.
         A holder that has crashed counts until another pod takes the lock.
 
@@ -164,7 +164,7 @@ paths:
               schema: {$ref: "#/components/schemas/Here"}
         "429": {$ref: "#/components/responses/TooManyWaiting"}
         "503":
-          description: This pod does not hold the lock, and too few nodes vote.
+          description: This pod does not hold the lock, and too few Redis nodes vote.
           content:
             application/json:
               schema: {$ref: "#/components/schemas/Here"}
@@ -183,13 +183,13 @@ paths:
         - `handing-over`: this pod has to release the lock soon. Finish your work, and begin nothing new.
         - `lost`: stop now. It is written before the lock is released.
         - `holder-changed`: another pod holds the lock, or none does.
-        - `no-quorum`: too few nodes vote.
+        - `no-quorum`: too few Redis nodes vote.
 
         The data is the lock's state as JSON, computed when the event is written. There is a comment line at least every 5 seconds.
         A slow reader may get some old events before the latest state. After some hours without a reader, the stream ends.
 
-        For mode Shards an open stream counts as asking. Each event promises the shards that it lists, and a comment promises nothing,
-        so ask again before `validForMs` has passed. Besides `state` and `no-quorum`, the events are:
+        For mode Shards an open stream counts as polling. Each event extends the validity of the shards that it lists, and a comment does not,
+        so poll again before `validForMs` has passed. Besides `state` and `no-quorum`, the events are:
 
         - `shards`: this pod has got a shard, must give one up, or has lost one. The data lists all its shards, and one event may bring
           several changes. Stop the work on each shard that it does not list. It is written before that shard is released.
@@ -212,12 +212,12 @@ paths:
       tags: [locks]
       summary: Hand over
       description: |
-        Without `fencingToken` this pod begins to hand over. It holds the lock until the last promised `validForMs` has passed, ten
-        seconds at most, and promises no more time. With `fencingToken` the lock is released at once. Send it only when no process of
+        Without `fencingToken` this pod begins to hand over. It holds the lock until the last `validForMs` has passed, ten
+        seconds at most, and does not extend it. With `fencingToken` the lock is released at once. Send it only when no process of
         this pod works under that token any more.
 
         For mode Shards, `shard` with `fencingToken` releases that shard at once. Without both, this pod hands over all its shards, and
-        the answer is 202 even if it has none. Your questions join again when the shards have gone and `standDown` has passed.
+        the response is 202 even if it has none. Polling gets shards again when the shards have gone and `standDown` has passed.
       requestBody:
         required: false
         description: At most 4096 bytes.
@@ -275,7 +275,7 @@ paths:
       operationId: getKey
       tags: [keys]
       summary: Whether any pod holds a key, without acquiring it
-      description: The state that a quorum of nodes shows now. It may change before you read it, so do not base decisions on it.
+      description: The state that a quorum of Redis nodes shows now. It may change before you read it, so do not base decisions on it.
       responses:
         "200":
           description: The state of the key.
@@ -296,7 +296,7 @@ paths:
       summary: Acquire a key for a time
       description: |
         The key is free again when it is released, when you have not renewed it for `leaseDuration`, or when this sidecar has been
-        gone for that long. If you hang up while you wait, or before you have read the answer, the key is released.
+        gone for that long. If you hang up while you wait, or before you have read the response, the key is released.
       requestBody:
         required: false
         description: At most 4096 bytes.
@@ -330,7 +330,7 @@ paths:
                   type: boolean
                 requestId:
                   description: |
-                    An id of your choice for this request. Send the same request again if the answer did not arrive, and you get the same
+                    An id of your choice for this request. Send the same request again if the response did not arrive, and you get the same
                     lease with status 200. The id is kept while the call waits, while the key is held, and for one leaseDuration
                     afterwards. Of the ids whose leases have ended, the sidecar keeps the latest 10,000.
                   type: string
@@ -420,7 +420,7 @@ paths:
       summary: Acquire several keys, or none
       description: |
         The sidecar acquires the keys in a fixed order, so such calls never deadlock. While a call waits, it blocks its earlier keys.
-        The lock must have `holders: 1`. Sidecars of 0.0.3 respond with status 404.
+        The lock must have `holders: 1`.
 
         The `leaseId` reads, renews and releases all keys, but takes no `keepFor`. If one key is lost, the lease is gone, and the other
         keys are released when their `validForMs` has passed. `maxHold` counts from the first key. Only a call that waits for
@@ -488,7 +488,7 @@ paths:
       operationId: listLeases
       tags: [leases]
       summary: The keys that this pod holds
-      description: For people and their tools, such as `kubectl holdfast keys`. The list promises nothing, and has no `leaseId`.
+      description: For people and their tools, such as `kubectl holdfast keys`. The list guarantees nothing, and has no `leaseId`.
       parameters:
         - name: lock
           in: query
@@ -561,7 +561,7 @@ paths:
       responses:
         "200":
           description: |
-            You hold the key. If too few nodes answered in time, `renewed` is false. You still hold the key for `validForMs`, and the
+            You hold the key. If too few Redis nodes responded in time, `renewed` is false. You still hold the key for `validForMs`, and the
             sidecar tries again.
           content:
             application/json:
@@ -620,7 +620,7 @@ paths:
         Unlike in Dapr:
 
         - **A key can be lost before a long expiry, and you are not told.** That happens if the sidecar is dead, frozen or cut off from
-          most nodes for `maxLeaseDuration`, one minute by default. If that would do harm, use `acquire` and its fencing token.
+          most Redis nodes for `maxLeaseDuration`, one minute by default. If that would do harm, use `acquire` and its fencing token.
         - **After the holder's sidecar has died, a call can take one lease**: the holder's expiry or `maxLeaseDuration`, whichever is
           shorter. Calls fail at once until that lease should have ended. The next one watches the key, and then succeeds.
         - If the holder's pod ends in order, the nodes refuse the key until the expiry, as after `keepFor`, but for 24 hours at most.
@@ -659,7 +659,7 @@ paths:
         "415": {$ref: "#/components/responses/NotJson"}
         "429": {$ref: "#/components/responses/TooManyKeys"}
         "500":
-          description: No quorum of nodes answered.
+          description: No quorum of Redis nodes responded.
           content:
             application/problem+json:
               schema: {$ref: "#/components/schemas/DaprProblem"}
@@ -686,7 +686,7 @@ paths:
             example: {resourceId: my_file_name, lockOwner: random_id_abc123}
       responses:
         "200":
-          description: "0: unlocked. 1: no holder. 2: held by another owner or pod. 3: no quorum of nodes answered."
+          description: "0: unlocked. 1: no holder. 2: held by another owner or pod. 3: no quorum of Redis nodes responded."
           content:
             application/json:
               schema:
@@ -785,7 +785,7 @@ components:
       example: x2Pq9c8mRkOaD5tT0v_E4g
   responses:
     LockState:
-      description: The state at the instant of the answer.
+      description: The state at the instant of the response.
       content:
         application/json:
           schema: {$ref: "#/components/schemas/LockState"}
@@ -842,12 +842,12 @@ components:
         application/problem+json:
           schema: {$ref: "#/components/schemas/Problem"}
     NotKept:
-      description: Only with `keepFor`. The key is released, but too few nodes have confirmed `keepFor`. Another pod may acquire the key.
+      description: Only with `keepFor`. The key is released, but too few Redis nodes have confirmed `keepFor`. Another pod may acquire the key.
       content:
         application/problem+json:
           schema: {$ref: "#/components/schemas/Problem"}
     NoQuorum:
-      description: Too few nodes voted, or the sidecar stops. The problem says which nodes did not vote, and why.
+      description: Too few Redis nodes voted, or the sidecar stops. The problem says which nodes did not vote, and why.
       content:
         application/problem+json:
           schema: {$ref: "#/components/schemas/Problem"}
@@ -1000,7 +1000,7 @@ components:
           oneOf:
             - $ref: "#/components/schemas/Holder"
             - type: "null"
-          description: null if no pod holds the lock, or if too few nodes vote.
+          description: null if no pod holds the lock, or if too few Redis nodes vote.
     Slot:
       type: integer
       minimum: 0
@@ -1179,7 +1179,7 @@ components:
       type: string
       enum: [released, expired, lost, max-hold, fewer-holders, abandoned, stopped, restarted]
       description: |
-        Why you do not hold the key any more. `expired`: the application did not renew it in time. `lost`: too few nodes did.
+        Why you do not hold the key any more. `expired`: the application did not renew it in time. `lost`: too few Redis nodes did.
         `restarted`: the sidecar restarted, and the key belonged to a stream, or you did not ask for it in time.
     LeaderName:
       type: object

@@ -123,7 +123,7 @@ final class HttpApiPage {
                 own.add(item(status, content(resolved), text(resolved)));
             }
         }
-        list("Answers:", own);
+        list("Responses:", own);
         shared.removeAll(COMMON_REFUSALS);
         if (!shared.isEmpty()) {
             paragraph("Or a [refusal](#refusals): " + String.join(", ", shared) + ".");
@@ -132,7 +132,7 @@ final class HttpApiPage {
 
     private void refusals() {
         line("## Refusals");
-        paragraph("Any call may also answer 400 Mistake or 403 ForeignHost,"
+        paragraph("Any call may also return 400 Mistake or 403 ForeignHost,"
                 + " and a call with a body 413 TooLarge or 415 NotJson.");
         JsonObject responses = document.getJsonObject("components").getJsonObject("responses");
         List<String> refusals = new ArrayList<>();

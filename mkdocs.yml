@@ -1,0 +1,83 @@
+# docs/.site/build builds this site. The pages outside docs/ are those that the navigation names.
+site_name: Holdfast
+site_description: Leader election and distributed locks for Kubernetes
+site_dir: target/site
+repo_url: https://github.com/holdfast-dev/holdfast
+edit_uri: ""
+strict: true
+hooks: [docs/.site/hooks.py]
+exclude_docs: record-demo
+extra_css: [site.css]
+
+validation:
+  omitted_files: warn
+  absolute_links: warn
+  unrecognized_links: warn
+  anchors: warn
+
+theme:
+  name: material
+  font: false
+  icon: {logo: material/anchor}
+  features: [content.code.copy, navigation.footer, navigation.tabs, search.highlight]
+  palette:
+    - {media: "(prefers-color-scheme: light)", scheme: default}
+    - {media: "(prefers-color-scheme: dark)", scheme: slate}
+
+markdown_extensions:
+  - pymdownx.highlight
+  - pymdownx.superfences
+  - toc: {permalink: true}
+
+nav:
+  - Start:
+      - Overview: README.md
+      - first-steps.md
+      - glossary.md
+      - comparison.md
+      - Switch from another tool: migrate.md
+  - Guides:
+      - applications.md
+      - leader.md
+      - keys.md
+      - shards.md
+      - Unchanged programs: run.md
+      - jobs.md
+      - fencing-tokens.md
+      - clusters.md
+      - Clients:
+          - Go: clients/go/README.md
+          - Python: clients/python/README.md
+          - Node: clients/node/README.md
+          - Java: clients/java/README.md
+          - Spring Boot: clients/spring/README.md
+          - ShedLock: clients/shedlock/README.md
+          - JDBC: clients/jdbc/README.md
+      - examples/README.md
+  - Operations:
+      - install.md
+      - production.md
+      - rollouts.md
+      - redis-nodes.md
+      - network.md
+      - sizing.md
+      - upgrade.md
+      - kubectl plugin: clients/kubectl/README.md
+      - web-ui.md
+      - monitoring.md
+      - runbook.md
+      - troubleshooting.md
+  - Reference:
+      - HTTP API: http-api.md
+      - Resources: resources.md
+      - injection.md
+      - Chart values: helm/holdfast/README.md
+      - metrics.md
+      - compatibility.md
+      - CHANGELOG.md
+      - Older versions: compatibility/UPGRADING.md
+  - Design:
+      - guarantees.md
+      - how-it-works.md
+      - measurements.md
+      - SECURITY.md
