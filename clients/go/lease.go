@@ -122,13 +122,14 @@ const (
 	pollsPerLease    = 10 // The sidecar renews leaders and shards itself, so a poll costs no call to Redis.
 )
 
+// interval is shorter after a slow response, which has used up a part of its validity.
 func (t *term) interval(perLease time.Duration) time.Duration {
 	if supervision.Of(t.ctx) != nil {
 		perLease *= 4 // A supervisor stops its program seconds before the deadline, so it needs a fresher one.
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return max(t.longest/perLease, 10*time.Millisecond)
+	return max(min(t.longest/perLease, t.timeToWorkLocked()/2), 10*time.Millisecond)
 }
 
 // result is the error of work that has ended. Success counts only if the lease has lasted.

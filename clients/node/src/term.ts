@@ -81,8 +81,9 @@ export class Term {
     }
   }
 
+  /** Is shorter after a slow response, which has used up a part of its validity. */
   intervalMs(perLease: number): number {
-    return Math.max(this.#longest / perLease, 10);
+    return Math.max(Math.min(this.#longest / perLease, this.#timeToWork() / 2), 10);
   }
 
   /** Goes on after the caller's signal has aborted, because the work may need time to stop. */

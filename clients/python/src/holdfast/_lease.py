@@ -39,7 +39,8 @@ class Term:
         return self.valid_for() - self._longest / 10  # The last tenth is for stopping.
 
     def interval(self, per_lease: int) -> float:
-        return max(self._longest / per_lease, 0.01)
+        """Is shorter after a slow response, which has used up a part of its validity."""
+        return max(min(self._longest / per_lease, self.time_to_work() / 2), 0.01)
 
     def is_held(self) -> bool:
         if self.time_to_work() <= 0:

@@ -31,6 +31,7 @@ class CeleryBeatE2eTest extends EachInItsNamespace {
     private static final String PROBE =
             "          readinessProbe:\n            exec:\n              command: [holdfast-run, --ready, beat]\n";
 
+    @SuppressWarnings("NullAway.Init") // Each test starts its own.
     private CeleryBeat beat;
 
     CeleryBeatE2eTest(Installation installation) {

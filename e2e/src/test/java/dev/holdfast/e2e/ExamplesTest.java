@@ -29,7 +29,9 @@ class ExamplesTest {
             NAMED.matcher(Files.readString(test)).results().forEach(found -> applied.add(found.group(1)));
         }
 
-        assertThat(applied).isEqualTo(folders(folder -> !manifests(folder).isEmpty()));
+        assertThat(applied)
+                .isEqualTo(folders(
+                        folder -> !manifests(folder).isEmpty() || Files.isDirectory(folder.resolve("manifests"))));
     }
 
     @Test

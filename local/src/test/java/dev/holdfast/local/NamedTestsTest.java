@@ -30,8 +30,10 @@ class NamedTestsTest {
 
     @Test
     void everyClaimAboutSecurityNamesATest() throws IOException {
-        var rows = Files.readAllLines(ROOT.resolve("SECURITY.md")).stream()
-                .filter(line -> line.startsWith("| ") && !line.endsWith("| tests |"))
+        var rows = Files.readString(ROOT.resolve("SECURITY.md"))
+                .replaceAll(".*\\R\\|---.*", "") // The headers of the tables claim nothing.
+                .lines()
+                .filter(line -> line.startsWith("| "))
                 .toList();
 
         assertThat(rows).isNotEmpty().allMatch(row -> NAMED.matcher(row).find(), "names a test");

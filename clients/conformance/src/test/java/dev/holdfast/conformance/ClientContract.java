@@ -21,6 +21,7 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Collectors;
@@ -313,6 +314,22 @@ abstract class ClientContract {
                             .collect(Collectors.toMap(
                                     vector -> vector.getString("key"),
                                     vector -> vector.getJsonObject("shards").getLong("2"))));
+        });
+    }
+
+    @Test
+    void slowResponseIsFollowedByAnEarlyRenewal() {
+        bed.run(each -> {
+            AtomicBoolean isFirst = new AtomicBoolean(true);
+            each.proxy().responses = (head, body) -> {
+                if (head.contains("/acquire") && isFirst.getAndSet(false)) {
+                    Thread.sleep(LEASE.multipliedBy(6).dividedBy(10));
+                }
+                return body;
+            };
+            Holder holder = holder(each, "key", "hold");
+            Thread.sleep(SHORT);
+            assertUninterrupted(List.of(holder));
         });
     }
 

@@ -24,7 +24,7 @@ final class ResponseProxy implements AutoCloseable {
     interface Filter {
         Filter NONE = (_, body) -> body;
 
-        /** @param head the request's line and headers, also for a response */
+        /** The head is the request's line and headers, also for a response. */
         String apply(String head, String body) throws IOException, InterruptedException;
     }
 

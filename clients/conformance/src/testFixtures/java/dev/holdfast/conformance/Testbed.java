@@ -85,6 +85,12 @@ final class Testbed implements AutoCloseable {
                     proxy));
         }
         run(each -> {
+            // While twelve processes start, a first response can take as long as the short lease.
+            for (Driver driver : List.of(each.a, each.b)) {
+                assertThat(driver.call("key", "lasting", "return", LONG, each.name)
+                                .result())
+                        .isEqualTo("ok");
+            }
             assertThat(each.inA("key", "return", LONG, "first").result()).isEqualTo("ok");
             assertThat(each.inB("key", "return", LONG, "first").result()).isEqualTo("ok");
         });

@@ -343,7 +343,9 @@ public final class Lease implements AutoCloseable {
     /** Returns the time from one renewal to the next. The sidecar renews leaders and shards itself, so polls for those cost no
      * call to Redis, and a fresh deadline lasts through a restart of the sidecar. */
     Duration period() {
-        return promise.dividedBy(first.leaseId().isEmpty() ? 10 : 3);
+        long usual = promise.toNanos() / (first.leaseId().isEmpty() ? 10 : 3);
+        // A slow response has used up a part of its validity.
+        return Duration.ofNanos(Math.min(usual, Math.max(timeToWork().toNanos() / 2, usual / 10)));
     }
 
     /**
