@@ -37,7 +37,11 @@ class SupervisorTest {
     Path folder;
 
     private final List<Process> supervisors = new ArrayList<>();
+
+    @SuppressWarnings("NullAway.Init")
     private RedisCluster nodes;
+
+    @SuppressWarnings("NullAway.Init")
     private SidecarProcess sidecar;
 
     private void start(String setting, Object value) throws Exception {
