@@ -239,7 +239,7 @@ class UpgradesE2eTest {
         assertHoldersStay("helm rollback", () -> {
             helm("rollback", "holdfast", "--wait");
             awaitOperator(older);
-            if (!isFormat0) { // Its operator cannot manage the sets of a later one; see docs/upgrade.md.
+            if (!isFormat0) { // Its operator cannot manage the sets of a later one; see compatibility/UPGRADING.md.
                 nodeSets.forEach(RedisPods::awaitWell);
             }
         });
