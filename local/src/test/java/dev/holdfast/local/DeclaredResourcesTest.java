@@ -218,7 +218,7 @@ class DeclaredResourcesTest {
                         + " a number f",
                 "exposure: {service: {ports: [~]}} | f.yaml:6: spec.exposure.service.ports[0] is not a mapping; write"
                         + " fields as",
-                "appHealth: {periodSeconds: 5} | f.yaml:6: spec.appHealth.httpGet is missing; it is: The request that"
+                "appHealth: {periodSeconds: 5} | f.yaml:6: spec.appHealth.httpGet is missing; it is: The request to which"
                         + " a healthy app",
                 "appHealth: {httpGet: {path: /, port: 0}} | f.yaml:6: spec.appHealth.httpGet.port is 0; write a number"
                         + " from 1 to 65535",
