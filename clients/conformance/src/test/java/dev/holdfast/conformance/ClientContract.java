@@ -453,7 +453,7 @@ abstract class ClientContract {
         bed.run(each -> assertLost(failover(each, signal, "0")));
     }
 
-    /** A client that is told a hundred times its lease behaves like one that ignores its deadline. */
+    /** With validForMs multiplied by 100, a client behaves like one that ignores its deadline. */
     @Order(LAST)
     @Test
     void suiteFailsForAClientThatIgnoresItsDeadline() {
