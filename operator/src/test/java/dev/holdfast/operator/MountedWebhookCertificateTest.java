@@ -268,7 +268,7 @@ class MountedWebhookCertificateTest {
     }
 
     @Test
-    void theOperatorNeedsNoRightToItsOwnSecretsOrTheWebhookConfiguration() throws Exception {
+    void theOperatorNeedsNoRightToTheWebhooksSecretOrConfiguration() throws Exception {
         serve();
         await().atMost(SOON).until(operator::leads);
         namespace.bringUpNodes();
@@ -280,9 +280,12 @@ class MountedWebhookCertificateTest {
         assertThat(calls)
                 .anyMatch(call -> call.resource().equals("secrets"))
                 .noneMatch(call -> call.status() == FORBIDDEN)
-                .noneMatch(call -> call.resource().equals("mutatingwebhookconfigurations"))
-                .noneMatch(call ->
-                        call.resource().equals("secrets") && !call.namespace().equals(namespace.name()));
+                .noneMatch(call -> call.resource().equals("mutatingwebhookconfigurations"));
+        assertThat(calls)
+                .filteredOn(call ->
+                        call.resource().equals("secrets") && !call.namespace().equals(namespace.name()))
+                .as("elsewhere, it reads only the empty Secret of the rollback policy")
+                .allMatch(call -> call.verb().equals("get") && call.name().equals("holdfast-rollback"));
         assertThat(chart.rightsOf("holdfast-operator-webhook")).isEmpty();
         assertThat(chart.rightsOf("holdfast-operator-own"))
                 .isNotEmpty()
