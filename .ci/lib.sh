@@ -90,3 +90,7 @@ install_kubernetes() {
     from_conda kubernetes=1.34 kube-apiserver kube-controller-manager kube-scheduler kubelet kube-proxy kubectl
     from_conda etcd etcd
 }
+
+install_staticcheck() {
+    has staticcheck || GOBIN=$CACHE/bin go install honnef.co/go/tools/cmd/staticcheck@v0.8.2
+}

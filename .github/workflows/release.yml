@@ -41,7 +41,7 @@ jobs:
           - {runner: ubuntu-24.04, architecture: amd64, files: "*"}
           - {runner: ubuntu-24.04-arm, architecture: arm64, files: "*.tar"}
     runs-on: ${{ matrix.runner }}
-    timeout-minutes: 30
+    timeout-minutes: 60
     permissions:
       contents: write
       packages: write

@@ -1,20 +1,17 @@
 package main
 
-import "testing"
-
-// asAdministrator adds an installation without a fault.
-func asAdministrator(f *fake) *fake {
-	_, pods := example(f.T, healthy)
-	return f.on("get leases*", lease("11:59:59")).on("explain*", object{}).on("create*--dry-run=server*", withImage(pods[0], "v2")).
-		on("get deployments*", operator(2)).on("get mutating*", webhook("abc")).on("get redisnodesets*", nodeSet())
-}
+import (
+	"encoding/json"
+	"testing"
+)
 
 func withImage[T any](pods T, image string) T {
-	return edited(pods, `[{"name":"holdfast"}]`, `[{"name":"holdfast","image":"`+image+`"}]`)
+	return edited(pods, `"v2"`, `"`+image+`"`)
 }
 
 func operator(ready int) object {
-	return items(object{"metadata": object{"namespace": "holdfast-system"}, "spec": object{"replicas": 2}, "status": object{"readyReplicas": ready}})
+	spec := json.RawMessage(`{"replicas":2,"template":{"spec":{"containers":[{"env":[{"name":"HOLDFAST_SIDECAR_IMAGE","value":"v2"}]}]}}}`)
+	return items(object{"metadata": object{"namespace": "holdfast-system"}, "spec": spec, "status": object{"readyReplicas": ready}})
 }
 
 func webhook(caBundle string) object {
@@ -27,12 +24,10 @@ func nodeSet(conditions ...object) object {
 }
 
 func TestCheckOfASoundInstallation(t *testing.T) {
-	_, pods := example(t, healthy)
-	f := asAdministrator(newFake(t, healthy))
-	f.on("get pods*", items(withImage(pods, "v2")...)).expect("check -A", 0, `
+	newMock(t, healthy).expect("check -A", 0, `
 ok  CRDs      the cluster knows DistributedLocks and RedisNodeSets
-ok  operator  operator-1 leads
 ok  operator  2 of 2 replicas ready
+ok  operator  operator-1 leads
 ok  webhook   it is registered, with a caBundle
 ok  webhook   it gives a new pod its sidecar
 ok  nodes     all nodes vote in holdfast-system/cluster
@@ -45,17 +40,19 @@ Everything is in order in all namespaces.
 }
 
 func TestCheckCallsNothingFineThatItCouldNotRead(t *testing.T) {
-	f := newFake(t, "no pods").on("get pods*", forbidden)
+	lock, _ := example(t, "no pods")
+	f := newMock(t, "no pods").on("*", forbidden).on("list distributedlocks*", items(lock))
+	f.expectParts("status", 0, "no fault is visible", "??  pay ", "??  unknown  CRDs, operator, webhook, nodes, workloads, pods; see")
 	f.expect("check", 0, `
-??  CRDs      you may not read their schema
-??  operator  you may not read its Lease
-??  operator  you may not read its Deployment
-??  webhook   you may not read its configuration
-??  webhook   whether it answers; trying that needs the right to create pods
-??  nodes     you may not read the RedisNodeSets of namespace shop
-??  nodes     you may not read the RedisNodeSet of the cluster's Redis
-??  locks     pay: whether a pod should hold it
-??  pods      you may not read the pods of namespace shop
+??  CRDs       you may not read their schema
+??  operator   you may not read its Deployment
+??  operator   you may not read its Lease
+??  webhook    you may not read its configuration
+??  webhook    whether it answers; trying that needs the right to create pods
+??  nodes      you may not read the RedisNodeSets of namespace shop
+??  nodes      you may not read the RedisNodeSet of the cluster's Redis
+??  workloads  you may not read the Events of namespace shop
+??  pods       you may not read the pods of namespace shop
 
 No fault was found in namespace shop, but the lines with ?? were not checked.
 `)
@@ -65,18 +62,18 @@ func TestCheckSaysWhatToDo(t *testing.T) {
 	_, pods := example(t, "no sidecar")
 	_, sick := example(t, "the health check fails")
 	pods = append(pods, withImage(edited(sick[0], "pay-a", "pay-c"), "v1"), withImage(edited(sick[0], "pay-a", "mail", `locks":"pay`, `locks":"gone`), "v2"))
-	f := asAdministrator(newFake(t, "the health check fails")).on("get pods*", items(pods...))
-	f.on("get leases*", lease("11:50:00")).on("get deployments*", operator(1)).on("get mutating*", webhook("")).
-		on("explain*", failure(`error: field "suspend" does not exist`)).
-		on("get redisnodesets*", nodeSet(
+	f := newMock(t, "the health check fails").on("list pods*", items(pods...))
+	f.on("list leases*", lease("11:50:00")).on("list deployments*", operator(1)).on("list mutating*", webhook("")).
+		on("get schema", object{}).
+		on("list redisnodesets*", nodeSet(
 			object{"type": "AllNodesVoting", "status": "False", "message": "2 of 3 nodes vote"},
 			object{"type": "NodesSpread", "status": "False", "reason": "MajorityOnOneMachine", "message": "node1 runs 2 nodes"},
 			object{"type": "UpToDate", "status": "False", "reason": "Replacing", "message": "replacing a node"})).
 		expect("check", 1, `
-!!  operator  no replica has led for 10 min, so the status of locks is old
-                kubectl -n holdfast-system logs -l app.kubernetes.io/component=operator
 !!  operator  1 of 2 replicas ready
                 kubectl -n holdfast-system describe pods -l app.kubernetes.io/component=operator
+!!  operator  no replica has led for 10 min, so the status of locks is old
+                kubectl -n holdfast-system logs -l app.kubernetes.io/component=operator
 !!  webhook   its configuration has no caBundle, so the API server does not trust it
                 See docs/install.md#the-webhooks-certificate
 !!  nodes     holdfast-system/cluster: 2 of 3 nodes vote
@@ -84,7 +81,6 @@ func TestCheckSaysWhatToDo(t *testing.T) {
 !!  nodes     holdfast-system/cluster: node1 runs 2 nodes
                 kubectl -n holdfast-system describe rns cluster
 !!  locks     pay: 1 of 3 pods: the pod has no sidecar, because its template lacks the label holdfast.dev/inject: "true"
-!!  pods      pay-a: the pod has no sidecar, because its template lacks the label holdfast.dev/inject: "true"
 !!  pods      pay-b: the pod has no sidecar, because the webhook did not add one
                 kubectl -n shop delete pod pay-b
 !!  pods      pay-c: its application does not answer GET :8080/healthz
@@ -97,19 +93,17 @@ func TestCheckSaysWhatToDo(t *testing.T) {
                 kubectl -n holdfast-system describe rns cluster
 --  sidecars  1 of 2 have another image than v2: pay-c
                 kubectl holdfast upgrade --dry-run -n shop
-ok  webhook   it gives a new pod its sidecar
 
-error: 10 faults; the lines with !! say what to do
+error: 9 faults; the lines with !! say what to do
 `)
 }
 
 func TestCheckTriesTheWebhook(t *testing.T) {
-	for answer, code := range map[failure]int{
+	for answer, code := range map[string]int{
 		`pods "x" is forbidden: ValidatingAdmissionPolicy 'holdfast-injected' with binding 'holdfast-injected' denied request`: 1,
 		`pods "x" is forbidden: exceeded quota`: 0,
 	} {
-		f := asAdministrator(newFake(t, healthy)).on("create*", answer)
-		withKubectl(t, "case \"$*\" in\n"+f.cases+"esac\n")
+		newMock(t, healthy).on("create*", failure(answer))
 		assertRun(t, "check", code, []string{"??  webhook   whether it answers; the dry run", "!!  webhook   it does not give a new pod"}[code])
 	}
 }

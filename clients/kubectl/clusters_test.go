@@ -16,7 +16,7 @@ const (
 )
 
 func TestStatusShowsAllClusters(t *testing.T) {
-	f := newFake(t, passive)
+	f := newMock(t, passive)
 	f.expect("status", 0, `
 1 lock in namespace shop: all fine
 
@@ -48,12 +48,14 @@ pay-a
 `)
 	assertRun(t, "history pay", 0, "pay: 1 turn, as cluster dub saw them")
 	assertRun(t, "status -o json", 0, `"pod": "pay-a.fra",`)
-	newFake(t, pausedByFra).expect("why pay-a", 0, `
+	newMock(t, pausedByFra).expect("why pay-a", 0, `
 pay-a
-  -- pay: the lock is paused; it has spec.suspend in cluster fra
+  -- pay: the lock is paused
+
+--  locks  pay: paused by cluster fra; resume it there
 `)
 	assertRun(t, "status pay", 0, "  fra             2           pauses it\n")
-	newFake(t, "the other clusters are unknown").install()
+	newMock(t, "the other clusters are unknown")
 	assertRun(t, "status pay", 0, "pay: no pod of this cluster holds it\n")
 }
 
@@ -61,32 +63,31 @@ func TestWhatEndangersASharedLockIsNamed(t *testing.T) {
 	const disagreement = "cluster fra reaches another server at redis.ams:6379"
 	set := edited(nodeSet(object{"type": "ClustersAgree", "status": "False", "message": disagreement}),
 		`"holdfast-system"`, `"shop"`, `"cluster"`, `"eu"`, `"status":{`, `"spec":{"external":{"clusters":["fra","dub"]}},"status":{`)
-	f := asAdministrator(newFake(t, "a cluster has no candidate")).on("get redisnodesets*", set)
-	f.install()
-	assertRun(t, "check", 1, "!!  nodes     shop/eu: "+disagreement)
+	newMock(t, "a cluster has no candidate").on("list redisnodesets*", set)
+	assertRun(t, "check", 1, "!!  nodes     eu: "+disagreement)
 	assertRun(t, "check", 1, "!!  locks     pay: cluster fra has no candidate")
-	assertRun(t, "check", 1, "--  nodes     shop/eu: it is not durable")
-	assertRun(t, "status pay", 0, "  !! "+disagreement)
-	assertRun(t, "why pay-a", 0, "  -- pay itself: cluster fra has no candidate")
+	assertRun(t, "check", 1, "--  nodes     eu: it is not durable")
+	assertRun(t, "status pay", 0, "!!  nodes  eu: "+disagreement)
+	assertRun(t, "why pay-a", 0, "!!  locks  pay: cluster fra has no candidate")
 
 	sound := edited(set, `"False"`, `"True"`, `"clusters"`, `"durable":true,"clusters"`)
-	asAdministrator(newFake(t, passive)).on("get redisnodesets*", sound).install()
+	newMock(t, passive).on("list redisnodesets*", sound)
 	assertRun(t, "check", 0, "ok  nodes     all nodes vote in shop/eu\nok  locks     1 in use")
-	asAdministrator(newFake(t, "not Ready: NodeSetNotNamed")).install()
+	newMock(t, "not Ready: NodeSetNotNamed")
 	assertRun(t, "check", 1, "!!  locks     pay: clusters share")
 }
 
 func TestCheckOfNodesThatOperatorsRun(t *testing.T) {
 	set := edited(nodeSet(object{"type": "LocalNodeReady", "status": "True", "message": "node dub does not answer"}), `"status":{`,
 		`"spec":{"storage":{},"external":{"clusters":["fra","dub"],"nodes":{"ams":{"run":true},"dub":{"run":true},"fra":{"run":true}}}},"status":{`)
-	f := asAdministrator(newFake(t, passive))
-	f.on("get redisnodesets*", set).install()
+	f := newMock(t, passive)
+	f.on("list redisnodesets*", set)
 	assertRun(t, "check", 0, "ok  nodes     all nodes vote")
 	for _, change := range [][]string{{`"ams":{"run":true}`, `"ams":{}`}, {`"storage":{}`, `"storage":null`}} {
-		f.on("get redisnodesets*", edited(set, change...)).install()
+		f.on("list redisnodesets*", edited(set, change...))
 		assertRun(t, "check", 0, "it is not durable")
 	}
-	f.on("get redisnodesets*", edited(set, `"True","type":"LocalNodeReady"`, `"False","type":"LocalNodeReady"`)).install()
+	f.on("list redisnodesets*", edited(set, `"True","type":"LocalNodeReady"`, `"False","type":"LocalNodeReady"`))
 	assertRun(t, "check", 1, ": node dub does not answer")
 }
 
@@ -105,11 +106,11 @@ func moving(t *testing.T, name, annotation, request, reason string) object {
 
 func annotate(request string) string {
 	value, _ := json.Marshal(request)
-	return `patch distributedlocks.holdfast.dev pay --namespace=shop --type=merge --patch={"metadata":{"annotations":{"holdfast.dev/hand-over":` + string(value) + "}}}"
+	return `patch distributedlocks shop/pay {"metadata":{"annotations":{"holdfast.dev/hand-over":` + string(value) + "}}}"
 }
 
 func TestHandOverToAClusterWaitsForTheAnswerToItsOwnRequest(t *testing.T) {
-	f := newFake(t, passive).on("patch*", object{}).on("get pods*", forbidden).on(rereadLock,
+	f := newMock(t, passive).on("patch*", object{}).on("list pods*", forbidden).on(rereadLock,
 		moving(t, passive, toDub, "fra earlier", "HandedOver"), moving(t, passive, toDub, toDub, "HandOverRequested"), moving(t, active, toDub, toDub, "HandedOver"))
 	f.expect("hand-over pay --to-cluster dub", 0, `
 pay-a.fra hands pay over to cluster dub. It keeps the lock until its last promise to the application ends.
@@ -128,16 +129,15 @@ func TestHandOverToAClusterFails(t *testing.T) {
 		"error: after 1s: the operator says NoStandby\nThe hand-over may still happen. To withdraw the request, run " +
 			"kubectl -n shop annotate dlock pay holdfast.dev/hand-over-\n": moving(t, passive, toDub, toDub, "NoStandby"),
 	} {
-		newFake(t, passive).on("patch*", object{}).on(rereadLock, answer).install()
+		newMock(t, passive).on("patch*", object{}).on(rereadLock, answer)
 		assertRun(t, "hand-over pay --to-cluster dub --timeout 1s", 1, want)
 	}
 }
 
 func TestUnguardedHolderIsAskedOnlyWithConsent(t *testing.T) {
 	_, pods := example(t, active)
-	pods = edited(pods, `[{"name":"holdfast"}]`, `[{"name":"holdfast","env":[{"name":"HOLDFAST_START","value":"WhenHeld"}]}]`)
-	f := newFake(t, active).on("get pods*", items(pods...)).on("patch*", object{}).on(rereadLock, moving(t, passive, toFra, toFra, "HandedOver"))
-	f.install()
+	pods = edited(pods, `"image":"v2"`, `"image":"v2","env":[{"name":"HOLDFAST_START","value":"WhenHeld"}]`)
+	f := newMock(t, active).on("list pods*", items(pods...)).on("patch*", object{}).on(rereadLock, moving(t, passive, toFra, toFra, "HandedOver"))
 	assertRun(t, "hand-over pay --to-cluster fra", 1, "add --accept unguarded")
 	assertRun(t, "hand-over pay --to-cluster fra --accept unguarded", 0, "pay-a.fra holds pay in cluster fra")
 	f.expectCalls("patch", annotate(toFra), request("pay-a", `"1798800000000005 .fra"`), request("pay-a", "null"))
@@ -162,10 +162,9 @@ func TestRefusalsAcrossClustersChangeNothing(t *testing.T) {
 		{"the other clusters are unknown", "resume pay", 1, "too few nodes answer"},
 		{healthy, "hand-over pay --to-cluster fra", 1, "no clusters share pay"},
 		{pausedByFra, "hand-over pay --to-cluster dub", 1, "pay is paused by cluster fra"},
-		{pausedByFra, "resume pay", 1, "pay is paused by cluster fra; run kubectl holdfast resume shop/pay there"},
+		{pausedByFra, "resume pay", 1, "pay is paused by cluster fra; with its context, run kubectl holdfast --context CONTEXT resume shop/pay"},
 	} {
-		f := newFake(t, each.example)
-		f.install()
+		f := newMock(t, each.example)
 		assertRun(t, each.line, each.code, each.want)
 		f.expectCalls("patch")
 	}
@@ -174,27 +173,27 @@ func TestRefusalsAcrossClustersChangeNothing(t *testing.T) {
 func TestHandOverRecognizesAHolderInAnotherCluster(t *testing.T) {
 	_, before := example(t, active)
 	lock, after := example(t, passive)
-	f := newFake(t, active).on("patch*", object{}).on(rereadLock, edited(lock, "1798800000000005", "1798800000000009"))
-	f.on("get pods*", items(before...), items(after...)).expect("hand-over pay", 0, `
+	f := newMock(t, active).on("patch*", object{}).on(rereadLock, edited(lock, "1798800000000005", "1798800000000009"))
+	f.on("list pods*", items(before...), items(after...)).expect("hand-over pay", 0, `
 pay-a hands pay over to pay-b. It keeps the lock until its last promise to the application ends.
 pay-a.fra holds pay with token 1798800000000009, after 0 s.
 `)
-	f.on("get pods*", items(before...), items(after...)).install()
+	f.on("list pods*", items(before...), items(after...))
 	assertRun(t, "hand-over pay pay-b", 1, "pay-b did not acquire the lock in time")
 }
 
 func TestPauseAndResumeActOnAllClusters(t *testing.T) {
 	const both = "two clusters pause it"
 	asked := edited(seen(t, passive), `"nodeSet":"eu"`, `"nodeSet":"eu","suspend":true`)
-	newFake(t, passive).on("patch*", asked).on(rereadLock, asked, seen(t, both)).expect("pause pay", 0, `
+	newMock(t, passive).on("patch*", asked).on(rereadLock, asked, seen(t, both)).expect("pause pay", 0, `
 Clusters share pay, so this pauses it in all of them. Resume it in this one, dub.
 Waiting for pay-a.fra to release pay.
 pay is paused: no pod holds it or can take it. To end that, run kubectl holdfast resume shop/pay
 `)
-	f := newFake(t, both).on("patch*", object{})
+	f := newMock(t, both).on("patch*", object{})
 	f.on(rereadLock, seen(t, pausedByFra)).expect("resume pay", 1, `
 Waiting for a pod of any cluster to acquire pay.
-error: this cluster's pause is over, but pay is paused by cluster fra; run kubectl holdfast resume shop/pay there
+error: this cluster's pause is over, but pay is paused by cluster fra; with its context, run kubectl holdfast --context CONTEXT resume shop/pay
 See kubectl holdfast status shop/pay
 `)
 	f.on(rereadLock, seen(t, "the other clusters are unknown"), seen(t, "only another cluster has candidates"), seen(t, passive)).expect("resume pay", 0, `
@@ -209,11 +208,11 @@ func TestKeysSayInWhichClusterTheyAreHeld(t *testing.T) {
 	held := func(cluster string) string {
 		return `{"held":true,"holder":{"pod":"pay-a","cluster":"` + cluster + `","since":"2027-01-01T11:57:00Z"}}`
 	}
-	f := newFake(t, "Mutex").on("get distributedlocks*", items(lock)).on("get pods*", items(pods[0]))
-	f.on("port-forward*", sidecar(t, "/v1/locks/pay/keys/k", 200, `{"slots":[`+held("fra")+","+held("dub")+"]}")).expect("key pay k", 0, `
+	f := newMock(t, "Mutex").on("list distributedlocks*", items(lock)).on("list pods*", items(pods[0]))
+	f.on("forward*", sidecar(t, "4040/v1/locks/pay/keys/k", 200, `{"slots":[`+held("fra")+","+held("dub")+"]}")).expect("key pay k", 0, `
 k, slot 0: pay-a.fra holds it in cluster fra, for 3 min
 k, slot 1: pay-a holds it in cluster dub (this one), for 3 min
 `)
-	f.on("port-forward*", sidecar(t, "/v1/leases?lock=pay", 200, `{"leases":[]}`)).install()
+	f.on("forward*", sidecar(t, "4040/v1/leases?lock=pay", 200, `{"leases":[]}`))
 	assertRun(t, "keys pay", 0, "These are the keys of cluster dub.")
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 )
 
@@ -13,7 +12,7 @@ func TestStatusListsLocksThatNeedAPersonFirst(t *testing.T) {
 		namespace := fmt.Sprintf(`"team%d"`, i)
 		locks, pods = append(locks, edited(lock, `"shop"`, namespace)), append(pods, edited(its, `"shop"`, namespace)...)
 	}
-	f := newFake(t, healthy).on("get distributedlocks*", items(locks...)).on("get pods*", items(pods...))
+	f := newMock(t, healthy).on("list distributedlocks*", items(locks...)).on("list pods*", items(pods...))
 	f.expect("status -A", 0, `
 5 locks in all namespaces: 1 needs you
 
@@ -24,9 +23,11 @@ ok  team3/pay  2 of 2 slots  10 min  1
 ok  team4/pay  (keys)                1
 --  team0/pay  nobody        10 min  0        no pod uses it now
 
+!!  pods  team4/pay-b: its container app keeps ending
+            kubectl -n team4 logs pay-b -c app --previous
+
 See kubectl holdfast status team2/pay
 `)
-	f.expectCalls("get pods", "get pods --all-namespaces --selector=holdfast.dev/inject=true --output=json")
 	f.expect("history pay -A", 1, `
 error: several namespaces have a lock "pay"; write one of team0/pay, team1/pay, team2/pay, team3/pay, team4/pay
 `)
@@ -38,17 +39,17 @@ func TestStatusOfManyLocksNeedsNoMoreCalls(t *testing.T) {
 	for i := range 300 {
 		locks = append(locks, edited(lock, `"pay"`, fmt.Sprintf(`"pay%d"`, i)))
 	}
-	f := newFake(t, "no pods").on("get distributedlocks*", items(locks...))
+	f := newMock(t, "no pods").on("list distributedlocks*", items(locks...))
 	f.expect("status nothing", 1, `
 error: there is no lock "nothing" in namespace shop; there are: pay0, pay1, pay2, pay3, pay4, pay5, pay6, pay7 and 292 more
 `)
 	assertRun(t, "status", 0, "300 locks in namespace shop: all fine")
-	f.expectCalls("get distributedlocks", strings.Split(strings.Repeat("\nget distributedlocks.holdfast.dev --namespace= --output=json", 2), "\n")[1:]...)
-	f.expectCalls("get events")
+	f.expectCalls("list distributedlocks", "list distributedlocks shop/", "list distributedlocks shop/")
+	f.expectCalls("list events shop/ involvedObject")
 }
 
 func TestStatusOfOneLock(t *testing.T) {
-	newFake(t, "a slot is free, because a pod fails").expect("status shop/pay", 0, `
+	newMock(t, "a slot is free, because a pod fails").expect("status shop/pay", 0, `
 pay: 2 of 3 slots are held
 !! 1 slot without a holder; 1 of 3 pods: its application does not answer GET :8080/healthz
    kubectl -n shop logs pay-c
@@ -60,14 +61,13 @@ pay: 2 of 3 slots are held
       POD    MACHINE  STATE   WHY
       pay-a  node1    holds   slot 0 with token 1798800000000001, for 10 min
       pay-b  node1    holds   slot 1 with token 1798800000000002, for 10 min
-  !!  pay-c  node1    cannot  its application does not answer GET :8080/healthz
+  !!  pay-c  node1    cannot  see above
 
   FROM (UTC)       SLOT  HOLDER  HELD IT    NOBODY BEFORE  TOKEN             ENDED
   Jan  1 11:50:00  1     pay-b   until now  ?              1798800000000002
   Jan  1 11:50:00  0     pay-a   until now  ?              1798800000000001
 `)
-	newFake(t, "the image of the holder cannot be pulled").expect("status pay -ojson", 0, `
-{
+	newMock(t, "the image of the holder cannot be pulled").expectParts("status pay -ojson", 0, `
   "locks": [
     {
       "namespace": "shop",
@@ -100,54 +100,56 @@ pay: 2 of 3 slots are held
 }
 `)
 	node := object{"address": "vault-1:6379", "state": "Unreachable", "reason": "refused\nok  all is well"}
-	set := object{"metadata": object{"namespace": "shop", "name": "vault"}, "status": object{"nodes": []object{node}}}
-	newFake(t, "no quorum").on("get redisnodesets*=shop*", items(set)).expect("status dlock/pay -n shop", 0, `
+	set := object{"metadata": object{"namespace": "shop", "name": "vault"}, "status": object{"nodes": []object{node},
+		"conditions": []object{{"type": "Ready", "status": "False", "message": "1 of 3 nodes vote"}}}}
+	newMock(t, "no quorum").on("list redisnodesets shop/", items(set)).expect("status dlock/pay -n shop", 0, `
 pay: nobody holds it, for 10 min
-!! 1 of 3 nodes vote
-   kubectl -n shop describe rns vault
+
+!!  nodes    vault: 1 of 3 nodes vote; vault-1:6379 is Unreachable: refused ok  all is well
+               kubectl -n shop describe rns vault
+??  unknown  webhook; see kubectl holdfast check -n shop
 
   nodes          RedisNodeSet vault
-                 !! vault-1:6379 is Unreachable  refused ok  all is well
   after a crash  free within 10s
   acquired       0 times
 
       POD    MACHINE  STATE   WHY
       pay-b  node1    starts  starting: no quorum of nodes has answered yet
-  !!  pay-a  node1    cannot  no quorum: 1 of 3 nodes, 2 needed
+  !!  pay-a  node1    cannot  see above
 `)
 }
 
 func TestStatusSaysWhatItCannotSee(t *testing.T) {
-	f := newFake(t, healthy)
+	f := newMock(t, healthy)
 	f.expect("status pya", 1, `
 error: there is no lock "pya" in namespace shop; did you mean pay?
 `)
-	f.on("get pods*", forbidden).on("get leases*", lease("11:50:00")).expect("status", 0, `
-!! The operator has been away for 10 min, so this picture is old. Locks still move between running pods. See kubectl holdfast check
-
-!! You may not list pods in namespace shop, so their faults are missing.
-
-1 lock in namespace shop: no fault is visible
+	f.on("list pods*", forbidden).on("list leases*", lease("11:50:00")).expect("status", 0, `
+1 lock in namespace shop: 1 fault
 
     LOCK  HELD BY  FOR     STANDBY  WHY
-ok  pay   pay-a    10 min  ?        its pods are unknown
+??  pay   pay-a    10 min  ?        its pods are unknown
+
+!!  operator  no replica has led for 10 min, so the status of locks is old
+                kubectl -n holdfast-system logs -l app.kubernetes.io/component=operator
+??  unknown   pods; see kubectl holdfast check -n shop
 `)
-	f.on("get pods*", failure("connection refused")).expect("status", 1, `
+	f.on("list pods*", failure("connection refused")).expect("status", 1, `
 error: connection refused
 `)
-	f.on("get distributedlocks*", forbidden).expect("status -A", 1, `
+	f.on("list distributedlocks*", forbidden).expect("status -A", 1, `
 error: you may not list the DistributedLocks of all namespaces; name one with -n
 `)
 	f.expect("status -n bank", 1, `
 error: you may not list DistributedLocks in namespace bank; name another with -n, or ask for the role view there
 `)
-	f.on("get distributedlocks*", failure(`error: the server doesn't have a resource type "distributedlocks"`)).expect("check", 1, `
+	f.on("list distributedlocks*", noRoute).expect("check", 1, `
 error: this cluster has no DistributedLocks; choose another with --context, or install Holdfast
 `)
 }
 
 func TestHistory(t *testing.T) {
-	f := newFake(t, "the history wins over Events")
+	f := newMock(t, "the history wins over Events")
 	f.expect("history pay", 0, `
 pay: 5 of 5 turns
 
@@ -158,15 +160,15 @@ pay: 5 of 5 turns
   Jan  1 10:00:10  pay-b   36 min     10 s            1798800000000002  HandedOver: to pay-c
   Jan  1 09:30:00  pay-a   30 min     ?               1798800000000001  Vanished
 `)
-	f.expectCalls("get events")
-	newFake(t, "Mutex").expect("history pay", 1, `
+	f.expectCalls("list events")
+	newMock(t, "Mutex").expect("history pay", 1, `
 error: pay has mode Mutex, and nothing records who held its keys; for the present, see kubectl holdfast keys shop/pay
 `)
 
 	lock, _ := example(t, healthy)
 	lock["status"].(object)["transitions"] = 7
 	event := object{"involvedObject": lock["metadata"], "reason": "Acquired", "message": "pay-z holds with fencing token 5", "lastTimestamp": "2027-01-01T11:30:00Z"}
-	f = newFake(t, healthy).on("get distributedlocks*", items(lock)).on("get events*", items(event))
+	f = newMock(t, healthy).on("list distributedlocks*", items(lock)).on("list events*", items(event))
 	f.expect("history pay", 0, `
 pay: 2 of 7 turns
 
@@ -177,19 +179,18 @@ pay: 2 of 7 turns
 The lock's status has no history, so this comes from Events. They usually last an hour, and have no reasons.
 `)
 	assertRun(t, "history pay -o json", 0, `"fromEvents": true`)
-	f.on("get events*", forbidden).expect("history pay", 1, `
+	f.on("list events*", forbidden).expect("history pay", 1, `
 error: the lock's status has no history, and you may not list Events; ask for the role view
 `)
 }
 
 func TestWhy(t *testing.T) {
-	f := newFake(t, "one standby of two fails")
+	f := newMock(t, "one standby of two fails")
 	f.expect("why", 0, `
-pay-b
-  !! pay: its container app keeps ending; pay-a holds it
-     kubectl -n shop logs pay-b -c app --previous
+1 lock in namespace shop: 1 fault
 
-No other pod needs you (2 with locks).
+!!  pods  pay-b: its container app keeps ending
+            kubectl -n shop logs pay-b -c app --previous
 `)
 	f.expect("why pod/pay-c", 0, `
 pay-c
@@ -198,25 +199,19 @@ pay-c
 	f.expect("why pay-bb", 1, `
 error: there is no pod of "pay-bb" in namespace shop; did you mean pay-b?
 `)
-	newFake(t, "no sidecar").expect("why pay", 0, `
+	newMock(t, "no sidecar").expect("why pay", 0, `
 pay-a
   !! pay: the pod has no sidecar, because its template lacks the label holdfast.dev/inject: "true"
 pay-b
   !! pay: the pod has no sidecar, because the webhook did not add one
      kubectl -n shop delete pod pay-b
 `)
-	newFake(t, "pods campaign in vain").expect("why shop/pay-a", 0, `
+	newMock(t, "pods campaign in vain").expect("why shop/pay-a", 0, `
 pay-a
   ok pay: can take over
-  !! pay itself: pods campaign, but none acquires it
-     kubectl -n shop logs pay-a -c holdfast
+
+!!  locks  pay: pods campaign, but none acquires it
+             kubectl -n shop logs pay-a -c holdfast
 `)
 
-	refused := func(name string) object {
-		return object{"involvedObject": object{"name": name}, "message": "refused " + name, "lastTimestamp": "2027-01-01T11:53:00Z"}
-	}
-	f.on("get events*FailedCreate*", items(refused("mail-worker"), refused("mail-595c5465b9"))).expect("why deploy/mail", 0, `
-mail has no pods. Kubernetes refused the last one 7 min ago:
-  !! refused mail-595c5465b9
-`)
 }

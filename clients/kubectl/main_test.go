@@ -2,31 +2,15 @@ package main
 
 import (
 	"context"
-	"os"
-	"path/filepath"
+	"math/rand/v2"
+	"net/http"
+	"slices"
 	"strings"
 	"testing"
 )
 
-// withKubectl puts a shell script on the PATH, as the only program.
-func withKubectl(t *testing.T, script string) {
-	folder := t.TempDir()
-	if err := os.WriteFile(filepath.Join(folder, "kubectl"), []byte("#!/bin/sh\n"+script), 0o755); err != nil {
-		t.Fatal(err)
-	}
-	t.Setenv("PATH", folder)
-}
-
-func assertRun(t *testing.T, line string, wantCode int, want string) {
-	t.Helper()
-	var out strings.Builder
-	if code := run(context.Background(), strings.Fields(line), &out, &out); code != wantCode || !strings.Contains(out.String(), want) {
-		t.Errorf("%q gives %d and %q, want %d and %q", line, code, out.String(), wantCode, want)
-	}
-}
-
 func TestHelpAndMistakesNeedNoCluster(t *testing.T) {
-	t.Setenv("PATH", t.TempDir())
+	defer newMock(t, healthy).expectCalls("")
 	for _, line := range []string{"", "help", "--help", "-h"} {
 		assertRun(t, line, 0, "  upgrade ")
 	}
@@ -36,52 +20,126 @@ func TestHelpAndMistakesNeedNoCluster(t *testing.T) {
 	for _, line := range []string{"help upgrade", "upgrade -A --help"} {
 		assertRun(t, line, 0, "--skip-image-check")
 	}
-	for _, command := range commands() {
-		assertRun(t, "help "+command.Name(), 0, "usage: kubectl holdfast "+command.Name())
-	}
 	for line, want := range map[string]string{
-		"upgarde":                        `there is no command "upgarde"; did you mean upgrade?`,
-		"handover":                       "did you mean hand-over?",
-		"xyz":                            "see kubectl holdfast help",
-		"history":                        "LOCK is missing; write kubectl holdfast history LOCK",
+		"upgarde":                        "this?\n\tupgrade",
+		"handover":                       "this?\n\thand-over",
+		"xyz":                            `unknown command "xyz"`,
+		"history":                        "a name is missing; write kubectl holdfast history (LOCK",
 		"key pay a b":                    `"b" is one word too many`,
-		"check pay":                      "select locks with -n or -A",
-		"status -oyaml":                  "write json",
+		"check pay":                      "write kubectl holdfast check [-n NAMESPACE | -A]",
+		"status -oxml":                   "write one of json, yaml",
 		"pause pay --timeout 5":          "write a duration such as 30s",
 		"hand-over pay --accept gap":     "write unguarded",
 		"hand-over pay --to-cluster=":    "write the name of a cluster",
 		"hand-over pay a --to-cluster b": "leave out POD and --from",
-		"upgrade --imag x":               "see kubectl holdfast help upgrade",
-		"upgrade payments -A":            "select pods with -n, -A and -l",
+		"upgrade --imag x":               "see kubectl holdfast upgrade --help",
+		"upgrade payments -A":            "[-l SELECTOR]",
 		"upgrade --parallel 0":           "1 or more",
 		"upgrade --timeout 0s":           "longer than 0s",
 		"upgrade --accept gap,all":       "write gap, keys or unguarded",
 		"upgrade --dry-run=perhaps":      "dry-run",
-		"upgrade":                        "kubectl is not on the PATH",
+		"pause -l=":                      "a name is missing",
+		"pause pay -l a=b":               "either names or -l",
+		"status -l a=(":                  "unable to parse",
 	} {
 		assertRun(t, line, 1, want)
 	}
 }
 
-func TestOptionsReachKubectlFromBothSidesOfTheCommand(t *testing.T) {
-	withKubectl(t, `echo "$@" >&2; exit 7`)
-	assertRun(t, "--context prod -n shop upgrade --as=ann -l app=pay", 1,
-		"get pods --namespace=shop --selector=holdfast.dev/inject=true,app=pay --output=json --context=prod --as=ann\n")
-	assertRun(t, "-nshop status --token -nabc", 1, "--namespace=shop --output=json --token=-nabc\n")
-	assertRun(t, "history pay -namespace shop -ojson", 1, "--namespace=shop --output=json\n")
-	assertRun(t, "upgrade -A", 1, "get pods --all-namespaces ")
-}
-
-func TestSkippedPodGivesExitCode3(t *testing.T) {
-	withKubectl(t, `case $2 in
-		pods) echo '{"items": [{"metadata": {"name": "old"}, "spec": {"initContainers": [{"name": "holdfast"}]}}]}' ;;
-		nodes) echo 'Error from server (Forbidden): nodes is forbidden' >&2; exit 1 ;;
-		*) echo '{}' ;;
-	esac`)
-	assertRun(t, "upgrade --image v2", 3, "1 pod skipped")
-}
-
 func TestControlCharactersDoNotReachTheTerminal(t *testing.T) {
-	withKubectl(t, `printf 'a\033[2Jb' >&2; exit 1`)
-	assertRun(t, "upgrade", 1, "error: a[2Jb\n")
+	newMock(t, healthy).on("*", failure("a\033[2Jb")).expectParts("upgrade", 1, "error: a[2Jb\n")
+}
+
+func TestOptionsHaveManySpellingsAndAnyPlace(t *testing.T) {
+	lock, _ := example(t, healthy)
+	newMock(t, healthy).on("list distributedlocks*", forbidden).on("list distributedlocks bank/", items(lock))
+	for seed := range uint64(200) {
+		random, words := rand.New(rand.NewPCG(seed, 0)), []string{"history", []string{"pay", "-- pay"}[seed%2]}
+		for _, spellings := range [][]string{
+			{"-n bank", "-nbank", "-n=bank", "--n bank", "-namespace bank", "--namespace=bank"},
+			{"-o name", "-oname", "--o=name", "-output name"},
+			{"--token -nabc", "-token=--", "-A=false", "-insecure-skip-tls-verify", "-v=0"},
+		} {
+			words = slices.Insert(words, random.IntN(len(words)+1), spellings[random.IntN(len(spellings))])
+		}
+		assertRun(t, strings.Join(words, " "), 0, "pod/pay-a\n")
+	}
+}
+
+func TestResourcesHaveTheNamesOfKubectl(t *testing.T) {
+	f := newMock(t, healthy)
+	for _, name := range []string{"pay", "shop/pay", "dlock/pay", "dlock pay", "DistributedLock/pay", "distributedlocks.v1alpha1.holdfast.dev pay", "-l !team"} {
+		f.expectParts("status -o name "+name, 0, "distributedlock.holdfast.dev/pay\n")
+		f.expectParts("history "+name, 0, "pay: 1 of 1 turn")
+		f.expectParts("resume "+name, 0, "pay is not paused")
+		f.expectParts("why "+name, 0, "ok pay: holds it")
+		f.expectParts("hand-over --from po/pay-a "+name, 1, "you may not patch pods")
+	}
+	f.expectParts("hand-over dlock pay pod/pay-a", 0, "pay-a holds pay already")
+	f.expectParts("why pods pay-a pay-b", 0, "pay-a\n", "pay-b\n")
+	f.expectParts("resume gone pay", 1, "pay is not paused", `there is no lock "gone"`)
+	f.expectParts("status shop/pay bank/pay", 1, "different namespaces")
+	f.expectParts("status -l team", 0, "0 locks")
+	for _, command := range []string{"pause", "check", "why"} {
+		f.expectParts(command+" -l team", 1, "in namespace shop matches team")
+	}
+}
+
+func TestOutputFormats(t *testing.T) {
+	f := newMock(t, healthy)
+	for format, want := range map[string]string{
+		"-o yaml": "  - fencingToken: 1798800000000001\n",
+		"-o wide": "Leader  cluster",
+		"-o jsonpath={.locks[0].holders[0].fencingToken}":           "1798800000000001",
+		"--template {{range.locks}}{{.group}}!{{end}}":              "fine!",
+		"-o custom-columns=LOCK:.name,POD:.holders[*].pod,WHY:.why": "LOCK  POD    WHY\npay   pay-a  <none>\n",
+	} {
+		f.expectParts("status "+format, 0, want)
+	}
+	f.expect("status --no-headers", 0, "\nok  pay  pay-a  10 min  2\n")
+	newMock(t, "one standby of two fails").expect("why -o name", 0, "\npod/pay-b\n")
+	assertRun(t, "check -o json", 1, `"severity": "fault"`)
+}
+
+func TestCompletion(t *testing.T) {
+	newMock(t, "one standby of two fails").on("list namespaces*", items(object{"metadata": object{"name": "shop"}}))
+	for line, want := range map[string]string{
+		"vers": "version\tPrint the version of this plugin", "pause ": "pay", "status dlock/p": "dlock/pay", "history shop/": "shop/pay",
+		"why pod/": "pod/pay-a\npod/pay-b\npod/pay-c", "hand-over pay ": "pay-c", "hand-over pay --from ": "pay-a",
+		"status -n s": "shop", "status --context ": "here\nit's prod",
+	} {
+		if _, out := execute(t.Context(), strings.Split("__complete "+line, " ")...); !strings.HasPrefix(out, want+"\n:4\n") {
+			t.Errorf("%q gives %q, want %q", line, out, want)
+		}
+	}
+}
+
+func TestPrintedCommandsHaveTheOptionsButNoSecret(t *testing.T) {
+	newMock(t, "the health check fails")
+	const options = `--as=ann --as-group=a --as-group=b --context='it'\''s prod' --token="${TOKEN:?}" `
+	for line, want := range map[string]string{
+		"status": "kubectl holdfast " + options + "status shop/pay", "keys pay": "kubectl holdfast " + options + "status shop/pay",
+		"why": "kubectl " + options + "-n shop logs", "status -o jsonpath={.locks[0].next}": "kubectl " + options + "-n shop logs",
+	} {
+		_, out := execute(t.Context(), append(strings.Fields(line+" --token secret --as ann --as-group a --as-group b --context"), "it's prod")...)
+		if !strings.Contains(out, want) || strings.Contains(out, "secret") {
+			t.Errorf("%s gives %s, want %s", line, out, want)
+		}
+	}
+}
+
+func TestInterruptEndsARequestAndLeavesNoHandOver(t *testing.T) {
+	_, pods := example(t, healthy)
+	for line, before := range map[string][]any{"status": nil, "check": nil, "why": nil, "keys pay": nil, "upgrade": nil, "hand-over pay pay-b": {items(pods...)}} {
+		ctx, interrupt := context.WithCancel(t.Context())
+		hangs := http.HandlerFunc(func(_ http.ResponseWriter, request *http.Request) {
+			interrupt()
+			<-request.Context().Done()
+		})
+		f := newMock(t, healthy).on("patch*", object{}).on("list pods*", append(before, hangs)...)
+		code, out := execute(ctx, strings.Fields(line+" --request-timeout=1h")...)
+		if assertOutput(t, line, code, out, 1, "error: interrupted"); before != nil {
+			f.expectCalls("patch", request("pay-a", `"1798800000000001 pay-b"`), request("pay-a", "null"))
+		}
+	}
 }

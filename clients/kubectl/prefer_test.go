@@ -6,15 +6,15 @@ import "testing"
 const ranked = "the best pod holds"
 
 func TestStatusAndWhyShowThePreference(t *testing.T) {
-	f := newFake(t, "a better pod settles")
+	f := newMock(t, "a better pod settles")
 	f.expect("why pay-b", 0, `
 pay-b
   ok pay: can take over; pay-a holds it; this pod has rank 0 (size=large,zone=a)
-lock pay
-  -- BetterPodSettling: pay-b is better, ready for 2 of 5 minutes
+
+--  locks  pay: BetterPodSettling: pay-b is better, ready for 2 of 5 minutes
 `)
 	assertRun(t, "status pay -o json", 0, `"reason": "BetterPodSettling"`)
-	newFake(t, ranked).install()
+	newMock(t, ranked)
 	assertRun(t, "status pay", 0, `
   preferred      BestPodHolds: no pod is better than pay-a
 
@@ -26,9 +26,8 @@ lock pay
 }
 
 // expectChoice lets the request fail, so that the command does not wait.
-func (f *fake) expectChoice(pod string) {
+func (f *mock) expectChoice(pod string) {
 	f.Helper()
-	f.install()
 	assertRun(f.T, "hand-over pay", 1, "you may not patch pods")
 	f.expectCalls("patch", request("pay-a", `"1798800000000001 `+pod+`"`))
 }
@@ -44,26 +43,26 @@ func owned(pod object, kind, name, hash string) object {
 
 func TestHandOverChoosesAsTheOperatorDoes(t *testing.T) {
 	_, pods := example(t, ranked)
-	newFake(t, ranked).expectChoice("pay-c")
-	newFake(t, ranked).on("get nodes*", cordoned("node-c")).expectChoice("pay-b")
+	newMock(t, ranked).expectChoice("pay-c")
+	newMock(t, ranked).on("list nodes*", cordoned("node-c")).expectChoice("pay-b")
 
 	replicaSet := func(name, revision string) object {
-		return object{"kind": "ReplicaSet", "metadata": object{"name": name, "annotations": object{"deployment.kubernetes.io/revision": revision}}}
+		return object{"metadata": object{"namespace": "shop", "name": name, "annotations": object{"deployment.kubernetes.io/revision": revision}}}
 	}
-	rollout := func() *fake {
-		return newFake(t, ranked).on("get replicasets*", items(replicaSet("pay-x", "9"), replicaSet("pay-y", "10"))).
-			on("get pods*", items(pods[0], owned(pods[1], "ReplicaSet", "pay-y", "y"), owned(pods[2], "ReplicaSet", "pay-x", "x")))
+	rollout := func() *mock {
+		return newMock(t, ranked).on("list replicasets*", items(replicaSet("pay-x", "9"), replicaSet("pay-y", "10"))).
+			on("list pods*", items(pods[0], owned(pods[1], "ReplicaSet", "pay-y", "y"), owned(pods[2], "ReplicaSet", "pay-x", "x")))
 	}
 	rollout().expectChoice("pay-b")
-	rollout().on("get nodes*", cordoned("node-b")).expectChoice("pay-c")
-	rollout().on("get replicasets*", forbidden).expectChoice("pay-c")
+	rollout().on("list nodes*", cordoned("node-b")).expectChoice("pay-c")
+	rollout().on("list replicasets*", forbidden).expectChoice("pay-c")
 
-	set := object{"kind": "StatefulSet", "metadata": object{"name": "pay"}, "status": object{"updateRevision": "y"}}
-	newFake(t, ranked).on("get replicasets*", items(set)).
-		on("get pods*", items(pods[0], owned(pods[1], "StatefulSet", "pay", "y"), owned(pods[2], "StatefulSet", "pay", "x"))).expectChoice("pay-b")
+	set := object{"metadata": object{"namespace": "shop", "name": "pay"}, "status": object{"updateRevision": "y"}}
+	newMock(t, ranked).on("list statefulsets*", items(set)).
+		on("list pods*", items(pods[0], owned(pods[1], "StatefulSet", "pay", "y"), owned(pods[2], "StatefulSet", "pay", "x"))).expectChoice("pay-b")
 
-	works := edited(pods[1], `"conditions":[`, `"conditions":[{"type":"ContainersReady","status":"True"},`)
-	newFake(t, ranked).on("get nodes*", cordoned("node-b")).on("get pods*", items(pods[0], works, pods[2])).expectChoice("pay-b")
+	starting := edited(pods[2], "ContainersReady", "Initialized")
+	newMock(t, ranked).on("list nodes*", cordoned("node-b")).on("list pods*", items(pods[0], pods[1], starting)).expectChoice("pay-b")
 }
 
 func TestHandOverWarnsIfTheOperatorWillUndoIt(t *testing.T) {
@@ -72,13 +71,21 @@ func TestHandOverWarnsIfTheOperatorWillUndoIt(t *testing.T) {
 		holds = "pay-c holds pay with token 1798800000000009, after 0 s.\n"
 	)
 	lock, pods := example(t, ranked)
-	prepared := func() *fake {
-		return newFake(t, ranked).on("patch*", object{}).on("get pods*", items(pods...), moved(pods, "pay-c")).
-			on("get distributedlocks* pay *", edited(lock, "pay-a", "pay-c"))
+	prepared := func() *mock {
+		return newMock(t, ranked).on("patch*", object{}).on("list pods*", items(pods...), moved(pods, "pay-c")).
+			on("get distributedlocks shop/pay", edited(lock, "pay-a", "pay-c"))
 	}
 	prepared().expect("hand-over pay pay-c", 0, asks+
 		"!! pay-c has rank 1, so the operator moves the lock back after 5 minutes, to a pod such as pay-a with rank 0. To keep it there, change spec.prefer.\n"+holds)
-	prepared().on("get nodes*", cordoned("node-c")).expect("hand-over pay pay-c", 0, asks+
+	prepared().on("list nodes*", cordoned("node-c")).expect("hand-over pay pay-c", 0, asks+
 		"!! pay-c runs on node-c, and the operator hands locks over from a cordoned machine.\n"+holds)
-	prepared().on("get nodes*", cordoned("node-a")).expect("hand-over pay pay-c", 0, asks+holds)
+	prepared().on("list nodes*", cordoned("node-a")).expect("hand-over pay pay-c", 0, asks+holds)
+
+	pods[0] = owned(edited(pods[0], `"annotations":{`, `"annotations":{"holdfast.dev/on-lost":"Stop",`), "Job", "pay", "")
+	prepared().expectParts("hand-over pay pay-c", 0, "!! pay-a has holdfast.dev/on-lost: Stop, so it fails when it hands over")
+
+	pods[1], pods[2] = owned(pods[1], "StatefulSet", "pay", "y"), owned(pods[2], "StatefulSet", "pay", "x")
+	set := object{"metadata": object{"namespace": "shop", "name": "pay"}, "status": object{"updateRevision": "y"}}
+	prepared().on("list statefulsets*", items(set)).on("list distributedlocks*", items(edited(lock, `"spec":{`, `"spec":{"exposure":{"service":{}},`))).
+		expectParts("hand-over pay pay-c", 0, "!! pay-c has an old revision, so the operator moves the lock on, to a pod such as pay-b.")
 }

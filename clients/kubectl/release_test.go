@@ -14,7 +14,7 @@ import (
 // The compiler is a stand-in that writes its target, because six real builds take minutes.
 func TestReleaseDescribesEachArchive(t *testing.T) {
 	tools, folder := t.TempDir(), t.TempDir()
-	compiler := "#!/bin/sh\nfor last; do :; done\necho \"$GOOS-$GOARCH\" >\"$last\"\n"
+	compiler := "#!/bin/sh\n[ $1 = build ] || exec " + must(exec.LookPath("go")) + " \"$@\"\nfor last; do :; done\necho \"$GOOS-$GOARCH\" >\"$last\"\n"
 	if err := os.WriteFile(filepath.Join(tools, "go"), []byte(compiler), 0o755); err != nil {
 		t.Fatal(err)
 	}
@@ -35,8 +35,8 @@ func TestReleaseDescribesEachArchive(t *testing.T) {
 	for _, found := range platforms {
 		target, archive, sum, program := found[1]+"-"+found[2], filepath.Join(folder, found[3]), found[4], found[5]
 		packed, _ := os.ReadFile(archive)
-		content, err := exec.Command("tar", "-xzOf", archive, program, "LICENSE").Output()
-		if err != nil || !strings.HasPrefix(string(content), target+"\n") || fmt.Sprintf("%x", sha256.Sum256(packed)) != sum ||
+		content, err := exec.Command("tar", "-xzOf", archive, program, "LICENSE", "THIRD-PARTY").Output()
+		if err != nil || !strings.Contains(string(content), "==== k8s.io/client-go") || !strings.HasPrefix(string(content), target+"\n") || fmt.Sprintf("%x", sha256.Sum256(packed)) != sum ||
 			strings.HasSuffix(program, ".exe") != (found[1] == "windows") {
 			t.Errorf("%s: the archive does not match %q: %v", target, found[0], err)
 		}

@@ -5,13 +5,13 @@ import "testing"
 const sharded = "all shards have an owner"
 
 func TestStatusOfShards(t *testing.T) {
-	newFake(t, sharded).expect("status", 0, `
+	newMock(t, sharded).expect("status", 0, `
 1 lock in namespace shop: all fine
 
     LOCK  HELD BY                  FOR     STANDBY  WHY
 ok  pay   6 of 6 shards on 2 pods  10 min  0
 `)
-	f := newFake(t, "pods want no more shards")
+	f := newMock(t, "pods want no more shards")
 	f.expect("status pay", 0, `
 pay: 2 of 4 shards on 1 pod
 !! shards 2-3 have no owner; the pods that ask send more=false, or their sidecars lack CPU; add pods, or raise the CPU limit
@@ -31,12 +31,12 @@ pay: 2 of 4 shards on 1 pod
   Jan  1 11:50:00  0-1     pay-a   until now  ?
 `)
 	assertRun(t, "status pay -o json", 0, "\"of\": 4,\n        \"withoutOwner\": [\n          2,\n          3\n        ]")
-	f.on("get pods*", forbidden).install()
+	f.on("list pods*", forbidden)
 	assertRun(t, "status pay", 0, "pay-a             shards 0-1\n")
 }
 
 func TestWhySpeaksOfAllShardsOnce(t *testing.T) {
-	newFake(t, sharded).expect("why pay", 0, `
+	newMock(t, sharded).expect("why pay", 0, `
 pay-a
   ok pay: holds shards 0-2, 4
 pay-b
@@ -44,19 +44,19 @@ pay-b
 lock pay
   ok all 6 shards have an owner, on 2 pods
 `)
-	newFake(t, sharded).expect("why", 0, `
-No pod in namespace shop needs you (2 with locks).
+	newMock(t, sharded).expect("why", 0, `
+1 lock in namespace shop: all fine
 `)
-	newFake(t, "three owners of a shard crash").expect("why", 0, `
-lock pay
-  !! shard 1 has lost an owner 3 times in 10 min, which points to a poison message
-     kubectl holdfast history pay --shard 1 -n shop
-No pod in namespace shop needs you (1 with locks).
+	newMock(t, "three owners of a shard crash").expect("why", 0, `
+1 lock in namespace shop: 1 fault
+
+!!  locks  pay: shard 1 has lost an owner 3 times in 10 min, which points to a poison message
+             kubectl holdfast history pay --shard 1 -n shop
 `)
 }
 
 func TestHistoryJoinsShardsOrFollowsOne(t *testing.T) {
-	f := newFake(t, "three owners of a shard crash")
+	f := newMock(t, "three owners of a shard crash")
 	f.expect("history pay", 0, `
 pay: 6 of 6 turns
 
@@ -76,13 +76,13 @@ pay: the history has 2 turns of shard 0
 	f.expect("history pay --shard 2", 1, `
 error: pay has no shard "2"; write a number from 0 to 1
 `)
-	newFake(t, healthy).expect("history pay --shard 0", 1, `
+	newMock(t, healthy).expect("history pay --shard 0", 1, `
 error: pay has no shards; leave out --shard
 `)
 }
 
 func TestShardsCannotBeSteered(t *testing.T) {
-	f := newFake(t, sharded)
+	f := newMock(t, sharded)
 	f.expect("hand-over pay pay-b", 1, `
 error: pay has mode Shards, and its pods divide the shards themselves; to move the shards of a pod, delete that pod. See kubectl holdfast status shop/pay
 `)
@@ -94,7 +94,7 @@ error: pay has mode Shards, and so no keys; kubectl holdfast status shop/pay sho
 
 func TestShardsPause(t *testing.T) {
 	done := seen(t, paused)
-	f := newFake(t, sharded).on("patch*", done).on(rereadLock, done)
+	f := newMock(t, sharded).on("patch*", done).on(rereadLock, done)
 	f.expect("pause pay", 0, `
 pay is paused: no pod holds it or can take it. To end that, run kubectl holdfast resume shop/pay
 `)

@@ -8,13 +8,13 @@ func moved(pods []object, to string) object {
 }
 
 func request(pod, value string) string {
-	return "patch pod " + pod + ` --namespace=shop --type=merge --patch={"metadata":{"annotations":{"resign.holdfast.dev/pay":` + value + "}}} --dry-run=none"
+	return "patch pods shop/" + pod + ` {"metadata":{"annotations":{"resign.holdfast.dev/pay":` + value + "}}}"
 }
 
 func TestHandOverPrefersAnotherMachineAndRemovesItsRequest(t *testing.T) {
 	_, pods := example(t, healthy)
 	pods[2] = edited(pods[2], "node1", "node2")
-	f := newFake(t, healthy).on("patch*", object{}).on("get pods*", items(pods...), failure("timeout"), items(pods...), moved(pods, "pay-b"))
+	f := newMock(t, healthy).on("patch*", object{}).on("list pods*", items(pods...), failure("timeout"), items(pods...), moved(pods, "pay-b"))
 	f.expect("hand-over pay", 0, `
 pay-a hands pay over to pay-b. It keeps the lock until its last promise to the application ends.
 pay-b holds pay with token 1798800000000009, after 1 s.
@@ -24,36 +24,36 @@ pay-b holds pay with token 1798800000000009, after 1 s.
 
 func TestHandOverFailsUnlessTheNamedPodHolds(t *testing.T) {
 	_, pods := example(t, healthy)
-	f := newFake(t, healthy).on("patch*", object{})
+	f := newMock(t, healthy).on("patch*", object{})
 	f.expect("hand-over pay pay-b --timeout 1s", 1, `
 pay-a hands pay over to pay-b. It keeps the lock until its last promise to the application ends.
 error: after 1s: pay-a still holds pay
 The hand-over may still happen. See kubectl holdfast status shop/pay
 `)
-	f.on("get pods*", items(pods...), moved(pods, "pay-c")).expect("hand-over pay pay-b", 1, `
+	f.on("list pods*", items(pods...), moved(pods, "pay-c")).expect("hand-over pay pay-b", 1, `
 pay-a hands pay over to pay-b. It keeps the lock until its last promise to the application ends.
 pay-c holds pay with token 1798800000000009, after 0 s.
-error: pay-b did not acquire the lock in time; run the command again, or see kubectl holdfast why shop/pay-b
+error: pay-b did not acquire the lock in time; run the command again, or see kubectl holdfast why pod/pay-b -n shop
 `)
 }
 
 func TestHandOverOfOneSlot(t *testing.T) {
 	_, pods := example(t, "all slots are held")
-	f := newFake(t, "all slots are held").on("patch*", object{})
+	f := newMock(t, "all slots are held").on("patch*", object{})
 	f.expect("hand-over pay", 1, `
 error: 2 pods hold pay; write --from with one of: pay-a, pay-b
 `)
 	f.expect("hand-over pay --from pay-c", 1, `
 error: pay-c does not hold pay; write --from with one of: pay-a, pay-b
 `)
-	f.on("get pods*", items(pods...), moved(pods, "pay-c")).expect("hand-over pay --from pay-a", 0, `
+	f.on("list pods*", items(pods...), moved(pods, "pay-c")).expect("hand-over pay --from pay-a", 0, `
 pay-a hands pay over to pay-c. It keeps the lock until its last promise to the application ends.
 pay-c holds pay with token 1798800000000009, after 0 s.
 `)
 }
 
 func TestRefusalsChangeNothing(t *testing.T) {
-	f := newFake(t, "one standby of two fails")
+	f := newMock(t, "one standby of two fails")
 	f.expect("hand-over pay pay-a", 0, `
 pay-a holds pay already.
 `)
@@ -64,7 +64,7 @@ error: pay-b cannot take pay over: its container app keeps ending
 error: pay has no pod "payc"; did you mean pay-c?
 `)
 	f.expectCalls("patch")
-	f = newFake(t, "WhenHeld")
+	f = newMock(t, "WhenHeld")
 	f.expect("hand-over pay", 1, `
 error: pay-a has holdfast.dev/start: WhenHeld without holdfast.dev/on-lost: Stop, so its application would run on without the lock
 Delete the pod instead: kubectl -n shop delete pod pay-a
@@ -77,28 +77,28 @@ error: you may not patch pods in namespace shop, which a hand-over needs; the ro
 	f.expect("pause pay", 1, `
 error: you may not patch DistributedLocks in namespace shop; ask for that right
 `)
-	newFake(t, "no pods").expect("hand-over pay", 1, `
+	newMock(t, "no pods").expect("hand-over pay", 1, `
 error: nobody holds pay; see kubectl holdfast status shop/pay
 `)
-	newFake(t, "superseded").expect("hand-over pay", 1, `
+	newMock(t, "superseded").expect("hand-over pay", 1, `
 error: no other pod can take pay over; see kubectl holdfast status shop/pay
 `)
-	newFake(t, "Mutex").expect("pause pay", 1, `
+	newMock(t, "Mutex").expect("pause pay", 1, `
 error: pay has mode Mutex, which cannot pause; scale its workloads to zero, and see kubectl holdfast keys shop/pay
 `)
-	newFake(t, paused).expect("hand-over pay", 1, `
+	newMock(t, paused).expect("hand-over pay", 1, `
 error: pay is paused; first run kubectl holdfast resume shop/pay
 `)
-	newFake(t, healthy).expect("resume pay", 0, `
+	newMock(t, healthy).expect("resume pay", 0, `
 pay is not paused.
 `)
 }
 
 const (
 	paused     = "paused, with a new and an old sidecar"
-	rereadLock = "get distributedlocks* pay *"
-	setSuspend = `patch distributedlocks.holdfast.dev pay --namespace=shop --type=merge --patch={"spec":{"suspend":true}} --output=json`
-	unsuspend  = `patch distributedlocks.holdfast.dev pay --namespace=shop --type=merge --patch={"spec":{"suspend":null}} --output=json`
+	rereadLock = "get distributedlocks shop/pay"
+	setSuspend = `patch distributedlocks shop/pay {"spec":{"suspend":true}}`
+	unsuspend  = `patch distributedlocks shop/pay {"spec":{"suspend":null}}`
 )
 
 // seen returns the lock of an example, after the operator has processed its spec.
@@ -110,7 +110,7 @@ func seen(t *testing.T, name string) object {
 func TestPauseReturnsOnlyWithAProofOfThisPause(t *testing.T) {
 	held, done := seen(t, "a pod still holds a lock that should pause"), seen(t, paused)
 	stale, _ := example(t, "the proof is that of an earlier pause")
-	f := newFake(t, healthy).on("patch*", held).on(rereadLock, held, done)
+	f := newMock(t, healthy).on("patch*", held).on(rereadLock, held, done)
 	f.expect("pause pay", 0, `
 Waiting for pay-a to release pay.
 pay is paused: no pod holds it or can take it. To end that, run kubectl holdfast resume shop/pay
@@ -118,7 +118,7 @@ pay is paused: no pod holds it or can take it. To end that, run kubectl holdfast
 	f.expectCalls("patch", setSuspend)
 	f.on(rereadLock, stale).expect("pause pay --timeout 1s", 1, `
 Waiting for pay-a to release pay.
-error: pay is NOT paused: after 1s: the operator has not seen the request; see kubectl holdfast check
+error: pay is NOT paused: after 1s: the operator has not seen the request; see kubectl holdfast check -n shop
 Run the command again to wait longer. To withdraw the request, run kubectl holdfast resume shop/pay
 `)
 	f.on(rereadLock, held).expect("pause pay --timeout 1s", 1, `
@@ -134,11 +134,11 @@ Run the command again to wait longer. To withdraw the request, run kubectl holdf
 }
 
 func TestPauseWithAnOlderInstallation(t *testing.T) {
-	newFake(t, healthy).on("patch*", seen(t, healthy)).expect("pause pay", 1, `
+	newMock(t, healthy).on("patch*", seen(t, healthy)).expect("pause pay", 1, `
 error: pay is NOT paused: the cluster's definition of locks has no spec.suspend; upgrade Holdfast with its CRDs
 `)
 	ignored := seen(t, "an older operator ignores suspend")
-	f := newFake(t, healthy).on("patch*", ignored).on(rereadLock, ignored)
+	f := newMock(t, healthy).on("patch*", ignored).on(rereadLock, ignored)
 	f.expect("pause pay", 1, `
 Waiting for pay-a to release pay.
 error: pay is NOT paused: the operator is too old to pause a lock; upgrade Holdfast
@@ -149,7 +149,7 @@ error: pay is NOT paused: the operator is too old to pause a lock; upgrade Holdf
 func TestResume(t *testing.T) {
 	free := seen(t, "no pods")
 	wanted := edited(free, `"holders":[]`, `"candidates":2`)
-	f := newFake(t, paused).on("patch*", free).on(rereadLock, edited(seen(t, paused), `"suspend":true`, `"suspend":false`), wanted, seen(t, healthy))
+	f := newMock(t, paused).on("patch*", free).on(rereadLock, edited(seen(t, paused), `"suspend":true`, `"suspend":false`), wanted, seen(t, healthy))
 	f.expect("resume pay", 0, `
 Waiting for a pod to acquire pay.
 pay is resumed, and held by pay-a after 1 s.

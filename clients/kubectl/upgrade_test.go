@@ -1,22 +1,18 @@
 package main
 
 import (
-	"context"
-	"strings"
+	"net/http"
+	"path/filepath"
 	"testing"
 )
 
-const (
-	// noRoute is how kubectl reports the 404 of a proxy, which says nothing about any pod.
-	noRoute     failure = "Error from server (NotFound): the server could not find the requested resource"
-	noPod       failure = `Error from server (NotFound): pods "pay-a" not found`
-	noOtherPod  failure = `Error from server (NotFound): pods "pay-ab" not found`
-	noNamespace failure = `Error from server (NotFound): namespaces "shop" not found`
+var noPod, noOtherPod, noNamespace = notFound("pods", "pay-a"), notFound("pods", "pay-ab"), notFound("namespaces", "shop")
 
+const (
 	// With this timeout, the command looks at a pod once and never sleeps.
 	upgradeNow = "upgrade --image v2 --skip-image-check --timeout 1ns"
-	readPod    = "get pod pay-a --namespace=shop --output=json"
-	realPatch  = "patch pod pay-a *--dry-run=none"
+	readPod    = "get pods shop/pay-a"
+	realPatch  = "patch pods shop/pay-a [*"
 )
 
 // follower returns a pod that campaigns, and whose sidecar has the image v1.
@@ -44,22 +40,10 @@ func waiter() object {
 	return edited(follower(), "Always", "WhenHeld", `"started":true`, `"started":false`)
 }
 
-// behindProxy is kubectl 1.33 with a server whose URL has a path, so that each call with --raw misses the cluster.
-func behindProxy(t *testing.T, pod object) *fake {
-	return newFake(t, healthy).on("get pods*", items(pod)).on(readPod, pod).on("patch*", object{}).
-		on("create*", edited(pod, `"v1"`, `"v2"`)).on("*--raw*", noRoute)
-}
-
-func (f *fake) expectParts(line string, wantCode int, parts ...string) {
-	f.Helper()
-	f.install()
-	var out strings.Builder
-	code := run(context.Background(), strings.Fields(line), &out, &out)
-	for _, part := range parts {
-		if code != wantCode || !strings.Contains(out.String(), part) {
-			f.Errorf("%s gives %d and:\n%s\nwant %d and %q", line, code, out.String(), wantCode, part)
-		}
-	}
+// behindProxy is a cluster whose proxy passes no deletion on.
+func behindProxy(t *testing.T, pod object) *mock {
+	return newMock(t, healthy).on("list pods*", items(pod)).on(readPod, pod).on("patch*", object{}).
+		on("create*", edited(pod, `"v1"`, `"v2"`)).on("delete*", noRoute)
 }
 
 func TestUpgradeBehindAProxyWatchesThePod(t *testing.T) {
@@ -92,18 +76,18 @@ func TestPatchThatMissesAPodThatExistsIsAFailure(t *testing.T) {
 }
 
 func TestDeletionThatMissesAPodThatExistsIsAFailure(t *testing.T) {
-	// Without the path, the call can reach another cluster, whose API server names the pod.
-	for _, answer := range []failure{noRoute, noPod} {
-		behindProxy(t, waiter()).on("delete --raw*", answer).
-			expectParts(upgradeNow, 1, "shop/pay-a cannot be deleted", "but the pod exists", "kubectl 1.34", "kubectl -n shop delete pod pay-a")
+	// A proxy can send the request to another cluster, whose API server names the pod.
+	for _, answer := range []any{noRoute, noPod} {
+		behindProxy(t, waiter()).on("delete*", answer).
+			expectParts(upgradeNow, 1, "shop/pay-a cannot be deleted", "but the pod exists", "passes DELETE requests on")
 	}
 	behindProxy(t, waiter()).on(readPod, noRoute).expectParts(upgradeNow, 1, "shop/pay-a cannot be deleted", "whether the pod exists is unknown")
 }
 
 func TestNewPodIsNoReplacementWhileTheOldOneStays(t *testing.T) {
 	old, other := waiter(), edited(waiter(), "pay-a", "pay-b", "first", "second", `"v1"`, `"v2"`)
-	deleted := func(afterwards object) *fake {
-		return behindProxy(t, old).on("delete --raw*", object{}).on("get pods*", items(old), items(old), afterwards)
+	deleted := func(afterwards object) *mock {
+		return behindProxy(t, old).on("delete*", object{}).on("list pods*", items(old), items(old), afterwards)
 	}
 	deleted(items(old, other)).expectParts(upgradeNow, 1, "the pod is not ending")
 	ending := edited(old, `"uid"`, `"deletionTimestamp":"2027-01-01T12:00:00Z","uid"`)
@@ -111,17 +95,18 @@ func TestNewPodIsNoReplacementWhileTheOldOneStays(t *testing.T) {
 }
 
 func TestImageCheckThatMayBeLeftBehindIsNamed(t *testing.T) {
-	// This kubectl behaves like the real one, for which --ignore-not-found hides every 404.
-	refused := func(deletion any) *fake {
-		return behindProxy(t, follower()).on("create*", forbidden).on("delete pod*", deletion).on("delete*--ignore-not-found*", object{})
+	refused := func(deletion any) *mock {
+		return behindProxy(t, follower()).on("create*", forbidden).on("delete pod*", deletion)
 	}
 	refused(noRoute).expectParts("upgrade --image v2", 1, "run kubectl -n shop delete pod holdfast-image-check-")
-	refused(script(`echo "Error from server (NotFound): pods \"$3\" not found" >&2; exit 1`)).
+	refused(http.HandlerFunc(func(out http.ResponseWriter, request *http.Request) {
+		respond(out, request, notFound("pods", filepath.Base(request.URL.Path)))
+	})).
 		expectParts("upgrade --image v2", 1, "to try the image\nerror: v2 does not start")
 }
 
 func TestHandOverSaysIfItsRequestStays(t *testing.T) {
 	_, pods := example(t, healthy)
-	newFake(t, healthy).on("patch*", object{}, noRoute).on(readPod, pods[0]).
-		on("get pods*", items(pods...), moved(pods, "pay-b")).expectParts("hand-over pay pay-b", 0, "The request could not be removed")
+	newMock(t, healthy).on("patch*", object{}, noRoute).on(readPod, pods[0]).
+		on("list pods*", items(pods...), moved(pods, "pay-b")).expectParts("hand-over pay pay-b", 0, "The request could not be removed")
 }

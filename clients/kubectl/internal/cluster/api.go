@@ -1,12 +1,13 @@
 package cluster
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
 	"strings"
 
-	"holdfast.dev/kubectl-holdfast/internal/kubectl"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/client-go/rest"
 )
 
 var (
@@ -16,74 +17,53 @@ var (
 	ErrChanged = errors.New("the pod has changed")
 )
 
-// Scope selects namespaces. The empty scope is the namespace of kubectl's context.
-type Scope struct {
-	Namespace string
-	All       bool
-}
-
-func (s Scope) option() string {
-	if s.All {
-		return "--all-namespaces"
-	}
-	return "--namespace=" + s.Namespace
-}
+const (
+	jsonPatch  = "application/json-patch+json"
+	mergePatch = "application/merge-patch+json"
+)
 
 // Object is a manifest, or a part of one.
 type Object = map[string]any
 
-// API makes the plugin's calls to the API server. It is safe for concurrent use.
-type API struct{ Client *kubectl.Client }
-
 // Pods lists the pods that ask for a sidecar. The selector may be empty.
 func (a API) Pods(scope Scope, selector string) ([]Pod, error) {
-	if selector != "" {
-		selector = "," + selector
-	}
-	var list struct{ Items []Pod }
-	err := a.Client.Run(nil, &list, "get", "pods", scope.option(), "--selector="+InjectLabel+"=true"+selector, "--output=json")
-	return list.Items, err
+	return list[Pod](a, core, scope, "pods", query{labels: strings.TrimSuffix(InjectLabel+"=true,"+selector, ",")})
 }
 
 // Locks lists the DistributedLocks.
 func (a API) Locks(scope Scope) ([]Lock, error) {
-	var list struct{ Items []Lock }
-	err := a.Client.Run(nil, &list, "get", "distributedlocks.holdfast.dev", scope.option(), "--output=json")
-	return list.Items, err
+	return list[Lock](a, holdfast, scope, locks, query{})
 }
 
 // Kubelets returns the version of each machine's kubelet, such as v1.34.3. It is empty if the user may not list machines.
 func (a API) Kubelets() (map[string]string, error) {
-	var list struct {
-		Items []struct {
-			Metadata Metadata
-			Status   struct {
-				NodeInfo struct{ KubeletVersion string }
-			}
+	type machine struct {
+		Metadata Metadata
+		Status   struct {
+			NodeInfo struct{ KubeletVersion string }
 		}
 	}
-	if err := a.Client.Run(nil, &list, "get", "nodes", "--output=json"); err != nil && !kubectl.HasReason(err, "Forbidden") {
+	machines, err := list[machine](a, core, everywhere, "nodes", query{})
+	if err != nil && !apierrors.IsForbidden(err) {
 		return nil, err
 	}
 	versions := map[string]string{}
-	for _, node := range list.Items {
-		versions[node.Metadata.Name] = node.Status.NodeInfo.KubeletVersion
+	for _, each := range machines {
+		versions[each.Metadata.Name] = each.Status.NodeInfo.KubeletVersion
 	}
 	return versions, nil
 }
 
-// Reread returns the present state of a pod, or ErrGone. It does not use --raw, with which kubectl before 1.34 drops the
-// path of the server's URL, and so misses a cluster behind a proxy such as Rancher or Lens.
+// Reread returns the present state of a pod, or ErrGone. It also works after an interrupt, like the changes of pods.
 func (a API) Reread(pod Pod) (Pod, error) {
-	var now Pod
-	err := a.Client.Run(nil, &now, "get", "pod", pod.Metadata.Name, "--namespace="+pod.Metadata.Namespace, "--output=json")
+	now, err := do[Pod](a.graceful(), a.requestFor(http.MethodGet, core, "pods", pod.Metadata))
 	switch {
-	case isAbsent(err, pod.Metadata.Namespace, pod.Metadata.Name):
+	case isGone(err, pod.Metadata):
 		return Pod{}, ErrGone
 	case err != nil:
 		return Pod{}, err
 	case now.Metadata.Name != pod.Metadata.Name:
-		return Pod{}, fmt.Errorf("the answer of kubectl get is not the pod %v", pod)
+		return Pod{}, fmt.Errorf("the response is not the pod %v", pod)
 	case now.Metadata.UID != pod.Metadata.UID:
 		return Pod{}, ErrGone
 	}
@@ -99,10 +79,8 @@ type Event struct {
 
 // SidecarWarnings lists the Events of type Warning about a pod's sidecar.
 func (a API) SidecarWarnings(pod Pod) ([]Event, error) {
-	var list struct{ Items []Event }
 	selector := "type=Warning,involvedObject.uid=" + pod.Metadata.UID + ",involvedObject.fieldPath=spec.initContainers{" + Sidecar + "}"
-	err := a.Client.Run(nil, &list, "get", "events", "--namespace="+pod.Metadata.Namespace, "--field-selector="+selector, "--output=json")
-	return list.Items, err
+	return list[Event](a.graceful(), core, Scope{Namespace: pod.Metadata.Namespace}, "events", query{fields: selector})
 }
 
 // SetSidecarImage changes the image, unless the pod has changed since it was read.
@@ -112,7 +90,7 @@ func (a API) SetSidecarImage(pod Pod, image Image, dryRun bool) error {
 		patch = append(patch, Object{"op": "replace", "path": "/metadata/resourceVersion", "value": pod.Metadata.ResourceVersion})
 		patch = append(patch, resumePatch(pod, image)...)
 	}
-	return a.patch(pod, "json", append(patch, imagePatch(pod, image.Name)), dryRun)
+	return a.patch(pod, jsonPatch, append(patch, imagePatch(pod, image.Name)), dryRun)
 }
 
 // An Image is the next image of a pod's sidecar.
@@ -139,7 +117,7 @@ func resumePatch(pod Pod, image Image) []Object {
 // RestoreSidecarImage sets the image that the pod had when it was read, whatever else has changed since.
 func (a API) RestoreSidecarImage(pod Pod) error {
 	samePod := Object{"op": "test", "path": "/metadata/uid", "value": pod.Metadata.UID}
-	return a.patch(pod, "json", []Object{samePod, imagePatch(pod, pod.Sidecar().Image)}, false)
+	return a.patch(pod, jsonPatch, []Object{samePod, imagePatch(pod, pod.Sidecar().Image)}, false)
 }
 
 func imagePatch(pod Pod, image string) Object {
@@ -158,73 +136,55 @@ func (a API) RemoveRequest(pod Pod, lock string) error {
 }
 
 func (a API) setRequest(pod Pod, lock string, value any) error {
-	return a.patch(pod, "merge", Object{"metadata": Object{"annotations": Object{"resign.holdfast.dev/" + lock: value}}}, false)
+	return a.patch(pod, mergePatch, Object{"metadata": Object{"annotations": Object{"resign.holdfast.dev/" + lock: value}}}, false)
 }
 
 func (a API) patch(pod Pod, kind string, patch any, dryRun bool) error {
-	text, err := json.Marshal(patch)
-	if err != nil {
-		return err
+	_, err := change[any](a, a.requestFor(http.MethodPatch, core, "pods", pod.Metadata), kind, patch, dryRun)
+	return a.classify(err, pod, http.MethodPatch)
+}
+
+// change awaits its response after an interrupt, because the caller must know what to undo.
+func change[T any](a API, request *rest.Request, contentType string, body any, dryRun bool) (T, error) {
+	if dryRun {
+		return send[T](a, request.Param("dryRun", "All"), contentType, body)
 	}
-	err = a.Client.Run(nil, nil, "patch", "pod", pod.Metadata.Name, "--namespace="+pod.Metadata.Namespace,
-		"--type="+kind, "--patch="+string(text), dryRunOption(dryRun))
-	return a.classify(err, pod, "Check that each proxy in front of the API server passes PATCH requests on")
+	return send[T](a.graceful(), request, contentType, body)
 }
 
 // Create returns the pod as the API server has admitted it.
 func (a API) Create(namespace string, manifest Object, dryRun bool) (Pod, error) {
-	var created Pod
-	err := a.Client.Run(manifest, &created, "create", "--filename=-", "--namespace="+namespace, "--validate=false",
-		"--output=json", dryRunOption(dryRun))
-	return created, err
+	return change[Pod](a, a.request(http.MethodPost, core, Scope{Namespace: namespace}, "pods"), "application/json", manifest, dryRun)
 }
 
-// Delete deletes a pod, unless it has changed since it was read. Only with --raw does kubectl send preconditions.
+// Delete deletes a pod, unless it has changed since it was read.
 func (a API) Delete(pod Pod) error {
 	unchanged := Object{"uid": pod.Metadata.UID, "resourceVersion": pod.Metadata.ResourceVersion}
 	options := Object{"apiVersion": "v1", "kind": "DeleteOptions", "preconditions": unchanged}
-	err := a.Client.Run(options, nil, "delete", "--raw="+path(pod), "--filename=-")
-	return a.classify(err, pod, fmt.Sprintf("If the server's URL has a path, as with Rancher or Lens, use kubectl 1.34 or later. "+
-		"Or, if the pod still waits for its lock, run kubectl -n %s delete pod %s", pod.Metadata.Namespace, pod.Metadata.Name))
+	_, err := change[any](a, a.requestFor(http.MethodDelete, core, "pods", pod.Metadata), "application/json", options, false)
+	return a.classify(err, pod, http.MethodDelete)
 }
 
 // DeleteByName deletes a pod if it exists, and does not wait for its end.
 func (a API) DeleteByName(namespace, name string) error {
-	// The option --ignore-not-found would also hide the 404 of a proxy.
-	err := a.Client.Run(nil, nil, "delete", "pod", name, "--namespace="+namespace, "--wait=false")
-	if isAbsent(err, namespace, name) {
-		return nil
+	pod := Metadata{Namespace: namespace, Name: name}
+	if _, err := do[any](a.graceful(), a.requestFor(http.MethodDelete, core, "pods", pod)); !isGone(err, pod) {
+		return err
 	}
-	return err
+	return nil
 }
 
-func path(pod Pod) string {
-	return "/api/v1/namespaces/" + pod.Metadata.Namespace + "/pods/" + pod.Metadata.Name
-}
-
-func dryRunOption(dryRun bool) string {
-	if dryRun {
-		return "--dry-run=server"
-	}
-	return "--dry-run=none"
-}
-
-// isAbsent reports whether the API server has said that this pod or its namespace does not exist. The reason NotFound
-// alone proves nothing, because kubectl gives it to every 404, also to that of a proxy or of a failed discovery.
-func isAbsent(err error, namespace, name string) bool {
-	says := func(resource, name string) bool {
-		return strings.Contains(err.Error(), fmt.Sprintf("(NotFound): %s %q not found", resource, name))
-	}
-	return err != nil && (says("pods", name) || says("namespaces", namespace))
+func isGone(err error, pod Metadata) bool {
+	return isAbsent(err, "pods", pod.Name) || isAbsent(err, "namespaces", pod.Namespace)
 }
 
 // classify interprets the error of a call that changes a pod. A read must confirm each NotFound, because the call may
-// have reached a proxy or another cluster. The advice is for a pod that turns out to exist.
-func (a API) classify(err error, pod Pod, advice string) error {
+// have reached only a proxy.
+func (a API) classify(err error, pod Pod, method string) error {
 	switch {
-	case kubectl.HasReason(err, "Conflict"):
+	case apierrors.IsConflict(err):
 		return ErrChanged
-	case !kubectl.HasReason(err, "NotFound"):
+	case !IsNotFound(err):
 		return err
 	}
 	switch _, unknown := a.Reread(pod); {
@@ -233,5 +193,5 @@ func (a API) classify(err error, pod Pod, advice string) error {
 	case unknown != nil:
 		return fmt.Errorf("%w, and whether the pod exists is unknown: %w", err, unknown)
 	}
-	return fmt.Errorf("%w, but the pod exists\n%s", err, advice)
+	return fmt.Errorf("%w, but the pod exists\nCheck that each proxy in front of the API server passes %s requests on", err, method)
 }

@@ -4,7 +4,7 @@ import "time"
 
 // ObjectEvent is an Event of a lock or a workload.
 type ObjectEvent struct {
-	InvolvedObject  struct{ Kind, Namespace, Name, UID string }
+	InvolvedObject  struct{ APIVersion, Kind, Namespace, Name, UID string }
 	Reason, Message string
 	LastTimestamp   time.Time
 }

@@ -1,18 +1,18 @@
 package cluster
 
 import (
-	"encoding/json"
-	"strings"
+	"net/http"
+	"slices"
 	"time"
-
-	"holdfast.dev/kubectl-holdfast/internal/kubectl"
 )
 
 const (
-	locks = "distributedlocks.holdfast.dev"
+	locks = "distributedlocks"
+	// LockKind is the kind of a Lock.
+	LockKind = "DistributedLock"
 	// OperatorNamespace is where the manual installs the operator. It may be elsewhere.
 	OperatorNamespace = "holdfast-system"
-	ofChart           = "--selector=app.kubernetes.io/name=holdfast"
+	ofChart           = "app.kubernetes.io/name=holdfast"
 )
 
 // Lease is the Lease of the operator's leader.
@@ -56,17 +56,11 @@ type WebhookConfiguration struct {
 	}
 }
 
-func list[T any](a API, resource string, options ...string) ([]T, error) {
-	var answer struct{ Items []T }
-	err := a.Client.Run(nil, &answer, append(append([]string{"get", resource}, options...), "--output=json")...)
-	return answer.Items, err
-}
-
 // ofOperator looks in all namespaces. If the user may not, it tries the usual one, where finding nothing proves nothing.
-func ofOperator[T any](a API, resource, selector string) ([]T, error) {
-	all, err := list[T](a, resource, "--all-namespaces", selector)
-	if kubectl.LacksRight(err) {
-		if usual, _ := list[T](a, resource, "--namespace="+OperatorNamespace, selector); len(usual) > 0 {
+func ofOperator[T any](a API, group, resource string, q query) ([]T, error) {
+	all, err := list[T](a, group, everywhere, resource, q)
+	if LacksRight(err) {
+		if usual, _ := list[T](a, group, Scope{Namespace: OperatorNamespace}, resource, q); len(usual) > 0 {
 			return usual, nil
 		}
 	}
@@ -75,86 +69,114 @@ func ofOperator[T any](a API, resource, selector string) ([]T, error) {
 
 // AllPods also lists the pods without the label.
 func (a API) AllPods(scope Scope) ([]Pod, error) {
-	return list[Pod](a, "pods", scope.option())
+	return list[Pod](a, core, scope, "pods", query{})
+}
+
+// UnlabelledPods lists the pods that name a lock but ask for no sidecar. Most pods of a cluster have no lock, so it reads
+// whole pods only in the namespaces where their metadata shows one.
+func (a API) UnlabelledPods(scope Scope) (found []Pod, err error) {
+	const unlabelled = InjectLabel + "!=true"
+	hasNoLock := func(pod Pod) bool { return len(pod.Locks()) == 0 }
+	outlines, err := list[Pod](a, core, scope, "pods", query{labels: unlabelled, onlyMetadata: true})
+	for _, outline := range slices.CompactFunc(slices.DeleteFunc(outlines, hasNoLock), func(x, y Pod) bool { return x.Metadata.Namespace == y.Metadata.Namespace }) {
+		pods, err := list[Pod](a, core, Scope{Namespace: outline.Metadata.Namespace}, "pods", query{labels: unlabelled})
+		if err != nil {
+			return nil, err
+		}
+		found = append(found, slices.DeleteFunc(pods, hasNoLock)...)
+	}
+	return found, err
 }
 
 // NodeSets lists the RedisNodeSets.
 func (a API) NodeSets(scope Scope) ([]NodeSet, error) {
-	return list[NodeSet](a, "redisnodesets.holdfast.dev", scope.option())
+	return list[NodeSet](a, holdfast, scope, "redisnodesets", query{})
 }
 
 // ClusterNodeSets lists the RedisNodeSet of the cluster's Redis, if there is one.
 func (a API) ClusterNodeSets() ([]NodeSet, error) {
-	return ofOperator[NodeSet](a, "redisnodesets.holdfast.dev", "--field-selector=metadata.name="+ClusterNodeSet)
+	return ofOperator[NodeSet](a, holdfast, "redisnodesets", query{fields: "metadata.name=" + ClusterNodeSet})
 }
 
 // OperatorLeases lists one Lease for each installation.
 func (a API) OperatorLeases() ([]Lease, error) {
-	return ofOperator[Lease](a, "leases.coordination.k8s.io", "--field-selector=metadata.name=holdfast-operator")
+	return ofOperator[Lease](a, "apis/coordination.k8s.io/v1", "leases", query{fields: "metadata.name=holdfast-operator"})
 }
 
 // Operators lists one Deployment for each installation.
 func (a API) Operators() ([]Deployment, error) {
-	return ofOperator[Deployment](a, "deployments.apps", ofChart+",app.kubernetes.io/component=operator")
+	return ofOperator[Deployment](a, apps, "deployments", query{labels: ofChart + ",app.kubernetes.io/component=operator"})
 }
 
 // Webhooks lists the configurations of the chart.
 func (a API) Webhooks() ([]WebhookConfiguration, error) {
-	return list[WebhookConfiguration](a, "mutatingwebhookconfigurations.admissionregistration.k8s.io", ofChart)
+	return list[WebhookConfiguration](a, "apis/admissionregistration.k8s.io/v1", everywhere, "mutatingwebhookconfigurations", query{labels: ofChart})
 }
 
 // EventsOf lists the Events of a lock.
 func (a API) EventsOf(lock Lock) ([]ObjectEvent, error) {
-	selector := "--field-selector=involvedObject.kind=DistributedLock,involvedObject.name=" + lock.Metadata.Name
-	return list[ObjectEvent](a, "events", "--namespace="+lock.Metadata.Namespace, selector)
+	selector := "involvedObject.kind=DistributedLock,involvedObject.name=" + lock.Metadata.Name
+	return list[ObjectEvent](a, core, Scope{Namespace: lock.Metadata.Namespace}, "events", query{fields: selector})
 }
 
-// RefusedPods lists the Events of workloads whose pods the API server has refused.
-func (a API) RefusedPods(scope Scope) ([]ObjectEvent, error) {
-	return list[ObjectEvent](a, "events", scope.option(), "--field-selector=reason=FailedCreate")
+// Warnings lists the Events of type Warning about everything but pods.
+func (a API) Warnings(scope Scope) ([]ObjectEvent, error) {
+	return list[ObjectEvent](a, core, scope, "events", query{fields: "type=Warning,involvedObject.kind!=Pod"})
+}
+
+// Namespaces returns their names, or none if the user may not list them.
+func (a API) Namespaces() []string { return a.names("namespaces", "") }
+
+func (a API) names(resource, fields string) (names []string) {
+	objects, _ := list[struct{ Metadata Metadata }](a, core, everywhere, resource, query{fields: fields, onlyMetadata: true})
+	for _, object := range objects {
+		names = append(names, object.Metadata.Name)
+	}
+	return names
+}
+
+// LacksNamespace reports whether the API server says that a namespace does not exist.
+func (a API) LacksNamespace(name string) (bool, error) {
+	_, err := do[any](a, a.request(http.MethodGet, core, everywhere, "namespaces").Name(name))
+	if isAbsent(err, "namespaces", name) {
+		return true, nil
+	}
+	return false, err
 }
 
 // RereadLock returns the present state of a lock.
 func (a API) RereadLock(lock Lock) (Lock, error) {
-	var now Lock
-	err := a.Client.Run(nil, &now, "get", locks, lock.Metadata.Name, "--namespace="+lock.Metadata.Namespace, "--output=json")
-	return now, err
+	return do[Lock](a, a.requestFor(http.MethodGet, holdfast, locks, lock.Metadata))
 }
 
 // SetSuspend sets or removes spec.suspend, and returns what the API server has stored. An older definition drops the field.
 func (a API) SetSuspend(lock Lock, suspend bool) (Lock, error) {
-	patch := `{"spec":{"suspend":null}}`
+	spec := Object{"suspend": nil}
 	if suspend {
-		patch = `{"spec":{"suspend":true}}`
+		spec["suspend"] = true
 	}
-	var stored Lock
-	err := a.Client.Run(nil, &stored, "patch", locks, lock.Metadata.Name, "--namespace="+lock.Metadata.Namespace,
-		"--type=merge", "--patch="+patch, "--output=json")
-	return stored, err
+	return a.patchLock(lock, Object{"spec": spec})
 }
 
 // RequestCluster asks the operators to move a lock to the cluster that is the first word of the request.
 func (a API) RequestCluster(lock Lock, request string) error {
-	patch, err := json.Marshal(Object{"metadata": Object{"annotations": Object{HandOverAnnotation: request}}})
-	if err != nil {
-		return err
-	}
-	return a.Client.Run(nil, nil, "patch", locks, lock.Metadata.Name, "--namespace="+lock.Metadata.Namespace,
-		"--type=merge", "--patch="+string(patch))
+	_, err := a.patchLock(lock, Object{"metadata": Object{"annotations": Object{HandOverAnnotation: request}}})
+	return err
+}
+
+// patchLock uses the field manager of "kubectl patch", because rules in Argo CD or Flux may name it.
+func (a API) patchLock(lock Lock, patch Object) (Lock, error) {
+	request := a.requestFor(http.MethodPatch, holdfast, locks, lock.Metadata).Param("fieldManager", "kubectl-patch")
+	return change[Lock](a, request, mergePatch, patch, false)
 }
 
 // KnowsSuspend reports whether the definition of locks has spec.suspend. Every user may ask that.
 func (a API) KnowsSuspend() (bool, error) {
-	err := a.Client.Run(nil, nil, "explain", "distributedlocks.spec.suspend", "--api-version=holdfast.dev/v1alpha1")
-	if err != nil && strings.Contains(err.Error(), `field "suspend" does not exist`) {
-		return false, nil
+	type schema struct{ Properties map[string]schema }
+	type document struct {
+		Components struct{ Schemas map[string]schema }
 	}
-	return err == nil, err
-}
-
-// IsUnknownKind reports whether a call has failed because the cluster lacks the definition of a resource.
-func IsUnknownKind(err error) bool {
-	// The second answer comes while kubectl's cache still has the definition.
-	return err != nil && (strings.Contains(err.Error(), "doesn't have a resource type") ||
-		strings.Contains(err.Error(), "could not find the requested resource"))
+	found, err := do[document](a, a.client.Get().AbsPath("openapi/v3", holdfast))
+	_, knows := found.Components.Schemas["dev.holdfast.v1alpha1."+LockKind].Properties["spec"].Properties["suspend"]
+	return knows, err
 }

@@ -3,22 +3,18 @@ package cluster
 import (
 	"slices"
 	"strconv"
+	"strings"
 )
 
 // CordonedMachines is empty if the user may not list machines, which the role view does not allow.
-func (a API) CordonedMachines() (names []string) {
-	machines, _ := list[struct{ Metadata Metadata }](a, "nodes", "--field-selector=spec.unschedulable=true")
-	for _, machine := range machines {
-		names = append(names, machine.Metadata.Name)
-	}
-	return names
-}
+func (a API) CordonedMachines() []string { return a.names("nodes", "spec.unschedulable=true") }
 
 const revisionHash = "controller-revision-hash"
 
 // OldPods names those of these pods whose workload has a newer revision among them, as the operator decides it. It asks
 // only during a rollout. A pod whose owner cannot be read is not old.
 func (a API) OldPods(pods []Pod) (names []string) {
+	pods = slices.DeleteFunc(slices.Clone(pods), Pod.IsOver)
 	isReplaced := func(pod Pod) bool {
 		return slices.ContainsFunc(pods, func(other Pod) bool {
 			return other.Workload() == pod.Workload() &&
@@ -43,16 +39,18 @@ func (a API) OldPods(pods []Pod) (names []string) {
 
 // revisions returns a function whose number is greater for a newer template of the same workload.
 func (a API) revisions(namespace string) func(Pod) (revision int, isKnown bool) {
-	type workload struct {
-		Kind     string
-		Metadata Metadata
-		Status   struct{ UpdateRevision string }
+	var owners []Workload
+	for _, kind := range []string{"ReplicaSet", "StatefulSet"} {
+		found, _ := list[Workload](a, apps, Scope{Namespace: namespace}, strings.ToLower(kind)+"s", query{})
+		for _, owner := range found {
+			owner.Kind = kind // The items of a list have none.
+			owners = append(owners, owner)
+		}
 	}
-	owners, _ := list[workload](a, "replicasets.apps,statefulsets.apps", "--namespace="+namespace)
 	return func(pod Pod) (int, bool) {
 		for _, owner := range owners {
 			switch {
-			case pod.controller() != Owner{owner.Kind, owner.Metadata.Name, true}:
+			case !owner.Owns(pod):
 			case owner.Kind == "ReplicaSet":
 				revision, err := strconv.Atoi(owner.Metadata.Annotations["deployment.kubernetes.io/revision"])
 				return revision, err == nil

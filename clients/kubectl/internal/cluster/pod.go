@@ -247,3 +247,9 @@ func (p Pod) Token(lock string) string {
 	}
 	return ""
 }
+
+// HasLostItsMachine recognizes the node controller's mark. A kubelet always gives a reason.
+func (p Pod) HasLostItsMachine() bool {
+	ready := p.Condition("Ready")
+	return ready.Status == "False" && ready.Reason == "" && p.Is("ContainersReady")
+}

@@ -3,28 +3,17 @@ package inspect
 import (
 	"io"
 	"strconv"
-	"strings"
 
 	"holdfast.dev/kubectl-holdfast/internal/cluster"
 	"holdfast.dev/kubectl-holdfast/internal/rules"
 	"holdfast.dev/kubectl-holdfast/internal/text"
 )
 
-// printClusters shows each cluster of a shared lock, and the troubles that the line said has not named.
-func printClusters(out io.Writer, situation rules.Situation, said string) {
-	lock := situation.Lock
+func printClusters(out io.Writer, lock cluster.Lock) {
 	if len(lock.Status.Clusters) == 0 {
 		text.Linef(out, "  This is cluster %s. The others are unknown, because too few nodes answer.", lock.Status.Cluster)
 	} else {
 		text.Table(out, "  ", clusterRows(lock))
-	}
-	for _, trouble := range []string{rules.NoStandby(lock), rules.Disagreement(situation.NodeSet)} {
-		if !strings.Contains(said, trouble) {
-			text.Linef(out, "  !! %s", trouble)
-		}
-	}
-	if move := lock.Condition("HandedOver"); move.Status == "False" {
-		text.Linef(out, "  -- hand-over: %s", move.Message)
 	}
 }
 

@@ -2,10 +2,11 @@ package inspect
 
 import (
 	"fmt"
-	"io"
 	"strconv"
+	"strings"
 
 	"holdfast.dev/kubectl-holdfast/internal/cluster"
+	"holdfast.dev/kubectl-holdfast/internal/findings"
 	"holdfast.dev/kubectl-holdfast/internal/rules"
 	"holdfast.dev/kubectl-holdfast/internal/survey"
 	"holdfast.dev/kubectl-holdfast/internal/text"
@@ -14,24 +15,26 @@ import (
 // lastTurns is how many turns the status of one lock shows.
 const lastTurns = 5
 
-func printDetails(out io.Writer, api cluster.API, s *survey.Survey, lock cluster.Lock) {
-	situation, assessment := s.Situation(lock), s.Assess(lock)
+func (v view) printDetails(api cluster.API, lock cluster.Lock) {
+	out, s, situation, assessment := v.out, v.Survey, v.Situation(lock), v.Assess(lock)
 	text.Linef(out, "%s: %s", lock.Metadata.Name, headline(s, lock))
-	if assessment.Why != "" {
-		text.Linef(out, "%s %s", marks[assessment.Group], assessment.Why)
+	if cause := v.CauseOfLock(lock); assessment.Why != "" && (cause == nil || cause.Subject == findings.Locks) {
+		v.shown[cause] = true
+		text.Linef(out, "%s %s", v.mark(lock), assessment.Why)
+		if assessment.Next != "" {
+			text.Linef(out, "   %s", assessment.Next)
+		}
 	}
-	if assessment.Next != "" {
-		text.Linef(out, "   %s", assessment.Next)
-	}
+	v.printRest()
 	fmt.Fprintln(out)
 	text.Table(out, "  ", facts(situation, assessment))
 	if lock.IsShared() {
 		fmt.Fprintln(out)
-		printClusters(out, situation, assessment.Why)
+		printClusters(out, lock)
 	}
 	if len(assessment.Pods) > 0 {
 		fmt.Fprintln(out)
-		text.Table(out, "  ", podRows(situation, assessment))
+		text.Table(out, "  ", v.podRows(situation, assessment))
 	}
 	if lock.IsMutex() {
 		return
@@ -73,17 +76,10 @@ func facts(situation rules.Situation, assessment rules.Assessment) [][]string {
 	if lock.Spec.NodeSet != "" {
 		nodes = "RedisNodeSet " + lock.Spec.NodeSet
 	}
-	if votes := lock.Condition("NodeSetReady").Message; votes != "" {
-		nodes += ": " + votes
+	if votes := lock.Condition("NodeSetReady"); votes.Status == "True" && !strings.Contains(assessment.Why, votes.Message) {
+		nodes += ": " + votes.Message
 	}
 	rows := [][]string{{"nodes", nodes}}
-	if situation.NodeSet != nil {
-		for _, node := range situation.NodeSet.Status.Nodes {
-			if node.State != "Voting" {
-				rows = append(rows, []string{"", fmt.Sprintf("!! %s is %s  %s", node.Address, node.State, node.Reason)})
-			}
-		}
-	}
 	crash := "free within " + lock.Spec.LeaseDuration
 	if delay := lock.Spec.LockDelay; delay != "" && delay != "0s" {
 		crash += " plus " + delay
@@ -99,7 +95,7 @@ func facts(situation rules.Situation, assessment rules.Assessment) [][]string {
 	default:
 		rows = append(rows, []string{"acquired", rules.Count(lock.Status.Transitions, "time")})
 	}
-	if preferred := rules.Preferred(lock); preferred != "" {
+	if preferred := rules.Preferred(lock); preferred != "" && lock.Condition("Preferred").Status != "False" {
 		rows = append(rows, []string{"preferred", preferred})
 	}
 	if lock.IsShards() {
@@ -108,10 +104,10 @@ func facts(situation rules.Situation, assessment rules.Assessment) [][]string {
 	return rows
 }
 
-func podRows(situation rules.Situation, assessment rules.Assessment) [][]string {
-	machines := map[string]string{}
+func (v view) podRows(situation rules.Situation, assessment rules.Assessment) [][]string {
+	pods := map[string]cluster.Pod{}
 	for _, pod := range situation.Pods {
-		machines[pod.Metadata.Name] = pod.Spec.NodeName
+		pods[pod.Metadata.Name] = pod
 	}
 	rows := [][]string{{"", "POD", "MACHINE", "", "STATE", "WHY"}}
 	for _, verdict := range assessment.Pods {
@@ -122,10 +118,13 @@ func podRows(situation rules.Situation, assessment rules.Assessment) [][]string 
 		if verdict.NeedsPerson {
 			mark = "!!"
 		}
+		if v.CauseOfPod(pods[verdict.Pod], situation.Lock.Metadata.Name) != nil {
+			why = "see above"
+		}
 		if turn, holds := situation.Lock.TurnOf(verdict.Pod); holds && turn.Slot != nil && !situation.Lock.IsShards() && verdict.State == rules.Holds {
 			why = fmt.Sprintf("slot %d with token %d, %s", *turn.Slot, turn.FencingToken, why)
 		}
-		rows = append(rows, []string{mark, verdict.Pod, machines[verdict.Pod], rank, string(verdict.State), why})
+		rows = append(rows, []string{mark, verdict.Pod, pods[verdict.Pod].Spec.NodeName, rank, string(verdict.State), why})
 	}
 	return rows
 }

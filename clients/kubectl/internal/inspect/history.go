@@ -3,62 +3,46 @@ package inspect
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
-	"io"
 	"strconv"
 	"time"
 
+	"github.com/spf13/cobra"
+
+	"holdfast.dev/kubectl-holdfast/internal/cli"
 	"holdfast.dev/kubectl-holdfast/internal/cluster"
-	"holdfast.dev/kubectl-holdfast/internal/kubectl"
 	"holdfast.dev/kubectl-holdfast/internal/rules"
 	"holdfast.dev/kubectl-holdfast/internal/survey"
 	"holdfast.dev/kubectl-holdfast/internal/text"
 )
 
-// History is "kubectl holdfast history".
-type History struct {
-	Clock  survey.Clock
-	isJSON bool
+type history struct {
+	*cli.Session
+	output *cli.Output
 	// shard is nil for all shards.
 	shard *string
 }
 
-// Name returns the word that selects the command.
-func (*History) Name() string { return "history" }
-
-// Summary returns the command's line in the list of commands.
-func (*History) Summary() string { return "shows who held a lock when, and why each turn ended" }
-
-// Help describes the command and its options.
-func (*History) Help() string {
-	return `usage: kubectl holdfast history LOCK [--shard NUMBER] [-n NAMESPACE] [-o json]
-
-Shows the last turns of a lock, newest first: the pod, for how long it held, for how long nobody did before, and why
-the turn ended. With an older operator, it reads Events, which usually last an hour and have no reasons.
-Shards that moved together have one line.
-
-  --shard NUMBER     only the turns of this shard, with their tokens
-  -o, --output json  print JSON, newest last
-`
-}
-
-// Declare adds the command's options.
-func (c *History) Declare(flags *flag.FlagSet) {
-	declareOutput(flags, &c.isJSON)
-	flags.Func("shard", "", func(typed string) error {
+// History returns "kubectl holdfast history".
+func History(session *cli.Session) *cobra.Command {
+	command := &cobra.Command{
+		Use:   "history (LOCK... | -l SELECTOR)",
+		Short: "Show who held a lock when, and why each term ended",
+		Long: `Shows the last terms of a lock, newest first: the pod, for how long it held, for how long nobody did before, and why
+the term ended. With an older operator, it reads Events, which usually last an hour and have no reasons.
+Shards that moved together have one line. With -o, the newest term comes last.`,
+	}
+	c := &history{Session: session, output: session.AddOutput(command, "turns", `pod/{.pod}{"\n"}`)}
+	command.Flags().Func("shard", "Only the terms of the shard with this `number`, with their tokens", func(typed string) error {
 		c.shard = &typed
 		return nil
 	})
+	return session.ForLocks(command, c.run)
 }
 
-// Run prints the history.
-func (c *History) Run(_ context.Context, client *kubectl.Client, arguments []string, out io.Writer) error {
-	if err := survey.Operands(arguments, "history LOCK"); err != nil {
-		return err
-	}
-	api := cluster.API{Client: client}
-	s, lock, err := survey.ReadLock(api, c.Clock, arguments[0], survey.Operator)
+func (c *history) run(_ context.Context, typed string) error {
+	api, out := c.API, c.Out
+	s, lock, err := c.ReadLock(typed, survey.Operator)
 	if err != nil {
 		return err
 	} else if lock.IsMutex() {
@@ -70,8 +54,8 @@ func (c *History) Run(_ context.Context, client *kubectl.Client, arguments []str
 	}
 	if err != nil {
 		return err
-	} else if c.isJSON {
-		return text.JSON(out, map[string]any{"turns": turns, "fromEvents": !rules.HasHistory(lock), "warnings": s.Warnings()})
+	} else if !c.output.IsText() {
+		return c.output.Print(map[string]any{"lock": lock.String(), "turns": turns, "fromEvents": !rules.HasHistory(lock), "warnings": s.Warnings()})
 	}
 	s.Warn(out)
 	if len(turns) == 0 && lock.Status.Transitions == 0 {
@@ -104,7 +88,7 @@ func turnsOf(api cluster.API, lock cluster.Lock) ([]rules.Turn, error) {
 		return rules.Turns(lock, nil), nil
 	}
 	events, err := api.EventsOf(lock)
-	if kubectl.LacksRight(err) {
+	if cluster.LacksRight(err) {
 		return nil, errors.New("the lock's status has no history, and you may not list Events; ask for the role view")
 	}
 	return rules.Turns(lock, events), err

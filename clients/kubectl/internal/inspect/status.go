@@ -1,89 +1,80 @@
-// Package inspect has the commands that only read: status, why and history.
+// Package inspect has the commands that only read: status, why, check and history.
 package inspect
 
 import (
+	"cmp"
 	"context"
-	"errors"
-	"flag"
 	"fmt"
-	"io"
 	"slices"
 	"strconv"
 
+	"github.com/spf13/cobra"
+
+	"holdfast.dev/kubectl-holdfast/internal/cli"
 	"holdfast.dev/kubectl-holdfast/internal/cluster"
-	"holdfast.dev/kubectl-holdfast/internal/kubectl"
+	"holdfast.dev/kubectl-holdfast/internal/findings"
 	"holdfast.dev/kubectl-holdfast/internal/rules"
 	"holdfast.dev/kubectl-holdfast/internal/survey"
 	"holdfast.dev/kubectl-holdfast/internal/text"
 )
 
-// Status is "kubectl holdfast status".
-type Status struct {
-	Clock  survey.Clock
-	isJSON bool
+type status struct {
+	*cli.Session
+	output   *cli.Output
+	selector *cli.Selector
 }
 
-// Name returns the word that selects the command.
-func (*Status) Name() string { return "status" }
-
-// Summary returns the command's line in the list of commands.
-func (*Status) Summary() string { return "shows who holds each lock, and which locks need you" }
-
-// Help describes the command and its options.
-func (*Status) Help() string {
-	return `usage: kubectl holdfast status [LOCK] [-n NAMESPACE | -A] [-o json]
-
-Lists the locks, first those that need you (!!), then those that are fine (ok), then those that nobody needs now (--).
-With LOCK or NAMESPACE/LOCK, it shows that lock, each of its pods, and its last turns.
-
-  -o, --output json  print JSON
-`
+// Status returns "kubectl holdfast status". A lock that needs a person is no error.
+func Status(session *cli.Session) *cobra.Command {
+	command := &cobra.Command{
+		Use:   "status [LOCK... | -l SELECTOR]",
+		Short: "Show who holds each lock, and which locks need you",
+		Long: `Lists the locks, first those that need you (!!), then those that are fine (ok), then those that nobody needs now (--).
+With one LOCK or NAMESPACE/LOCK, it shows that lock, each of its pods, and its last terms.`,
+		ValidArgsFunction: session.Complete(session.LockNames),
+	}
+	c := status{session, session.AddOutput(command, "locks", `distributedlock.holdfast.dev/{.name}{"\n"}`), cli.AddSelector(command, "locks")}
+	command.Args, command.RunE = c.selector.OrNames(false), session.Connected(c.run)
+	return command
 }
 
-// Declare adds the command's options.
-func (c *Status) Declare(flags *flag.FlagSet) { declareOutput(flags, &c.isJSON) }
-
-func declareOutput(flags *flag.FlagSet, isJSON *bool) {
-	for _, name := range []string{"o", "output"} {
-		flags.Func(name, "", func(format string) error {
-			if *isJSON = format == "json"; !*isJSON {
-				return errors.New("write json, or leave the option out")
-			}
-			return nil
-		})
-	}
-}
-
-// Run prints the status. A lock that needs a person is no error.
-func (c *Status) Run(_ context.Context, client *kubectl.Client, arguments []string, out io.Writer) error {
-	if err := survey.Operands(arguments, "status [LOCK]"); err != nil {
-		return err
-	}
-	api := cluster.API{Client: client}
-	if len(arguments) == 1 {
-		s, lock, err := survey.ReadLock(api, c.Clock, arguments[0], survey.AllPods, survey.NodeSets, survey.Operator)
-		if err != nil {
-			return err
-		} else if c.isJSON {
-			return printJSON(out, s, entries(s, []cluster.Lock{lock}))
-		}
-		s.Warn(out)
-		printDetails(out, api, s, lock)
-		return nil
-	}
-	pods := survey.AllPods
-	if client.AllNamespaces { // Most pods of a large cluster have no lock.
-		pods = survey.LabelledPods
-	}
-	s, err := survey.Read(api, c.Clock, survey.ScopeOf(client), pods, survey.NodeSets, survey.Operator)
+func (c status) run(_ context.Context, operands []string) error {
+	operands = cli.JoinType(operands, cluster.LockKind)
+	report, locks, err := c.read(operands)
 	if err != nil {
 		return err
-	} else if c.isJSON {
-		return printJSON(out, s, entries(s, s.Locks))
+	} else if len(operands) > 0 || !c.selector.Empty() {
+		keepLocks(report, locks)
 	}
-	s.Warn(out)
-	printOverview(out, s, entries(s, s.Locks))
+	switch v := newView(report, c.Out); {
+	case !c.output.IsText():
+		return c.output.Print(map[string]any{"locks": entries(report, locks), "warnings": report.Warnings(), "findings": report.Findings})
+	case len(operands) == 1 && !c.output.NoHeaders:
+		v.printDetails(c.API, locks[0])
+	default:
+		v.printOverview(entries(report, locks), c.output)
+	}
 	return nil
+}
+
+func (c status) read(operands []string) (report *findings.Report, locks []cluster.Lock, err error) {
+	names, scope, err := cli.InOneScope(operands, c.Scope, c.Locate)
+	if err == nil {
+		report, err = findings.Read(c.API, c.Clock, scope, survey.PodsWithLocks, quickWebhook)
+	}
+	if err != nil {
+		return nil, nil, err
+	} else if len(names) == 0 {
+		return report, c.selector.Locks(report.Locks), nil
+	}
+	for _, name := range names {
+		lock, err := report.Find(name.Name)
+		if err != nil {
+			return nil, nil, err
+		}
+		locks = append(locks, lock)
+	}
+	return report, locks, nil
 }
 
 type entry struct {
@@ -120,7 +111,7 @@ var (
 )
 
 // entries keeps the API server's order within a group, which is by namespace and name.
-func entries(s *survey.Survey, locks []cluster.Lock) []entry {
+func entries(s *findings.Report, locks []cluster.Lock) []entry {
 	all := []entry{}
 	for _, lock := range locks {
 		holders := append([]cluster.Turn{}, lock.Holders()...)
@@ -131,50 +122,60 @@ func entries(s *survey.Survey, locks []cluster.Lock) []entry {
 	return all
 }
 
-func printJSON(out io.Writer, s *survey.Survey, all []entry) error {
-	return text.JSON(out, map[string]any{"locks": all, "warnings": s.Warnings()})
-}
-
-func printOverview(out io.Writer, s *survey.Survey, all []entry) {
-	if len(all) == 0 && s.Scope.All {
-		text.Linef(out, "No namespace has locks.")
-		return
-	} else if len(all) == 0 {
-		text.Linef(out, "There are no locks in %s. See kubectl holdfast status -A", s.Where())
-		return
-	}
-	rows := [][]string{{"", "LOCK", "HELD BY", "", "FOR", "STANDBY", "WHY"}}
+func (v view) printOverview(all []entry, output *cli.Output) {
+	rows := [][]string{{"", "LOCK", "HELD BY", "", "FOR", "STANDBY", "", "", "WHY"}}
 	sick := 0
 	for _, each := range all {
-		by, since := heldBy(s, each.lock)
-		standby := strconv.Itoa(each.Standby)
-		if s.PodsErr != nil {
+		by, since := heldBy(v.Survey, each.lock)
+		standby, mode, set, why := strconv.Itoa(each.Standby), "", "", each.Why
+		if v.PodsErr != nil {
 			standby = "?"
 		}
 		if each.lock.IsShared() {
 			rows[0][3] = "IN CLUSTER"
 		}
-		rows = append(rows, []string{marks[each.Group], s.Name(each.lock.Metadata), by, holdersCluster(each.lock), since, standby, each.Why})
+		if output.IsWide() {
+			rows[0][6], rows[0][7], mode, set = "MODE", "NODE SET", each.Mode, cmp.Or(each.lock.Spec.NodeSet, cluster.ClusterNodeSet)
+		}
+		if cause := v.CauseOfLock(each.lock); cause != nil && cause.Subject == findings.Locks {
+			v.shown[cause] = true
+		} else if cause != nil && !output.NoHeaders {
+			why = "see " + cause.Subject + " below"
+		}
+		rows = append(rows, []string{v.mark(each.lock), v.Name(each.lock.Metadata), by, holdersCluster(each.lock), since, standby, mode, set, why})
 		if each.Group == rules.NeedsYou {
 			sick++
 		}
 	}
-	summary := fmt.Sprintf("%d need you", sick)
-	switch {
-	case sick == 1:
+	if output.NoHeaders {
+		text.Table(v.out, "", rows[1:])
+		return
+	}
+	summary := v.summary()
+	if sick == 1 {
 		summary = "1 needs you"
-	case sick == 0 && len(s.Warnings()) > 0:
-		summary = "no fault is visible"
-	case sick == 0:
-		summary = "all fine"
+	} else if sick > 1 {
+		summary = fmt.Sprintf("%d need you", sick)
 	}
-	text.Linef(out, "%s in %s: %s", rules.Count(len(all), "lock"), s.Where(), summary)
-	fmt.Fprintln(out)
-	text.Table(out, "", rows)
+	text.Linef(v.out, "%s in %s: %s", rules.Count(len(all), "lock"), v.Where(), summary)
+	if len(all) > 0 {
+		fmt.Fprintln(v.out)
+		text.Table(v.out, "", rows)
+	}
+	v.printRest()
 	if sick > 0 {
-		fmt.Fprintln(out)
-		text.Linef(out, "See kubectl holdfast status %v", all[0].lock)
+		fmt.Fprintf(v.out, "\nSee kubectl holdfast status %v\n", all[0].lock)
+	} else if len(all) == 0 && !v.Scope.All {
+		fmt.Fprint(v.out, "\nSee kubectl holdfast status -A\n")
 	}
+}
+
+func (v view) mark(lock cluster.Lock) string {
+	group := v.Assess(lock).Group
+	if v.PodsErr != nil && group != rules.NeedsYou && !lock.IsPaused() {
+		return findings.Unknown.Mark()
+	}
+	return marks[group]
 }
 
 func heldBy(s *survey.Survey, lock cluster.Lock) (by, since string) {

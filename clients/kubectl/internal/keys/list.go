@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"io"
 	"net/http"
@@ -13,41 +12,38 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/spf13/cobra"
+
+	"holdfast.dev/kubectl-holdfast/internal/cli"
 	"holdfast.dev/kubectl-holdfast/internal/cluster"
-	"holdfast.dev/kubectl-holdfast/internal/kubectl"
 	"holdfast.dev/kubectl-holdfast/internal/rules"
 	"holdfast.dev/kubectl-holdfast/internal/survey"
 	"holdfast.dev/kubectl-holdfast/internal/text"
 )
 
-// atOnce limits the processes of kubectl, of which each needs tens of megabytes.
-const atOnce = 6
-
-// List is "kubectl holdfast keys".
-type List struct{ Clock survey.Clock }
-
-// Name returns the word that selects the command.
-func (*List) Name() string { return "keys" }
-
-// Summary returns the command's line in the list of commands.
-func (*List) Summary() string { return "lists who holds which key of a Mutex lock" }
-
-// Help describes the command and its options.
-func (*List) Help() string {
-	return `usage: kubectl holdfast keys LOCK [-n NAMESPACE]
-
-Asks the sidecar of each pod which keys it holds. If one does not answer, the command names it, and ends with code 1.
-You need the right to forward ports of pods.
-`
+// reader carries out keys and key.
+type reader struct {
+	*cli.Session
+	output *cli.Output
 }
 
-// Declare adds no options.
-func (*List) Declare(*flag.FlagSet) {}
+// List returns "kubectl holdfast keys".
+func List(session *cli.Session) *cobra.Command {
+	command := &cobra.Command{
+		Use:   "keys (LOCK... | -l SELECTOR)",
+		Short: "List who holds which key of a Mutex lock",
+		Long: `Asks the sidecar of each pod which keys it holds. If one does not respond, the command names it, and ends with code 1.
+You need the right to forward ports of pods.`,
+	}
+	return session.ForLocks(command, reader{session, session.AddOutput(command, "keys", `{.key}{"\n"}`)}.list)
+}
 
 type lease struct {
-	Key, pod                 string
-	FencingToken, ValidForMs int64
-	Since                    time.Time
+	Key          string    `json:"key"`
+	Pod          string    `json:"pod"`
+	FencingToken int64     `json:"fencingToken"`
+	ValidForMs   int64     `json:"validForMs"`
+	Since        time.Time `json:"since"`
 }
 
 type answer struct {
@@ -55,24 +51,19 @@ type answer struct {
 	err    error
 }
 
-// Run lists the keys.
-func (c *List) Run(ctx context.Context, client *kubectl.Client, arguments []string, out io.Writer) error {
-	if err := survey.Operands(arguments, "keys LOCK"); err != nil {
-		return err
-	}
-	lock, pods, err := readMutex(client, c.Clock, arguments[0])
+func (c reader) list(ctx context.Context, typed string) error {
+	lock, pods, err := readMutex(c.Session, typed)
 	if err != nil {
 		return err
 	}
-	var leases []lease
-	var silent []string
-	for i, answer := range askAll(ctx, client, lock, pods) {
+	leases, silent := []lease{}, []string{}
+	for i, answer := range askAll(c.API, lock, pods) {
 		pod := pods[i].Metadata.Name
 		var refused refusal
 		switch {
 		case ctx.Err() != nil:
-			return errors.New("interrupted")
-		case kubectl.LacksRight(answer.err):
+			return cluster.ErrInterrupted
+		case cluster.LacksRight(answer.err):
 			return missingRight(lock)
 		case errors.As(answer.err, &refused) && (refused.status == http.StatusNotFound || refused.status == http.StatusMethodNotAllowed):
 			silent = append(silent, fmt.Sprintf("%s: its sidecar is too old to list keys; use kubectl holdfast key %v KEY, or upgrade it", pod, lock))
@@ -80,11 +71,19 @@ func (c *List) Run(ctx context.Context, client *kubectl.Client, arguments []stri
 			silent = append(silent, fmt.Sprintf("%s: %v", pod, answer.err))
 		default:
 			for _, each := range answer.Leases {
-				each.pod = pod
+				each.Pod = pod
 				leases = append(leases, each)
 			}
 		}
 	}
+	slices.SortStableFunc(leases, func(a, b lease) int { return cmp.Compare(a.Key, b.Key) })
+	if len(silent) > 0 {
+		err = fmt.Errorf("the keys of %s are missing", rules.Count(len(silent), "pod"))
+	}
+	if !c.output.IsText() {
+		return errors.Join(c.output.Print(map[string]any{"lock": lock.String(), "keys": leases, "warnings": silent}), err)
+	}
+	out := c.Out
 	for _, line := range silent {
 		text.Linef(out, "!! %s", line)
 	}
@@ -92,34 +91,20 @@ func (c *List) Run(ctx context.Context, client *kubectl.Client, arguments []stri
 		fmt.Fprintln(out)
 	}
 	text.Linef(out, "%s: %s held; %d of %s answered", lock.Metadata.Name, rules.Count(len(leases), "key"), len(pods)-len(silent), rules.Count(len(pods), "pod"))
-	printLeases(out, leases, c.Clock.Now())
+	printLeases(c.Raw, leases, c.Clock.Now())
 	if lock.IsShared() {
 		fmt.Fprintln(out)
 		text.Linef(out, "These are the keys of cluster %s. For a key in any cluster, see kubectl holdfast key %v KEY", lock.Status.Cluster, lock)
 	}
-	if len(silent) > 0 {
-		return fmt.Errorf("the keys of %s are missing", rules.Count(len(silent), "pod"))
-	}
-	return nil
+	return err
 }
 
-// askAll stops at a missing right, because it is missing for all pods.
-func askAll(ctx context.Context, client *kubectl.Client, lock cluster.Lock, pods []cluster.Pod) []answer {
-	ctx, stop := context.WithCancel(ctx)
-	defer stop()
-	answers, places := make([]answer, len(pods)), make(chan struct{}, atOnce)
-	var calls []func()
-	for i, pod := range pods {
-		calls = append(calls, func() {
-			places <- struct{}{}
-			defer func() { <-places }()
-			answers[i].err = ask(ctx, client, pod, "/v1/leases?lock="+url.QueryEscape(lock.Metadata.Name), &answers[i])
-			if kubectl.LacksRight(answers[i].err) {
-				stop()
-			}
-		})
-	}
-	survey.Together(calls...)
+func askAll(api cluster.API, lock cluster.Lock, pods []cluster.Pod) []answer {
+	answers := make([]answer, len(pods))
+	survey.ForEach(len(pods), func(i int) {
+		response, err := ask[answer](api, pods[i], "/v1/leases?lock="+url.QueryEscape(lock.Metadata.Name))
+		answers[i] = answer{response.Leases, err}
+	})
 	return answers
 }
 
@@ -127,10 +112,9 @@ func printLeases(out io.Writer, leases []lease, now time.Time) {
 	if len(leases) == 0 {
 		return
 	}
-	slices.SortStableFunc(leases, func(a, b lease) int { return cmp.Compare(a.Key, b.Key) })
 	rows := [][]string{{"KEY", "HELD BY", "FOR", "VALID FOR", "TOKEN"}}
 	for _, each := range leases {
-		rows = append(rows, []string{show(each.Key), each.pod, rules.Ago(each.Since, now),
+		rows = append(rows, []string{show(each.Key), each.Pod, rules.Ago(each.Since, now),
 			rules.Span(time.Duration(each.ValidForMs) * time.Millisecond), strconv.FormatInt(each.FencingToken, 10)})
 	}
 	fmt.Fprintln(out)

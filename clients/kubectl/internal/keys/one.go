@@ -3,61 +3,63 @@ package keys
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/spf13/cobra"
+
+	"holdfast.dev/kubectl-holdfast/internal/cli"
 	"holdfast.dev/kubectl-holdfast/internal/cluster"
-	"holdfast.dev/kubectl-holdfast/internal/kubectl"
 	"holdfast.dev/kubectl-holdfast/internal/rules"
-	"holdfast.dev/kubectl-holdfast/internal/survey"
 	"holdfast.dev/kubectl-holdfast/internal/text"
 )
 
 // mostTries is how many pods are asked. Each reads the same nodes.
 const mostTries = 3
 
-// One is "kubectl holdfast key".
-type One struct{ Clock survey.Clock }
-
-// Name returns the word that selects the command.
-func (*One) Name() string { return "key" }
-
-// Summary returns the command's line in the list of commands.
-func (*One) Summary() string { return "says who holds one key of a Mutex lock" }
-
-// Help describes the command and its options.
-func (*One) Help() string {
-	return `usage: kubectl holdfast key LOCK KEY [-n NAMESPACE]
-
-Lets one sidecar ask the Redis nodes who holds a key. So it also finds a holder that has vanished, and a key that was
-released with keepFor. Write -- before a key that begins with a dash. You need the right to forward ports of pods.
-`
+// One returns "kubectl holdfast key".
+func One(session *cli.Session) *cobra.Command {
+	command := &cobra.Command{
+		Use:   "key LOCK KEY",
+		Short: "Say who holds one key of a Mutex lock",
+		Long: `Lets one sidecar ask the Redis nodes who holds a key. So it also finds a holder that has vanished, and a key that was
+released with keepFor. Write -- before a key that begins with a dash. You need the right to forward ports of pods.`,
+		Args: cli.Operands(2, 2),
+		ValidArgsFunction: session.Complete(func(operands []string, word cli.Name) []string {
+			if len(operands) > 0 {
+				return nil
+			}
+			return session.LockNames(operands, word)
+		}),
+	}
+	command.RunE = session.Connected(reader{session, session.AddOutput(command, "slots", `{.holder.pod}{"\n"}`)}.one)
+	return command
 }
-
-// Declare adds no options.
-func (*One) Declare(*flag.FlagSet) {}
 
 type slot struct {
-	Held   bool
+	Held   bool `json:"held"`
 	Holder *struct {
-		Pod, Cluster string
-		Since        time.Time
-	}
-	FencingToken, KeptForMs int64
+		Pod     string    `json:"pod"`
+		Cluster string    `json:"cluster,omitempty"`
+		Since   time.Time `json:"since"`
+	} `json:"holder,omitempty"`
+	FencingToken int64 `json:"fencingToken,omitempty"`
+	KeptForMs    int64 `json:"keptForMs,omitempty"`
 }
 
-// Run prints the state of the key.
-func (c *One) Run(ctx context.Context, client *kubectl.Client, arguments []string, out io.Writer) error {
-	if err := survey.Operands(arguments, "key LOCK KEY"); err != nil {
-		return err
-	}
-	lock, pods, err := readMutex(client, c.Clock, arguments[0])
+// keyState has Slots only if the lock has several holders.
+type keyState struct {
+	slot
+	Slots []slot
+}
+
+func (c reader) one(ctx context.Context, arguments []string) error {
+	arguments = cli.WithoutLockType(arguments, 2)
+	lock, pods, err := readMutex(c.Session, arguments[0])
 	if err != nil {
 		return err
 	}
@@ -68,15 +70,12 @@ func (c *One) Run(ctx context.Context, client *kubectl.Client, arguments []strin
 	key := arguments[1]
 	var failures []string
 	for _, pod := range pods[:min(len(pods), mostTries)] {
-		var state struct {
-			slot
-			Slots []slot
-		}
+		state, err := ask[keyState](c.API, pod, "/v1/locks/"+lock.Metadata.Name+"/keys/"+url.PathEscape(key))
 		var refused refusal
-		switch err := ask(ctx, client, pod, "/v1/locks/"+lock.Metadata.Name+"/keys/"+url.PathEscape(key), &state); {
+		switch {
 		case ctx.Err() != nil:
-			return errors.New("interrupted")
-		case kubectl.LacksRight(err):
+			return cluster.ErrInterrupted
+		case cluster.LacksRight(err):
 			return missingRight(lock)
 		case errors.As(err, &refused) && refused.status == http.StatusBadRequest:
 			return errors.New(text.Line(refused.Detail))
@@ -84,11 +83,16 @@ func (c *One) Run(ctx context.Context, client *kubectl.Client, arguments []strin
 			failures = append(failures, text.Line(pod.Metadata.Name+": "+err.Error()))
 			continue
 		}
-		if len(state.Slots) == 0 {
-			text.Linef(out, "%s: %s", show(key), state.describe(lock, c.Clock.Now()))
+		if !c.output.IsText() {
+			if len(state.Slots) == 0 {
+				state.Slots = []slot{state.slot}
+			}
+			return c.output.Print(map[string]any{"lock": lock.String(), "key": key, "slots": state.Slots})
+		} else if len(state.Slots) == 0 {
+			text.Linef(c.Raw, "%s: %s", show(key), state.describe(lock, c.Clock.Now()))
 		}
 		for i, each := range state.Slots {
-			text.Linef(out, "%s, slot %d: %s", show(key), i, each.describe(lock, c.Clock.Now()))
+			text.Linef(c.Raw, "%s, slot %d: %s", show(key), i, each.describe(lock, c.Clock.Now()))
 		}
 		return nil
 	}

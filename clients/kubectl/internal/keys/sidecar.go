@@ -1,10 +1,10 @@
 // Package keys has the commands that ask sidecars about the keys of a Mutex lock: keys and key. They go through
-// kubectl port-forward, so Kubernetes decides by namespace who may see keys.
+// port forwarding, so Kubernetes decides by namespace who may see keys.
 package keys
 
 import (
+	"bufio"
 	"cmp"
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -16,8 +16,8 @@ import (
 	"time"
 	"unicode"
 
+	"holdfast.dev/kubectl-holdfast/internal/cli"
 	"holdfast.dev/kubectl-holdfast/internal/cluster"
-	"holdfast.dev/kubectl-holdfast/internal/kubectl"
 	"holdfast.dev/kubectl-holdfast/internal/survey"
 )
 
@@ -38,8 +38,8 @@ func (r refusal) Error() string {
 }
 
 // readMutex returns a lock, and those of its pods whose sidecar has ever run and has not ended for good.
-func readMutex(client *kubectl.Client, clock survey.Clock, name string) (cluster.Lock, []cluster.Pod, error) {
-	s, lock, err := survey.ReadLock(cluster.API{Client: client}, clock, name, survey.LabelledPods)
+func readMutex(session *cli.Session, name string) (cluster.Lock, []cluster.Pod, error) {
+	s, lock, err := session.ReadLock(name, survey.LabelledPods)
 	if err != nil {
 		return lock, nil, err
 	} else if lock.IsShards() {
@@ -54,39 +54,31 @@ func readMutex(client *kubectl.Client, clock survey.Clock, name string) (cluster
 }
 
 // ask sends GET to a pod's sidecar, and reads the JSON of the answer.
-func ask(ctx context.Context, client *kubectl.Client, pod cluster.Pod, path string, result any) error {
+func ask[T any](api cluster.API, pod cluster.Pod, path string) (none T, _ error) {
 	if !pod.SidecarRuns() {
-		return errors.New("its sidecar does not run")
+		return none, errors.New("its sidecar does not run")
 	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	api, cancel := api.WithTimeout(timeout)
 	defer cancel()
 	port := cmp.Or(pod.SidecarVariable("HOLDFAST_PORT"), "4040")
-	err := client.Forward(ctx, pod.Metadata.Namespace, pod.Metadata.Name, port, func(address string) error {
-		request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+path, nil)
+	return cluster.Forward(api, pod, port, func(connection io.ReadWriter) (result T, _ error) {
+		fmt.Fprintf(connection, "GET %s HTTP/1.1\r\nHost: 127.0.0.1\r\nConnection: close\r\n\r\n", path)
+		response, err := http.ReadResponse(bufio.NewReader(io.LimitReader(connection, longestAnswer)), nil)
 		if err != nil {
-			return err
-		}
-		// A bare transport uses no proxy, and follows no redirect that a pod could aim at this computer.
-		response, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(request)
-		if err != nil {
-			return fmt.Errorf("port %s of the pod does not answer", port)
+			return result, fmt.Errorf("port %s of the pod does not answer", port)
 		}
 		defer response.Body.Close()
-		body := json.NewDecoder(io.LimitReader(response.Body, longestAnswer))
+		body := json.NewDecoder(response.Body)
 		if response.StatusCode != http.StatusOK {
 			refused := refusal{status: response.StatusCode}
 			_ = body.Decode(&refused) // The status is enough.
-			return refused
+			return result, refused
 		}
-		if err := body.Decode(result); err != nil {
-			return fmt.Errorf("its answer cannot be read: %w", err)
+		if err := body.Decode(&result); err != nil {
+			return result, fmt.Errorf("its answer cannot be read: %w", err)
 		}
-		return nil
+		return result, nil
 	})
-	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		return fmt.Errorf("no answer within %v", timeout)
-	}
-	return err
 }
 
 func missingRight(lock cluster.Lock) error {

@@ -20,6 +20,9 @@ const (
 	Idle Group = "idle"
 )
 
+// Unused is the reason of a lock without living pods.
+const Unused = "no pod uses it now"
+
 // Situation is what is known about a lock.
 type Situation struct {
 	Lock cluster.Lock
@@ -203,7 +206,7 @@ func (a assessed) free() Assessment {
 // withoutCandidate knows that the lock of a Job has no pods for most of the day.
 func (a assessed) withoutCandidate() Assessment {
 	if len(a.living) == 0 {
-		return Assessment{Group: Idle, Why: "no pod uses it now"}
+		return Assessment{Group: Idle, Why: Unused}
 	}
 	if faulty := slices.Concat(a.in(Cannot), a.in(Paused)); len(faulty) > 0 {
 		why, next := a.commonest(faulty)

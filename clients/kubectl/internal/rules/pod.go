@@ -35,6 +35,8 @@ const (
 	timeToStart = time.Minute
 	// timeToShow is how long the operator may need to show a new holder.
 	timeToShow = 10 * time.Second
+	// portInUse is an exit code of the sidecar.
+	portInUse = 3
 )
 
 // Verdict is the state of a pod, and the reason.
@@ -92,7 +94,7 @@ func (j judged) verdict() Verdict {
 	switch sidecar := pod.SidecarStatus().State; {
 	case pod.Spec.NodeName == "":
 		return j.notYet(with("the pod has no machine", pod.Condition("PodScheduled").Message), j.describe())
-	case j.hasLostItsMachine():
+	case j.pod.HasLostItsMachine():
 		return cannot(j.lostMachine())
 	case sidecar.CannotStart():
 		return cannot(j.failure(pod.SidecarStatus(), "its sidecar"))
@@ -177,7 +179,7 @@ func (j judged) holds(since time.Time) Verdict {
 	fault, next := j.stuck()
 	// The time of a deletion is the end of the grace period.
 	switch end := j.pod.Metadata.DeletionTimestamp; {
-	case j.hasLostItsMachine():
+	case j.pod.HasLostItsMachine():
 		fault, next = j.lostMachine()
 	case end != nil && j.now.Sub(*end) >= timeToStart:
 		fault, next = "the pod should have ended "+Ago(*end, j.now)+" ago", j.describe()
@@ -229,15 +231,12 @@ func (j judged) failure(container cluster.ContainerStatus, subject string) (faul
 	case "ErrImagePull", "ImagePullBackOff", "ErrImageNeverPull", "InvalidImageName":
 		return "the image " + container.Image + " cannot be pulled", j.describe()
 	case "CrashLoopBackOff":
+		if last := container.LastState.Terminated; container.Name == cluster.Sidecar && last != nil && last.ExitCode == portInUse {
+			return "a port of its sidecar is in use", j.logs(container.Name) + " --previous"
+		}
 		return subject + " keeps ending", j.logs(container.Name) + " --previous"
 	}
 	return subject + " cannot start: " + container.State.String(), j.describe()
-}
-
-// hasLostItsMachine recognizes the node controller's mark. A kubelet always gives a reason.
-func (j judged) hasLostItsMachine() bool {
-	ready := j.pod.Condition("Ready")
-	return ready.Status == "False" && ready.Reason == "" && j.pod.Is("ContainersReady")
 }
 
 func (j judged) lostMachine() (fault, next string) {

@@ -1,79 +1,104 @@
 package steer
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"io"
 	"slices"
 
+	"github.com/spf13/cobra"
+
+	"holdfast.dev/kubectl-holdfast/internal/cli"
 	"holdfast.dev/kubectl-holdfast/internal/cluster"
-	"holdfast.dev/kubectl-holdfast/internal/kubectl"
 	"holdfast.dev/kubectl-holdfast/internal/rules"
 	"holdfast.dev/kubectl-holdfast/internal/survey"
 	"holdfast.dev/kubectl-holdfast/internal/text"
 )
 
-// HandOver is "kubectl holdfast hand-over".
-type HandOver struct {
-	Clock survey.Clock
+type handOver struct {
+	*cli.Session
 	patience
 	consent
 	from, toCluster string
 }
 
-// Name returns the word that selects the command.
-func (*HandOver) Name() string { return "hand-over" }
-
-// Summary returns the command's line in the list of commands.
-func (*HandOver) Summary() string { return "moves a lock to another pod or cluster" }
-
-// Help describes the command and its options.
-func (*HandOver) Help() string {
-	return `usage: kubectl holdfast hand-over LOCK [POD | --to-cluster NAME] [-n NAMESPACE] [OPTION]...
-
-Asks the holder to hand the lock over to POD, and returns when that pod holds it. Without POD, it chooses a pod that can
-take over, in the operator's order: ready, not on a cordoned machine, of the newest revision, best by spec.prefer.
-Among equals, it takes one on another machine. You need the right to patch pods.
-
-  --to-cluster NAME   moves a lock that clusters share to any pod of that cluster. It works from each cluster, and
-                      needs the operators and the right to patch DistributedLocks
-  --from POD          the holder that hands over; needed if several pods hold the lock
-  --timeout DURATION  how long to wait (default 2m)
-  --accept unguarded  also ask a WhenHeld pod; it hands over when its application next asks for the lock
-`
-}
-
-// Declare adds the command's options.
-func (c *HandOver) Declare(flags *flag.FlagSet) {
+// HandOver returns "kubectl holdfast hand-over".
+func HandOver(session *cli.Session) *cobra.Command {
+	c := &handOver{Session: session}
+	command := &cobra.Command{
+		Use:   "hand-over (LOCK [POD] | -l SELECTOR)",
+		Short: "Move a lock to another pod or cluster",
+		Long: `Asks the holder to hand the lock over to POD, and returns when that pod holds it. Without POD, it chooses in the
+operator's order: ready, not on a cordoned Kubernetes node, of the newest revision, best by spec.prefer. Among equals, it
+takes one on another Kubernetes node. You need the right to patch pods.`,
+		ValidArgsFunction: session.Complete(c.complete),
+	}
+	flags, selector := command.Flags(), cli.AddSelector(command, "locks")
 	c.patience.declare(flags)
 	c.consent.declare(flags)
-	flags.StringVar(&c.from, "from", "", "")
-	flags.Func("to-cluster", "", func(name string) error {
+	flags.StringVar(&c.from, "from", "", "The `pod` that hands over; needed if several hold the lock")
+	flags.Func("to-cluster", "Move a shared lock to any pod of this `cluster`; needs the operators, and the right to patch locks", func(name string) error {
 		// An empty variable in a script must not start a hand-over to any pod.
 		if c.toCluster = name; name == "" {
 			return errors.New("write the name of a cluster")
 		}
 		return nil
 	})
+	cobra.CheckErr(command.RegisterFlagCompletionFunc("from", session.Complete(func(operands []string, _ cli.Name) []string {
+		return c.podsIn(operands, func(pod rules.Verdict) bool { return pod.State == rules.Holds })
+	})))
+	command.Args = cobra.MatchAll(selector.OrNames(true), cli.Operands(0, 2))
+	command.RunE = session.Connected(func(ctx context.Context, operands []string) error {
+		locks, wanted := c.split(operands)
+		if c.from = cli.PodName(c.from); c.toCluster != "" && (wanted != "" || c.from != "") {
+			return errors.New("with --to-cluster, any pod of that cluster takes the lock from its holder; leave out POD and --from")
+		}
+		return c.EachLock(ctx, selector, locks, func(ctx context.Context, typed string) error { return c.run(ctx, typed, wanted) })
+	})
+	return command
 }
 
-// Run moves the lock. It reads the pods and not the lock's status, because a hand-over needs no operator.
-func (c *HandOver) Run(ctx context.Context, client *kubectl.Client, arguments []string, out io.Writer) error {
-	if err := survey.Operands(arguments, "hand-over LOCK [POD]"); err != nil {
-		return err
-	} else if c.toCluster != "" && (len(arguments) > 1 || c.from != "") {
-		return errors.New("with --to-cluster, any pod of that cluster takes the lock from its holder; leave out POD and --from")
+// split takes the first word of "dlock pay" for a type, unless a lock has that name.
+func (c *handOver) split(operands []string) (locks []string, pod string) {
+	if operands = cli.WithoutLockType(operands, 2); len(operands) < 2 {
+		return operands, ""
+	} else if cli.HasType(operands, cluster.LockKind) && !slices.Contains(c.LockNames(nil, cli.Name{Scope: c.Scope}), operands[0]) {
+		return operands[1:], ""
 	}
-	api := cluster.API{Client: client}
-	s, lock, err := survey.ReadLock(api, c.Clock, arguments[0], survey.LabelledPods)
+	return operands[:1], cli.PodName(operands[1])
+}
+
+func (c *handOver) complete(operands []string, word cli.Name) []string {
+	if len(operands) == 0 {
+		return c.LockNames(operands, word)
+	}
+	return c.podsIn(operands, func(pod rules.Verdict) bool { return pod.CanTakeOver && len(operands) == 1 })
+}
+
+// podsIn returns some pods of the lock that the first operand names.
+func (c *handOver) podsIn(operands []string, keep func(rules.Verdict) bool) (pods []string) {
+	if s, lock, err := c.ReadLock(append(operands, "")[0], survey.LabelledPods); err == nil {
+		for _, verdict := range s.Assess(lock).Pods {
+			if keep(verdict) {
+				pods = append(pods, verdict.Pod)
+			}
+		}
+	}
+	return pods
+}
+
+// run moves the lock. It reads the pods and not the lock's status, because a hand-over needs no operator.
+func (c *handOver) run(ctx context.Context, typed, wanted string) error {
+	api, out := c.API, c.Out
+	s, lock, err := c.ReadLock(typed, survey.LabelledPods)
 	if err != nil {
 		return err
 	} else if err := s.NeedPods(); err != nil && c.toCluster == "" {
 		return err
 	}
-	name, wanted, pods := lock.Metadata.Name, append(arguments, "")[1], s.Situation(lock).Pods
+	name, pods := lock.Metadata.Name, s.Situation(lock).Pods
 	holders := holdersAmong(pods, lock)
 	elsewhere, isElsewhere := lock.Elsewhere()
 	switch {
@@ -102,24 +127,24 @@ func (c *HandOver) Run(ctx context.Context, client *kubectl.Client, arguments []
 		return err
 	}
 	able := slices.DeleteFunc(slices.Clone(pods), func(pod cluster.Pod) bool { return !rules.Judge(lock, pod, s.Now).CanTakeOver })
-	order := readOrder(api, lock, holder, pods)
-	chosen, err := successor(s, lock, order, able, wanted)
+	order := rules.Succession{Lock: lock, Cordoned: api.CordonedMachines(), Outdated: api.OldPods(pods)}
+	chosen, err := successor(s, order, holder, able, wanted)
 	if err != nil {
 		return err
 	}
-	if err := c.allowsLoss(holder); err != nil {
+	if err := cmp.Or(api.Interrupted(), c.allowsLoss(out, holder)); err != nil {
 		return err
 	}
 
 	began, next := c.Clock.Now(), chosen.Metadata.Name
-	if err := api.RequestHandOver(holder, name, next); kubectl.LacksRight(err) {
+	if err := api.RequestHandOver(holder, name, next); cluster.LacksRight(err) {
 		return fmt.Errorf("you may not patch pods in %s, which a hand-over needs; the role edit allows it", s.Where())
 	} else if err != nil {
 		return fmt.Errorf("%s cannot be asked to hand over: %w", holder.Metadata.Name, err)
 	}
 	defer removeRequest(out, api, holder, name)
 	text.Linef(out, "%s hands %s over to %s. It keeps the lock until its last promise to the application ends.", holder.Metadata.Name, name, next)
-	if warning := order.warning(chosen, able); warning != "" {
+	if warning := warning(order, chosen, append(able, holder)); warning != "" {
 		text.Linef(out, "!! %s", warning)
 	}
 	var taker tenure
@@ -133,13 +158,13 @@ func (c *HandOver) Run(ctx context.Context, client *kubectl.Client, arguments []
 	text.Linef(out, "%s holds %s with token %s, after %s.", text.Line(taker.pod), name, taker.token, rules.Ago(began, c.Clock.Now()))
 	c.awaitStatus(ctx, api, lock, holder)
 	if took := taker.pod; took != next && (wanted != "" || took == holder.Metadata.Name) {
-		return fmt.Errorf("%s did not acquire the lock in time; run the command again, or see kubectl holdfast why %s/%[1]s", next, lock.Metadata.Namespace)
+		return fmt.Errorf("%s did not acquire the lock in time; run the command again, or see kubectl holdfast why pod/%[1]s -n %s", next, lock.Metadata.Namespace)
 	}
 	return nil
 }
 
 // awaitStatus lets the operator read the request before it is removed, because the history takes its reason from it.
-func (c *HandOver) awaitStatus(ctx context.Context, api cluster.API, lock cluster.Lock, old cluster.Pod) {
+func (c *handOver) awaitStatus(ctx context.Context, api cluster.API, lock cluster.Lock, old cluster.Pod) {
 	// The hand-over has worked even if the operator is away.
 	_ = patience{timeToAnswer}.until(ctx, c.Clock, func() error {
 		now, err := reread(api, lock)
@@ -151,7 +176,7 @@ func (c *HandOver) awaitStatus(ctx context.Context, api cluster.API, lock cluste
 	})
 }
 
-func (c *HandOver) holder(lock cluster.Lock, holders []cluster.Pod) (cluster.Pod, error) {
+func (c *handOver) holder(lock cluster.Lock, holders []cluster.Pod) (cluster.Pod, error) {
 	index := slices.Index(names(holders), c.from)
 	switch {
 	case index >= 0:
@@ -162,28 +187,6 @@ func (c *HandOver) holder(lock cluster.Lock, holders []cluster.Pod) (cluster.Pod
 		return cluster.Pod{}, fmt.Errorf("%d pods hold %s; write --from with one of: %s", len(holders), lock.Metadata.Name, text.Some(names(holders)))
 	}
 	return holders[0], nil
-}
-
-// successor returns the wanted pod, or else the best one.
-func successor(s *survey.Survey, lock cluster.Lock, order order, able []cluster.Pod, wanted string) (cluster.Pod, error) {
-	all := s.Situation(lock).Pods
-	index := slices.Index(names(all), wanted)
-	other, isOther := namedElsewhere(lock, wanted)
-	switch {
-	case slices.Contains(names(able), wanted):
-		return all[index], nil
-	case index >= 0:
-		return cluster.Pod{}, fmt.Errorf("%s cannot take %s over: %s", wanted, lock.Metadata.Name, text.Line(rules.Judge(lock, all[index], s.Now).Why))
-	case isOther:
-		return cluster.Pod{}, fmt.Errorf("%s is no pod of this cluster; run %s", wanted, toCluster(lock, other))
-	case len(able) == 0 && len(lock.OtherCandidates()) > 0:
-		return cluster.Pod{}, fmt.Errorf("no other pod of this cluster can take %s over; run %s", lock.Metadata.Name, toCluster(lock, lock.OtherCandidates()[0]))
-	case len(able) == 0:
-		return cluster.Pod{}, fmt.Errorf("no other pod can take %s over; see kubectl holdfast status %v", lock.Metadata.Name, lock)
-	case wanted != "":
-		return cluster.Pod{}, fmt.Errorf("%s has no pod %q%s", lock.Metadata.Name, wanted, text.Hint(wanted, names(able)))
-	}
-	return order.best(able), nil
 }
 
 // A tenure is a pod of any cluster with its token.

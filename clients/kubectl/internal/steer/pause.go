@@ -3,14 +3,14 @@ package steer
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
-	"io"
 	"strings"
 	"time"
 
+	"github.com/spf13/cobra"
+
+	"holdfast.dev/kubectl-holdfast/internal/cli"
 	"holdfast.dev/kubectl-holdfast/internal/cluster"
-	"holdfast.dev/kubectl-holdfast/internal/kubectl"
 	"holdfast.dev/kubectl-holdfast/internal/rules"
 	"holdfast.dev/kubectl-holdfast/internal/survey"
 	"holdfast.dev/kubectl-holdfast/internal/text"
@@ -21,39 +21,28 @@ const timeToAnswer = 5 * time.Second
 
 var errOlderOperator = errors.New("the operator is too old to pause a lock; upgrade Holdfast")
 
-// Pause is "kubectl holdfast pause".
-type Pause struct {
-	Clock survey.Clock
+// suspension carries out pause and resume.
+type suspension struct {
+	*cli.Session
 	patience
 }
 
-// Name returns the word that selects the command.
-func (*Pause) Name() string { return "pause" }
-
-// Summary returns the command's line in the list of commands.
-func (*Pause) Summary() string { return "lets no pod hold a lock, until resume" }
-
-// Help describes the command and its options.
-func (*Pause) Help() string {
-	return `usage: kubectl holdfast pause LOCK [-n NAMESPACE] [--timeout DURATION]
-
-Sets spec.suspend of a lock, and returns when no pod holds it or can take it. Only the exit code 0 promises that.
-If clusters share the lock, it pauses in all of them. You need the right to patch DistributedLocks.
-
-  --timeout DURATION  how long to wait (default 2m)
-`
+// Pause returns "kubectl holdfast pause".
+func Pause(session *cli.Session) *cobra.Command {
+	c := &suspension{Session: session}
+	command := &cobra.Command{
+		Use:   "pause (LOCK... | -l SELECTOR)",
+		Short: "Let no pod hold a lock, until resume",
+		Long: `Sets spec.suspend of a lock, and returns when no pod holds it or can take it. Only the exit code 0 promises that.
+If clusters share the lock, it pauses in all of them. You need the right to patch DistributedLocks.`,
+	}
+	c.declare(command.Flags())
+	return session.ForLocks(command, c.pause)
 }
 
-// Declare adds the command's options.
-func (c *Pause) Declare(flags *flag.FlagSet) { c.declare(flags) }
-
-// Run pauses the lock.
-func (c *Pause) Run(ctx context.Context, client *kubectl.Client, arguments []string, out io.Writer) error {
-	if err := survey.Operands(arguments, "pause LOCK"); err != nil {
-		return err
-	}
-	api := cluster.API{Client: client}
-	s, lock, err := survey.ReadLock(api, c.Clock, arguments[0], survey.Operator)
+func (c *suspension) pause(ctx context.Context, typed string) error {
+	api, out := c.API, c.Out
+	s, lock, err := c.ReadLock(typed, survey.Operator)
 	if err != nil {
 		return err
 	} else if lock.IsMutex() {
@@ -87,7 +76,7 @@ func (c *Pause) Run(ctx context.Context, client *kubectl.Client, arguments []str
 }
 
 // proof returns a function that says what is missing for the pause.
-func (c *Pause) proof(api cluster.API, lock cluster.Lock) func() error {
+func (c *suspension) proof(api cluster.API, lock cluster.Lock) func() error {
 	var silentSince time.Time
 	return func() error {
 		now, err := reread(api, lock)
@@ -100,7 +89,7 @@ func (c *Pause) proof(api cluster.API, lock cluster.Lock) func() error {
 		case suspended.ObservedGeneration >= generation:
 			return stillHeld(text.Line(suspended.Message), now)
 		case now.Condition("Ready").ObservedGeneration < generation:
-			return stillHeld("the operator has not seen the request; see kubectl holdfast check", now)
+			return stillHeld("the operator has not seen the request; see kubectl holdfast check -n "+lock.Metadata.Namespace, now)
 		case silentSince.IsZero():
 			silentSince = c.Clock.Now()
 		case c.Clock.Now().Sub(silentSince) >= timeToAnswer:
@@ -117,40 +106,23 @@ func stillHeld(why string, lock cluster.Lock) error {
 	return errors.New(why)
 }
 
-// Resume is "kubectl holdfast resume".
-type Resume struct {
-	Clock survey.Clock
-	patience
-}
-
-// Name returns the word that selects the command.
-func (*Resume) Name() string { return "resume" }
-
-// Summary returns the command's line in the list of commands.
-func (*Resume) Summary() string { return "ends the pause of a lock" }
-
-// Help describes the command and its options.
-func (*Resume) Help() string {
-	return `usage: kubectl holdfast resume LOCK [-n NAMESPACE] [--timeout DURATION]
-
-Removes spec.suspend of a lock, and returns when a pod holds it. If the lock has no pods, it returns when the operator
+// Resume returns "kubectl holdfast resume".
+func Resume(session *cli.Session) *cobra.Command {
+	c := &suspension{Session: session}
+	command := &cobra.Command{
+		Use:   "resume (LOCK... | -l SELECTOR)",
+		Short: "End the pause of a lock",
+		Long: `Removes spec.suspend of a lock, and returns when a pod holds it. If the lock has no pods, it returns when the operator
 has ended the pause. If clusters share the lock, it resumes in all of them, and fails while another one pauses it.
-You need the right to patch DistributedLocks.
-
-  --timeout DURATION  how long to wait (default 2m)
-`
+You need the right to patch DistributedLocks.`,
+	}
+	c.declare(command.Flags())
+	return session.ForLocks(command, c.resume)
 }
 
-// Declare adds the command's options.
-func (c *Resume) Declare(flags *flag.FlagSet) { c.declare(flags) }
-
-// Run resumes the lock.
-func (c *Resume) Run(ctx context.Context, client *kubectl.Client, arguments []string, out io.Writer) error {
-	if err := survey.Operands(arguments, "resume LOCK"); err != nil {
-		return err
-	}
-	api := cluster.API{Client: client}
-	s, lock, err := survey.ReadLock(api, c.Clock, arguments[0])
+func (c *suspension) resume(ctx context.Context, typed string) error {
+	api, out := c.API, c.Out
+	s, lock, err := c.ReadLock(typed)
 	if err != nil {
 		return err
 	}
@@ -208,7 +180,7 @@ func (c *Resume) Run(ctx context.Context, client *kubectl.Client, arguments []st
 
 func setSuspend(api cluster.API, s *survey.Survey, lock cluster.Lock, suspend bool) (cluster.Lock, error) {
 	stored, err := api.SetSuspend(lock, suspend)
-	if kubectl.LacksRight(err) {
+	if cluster.LacksRight(err) {
 		return stored, fmt.Errorf("you may not patch DistributedLocks in %s; ask for that right", s.Where())
 	}
 	return stored, err
@@ -216,7 +188,7 @@ func setSuspend(api cluster.API, s *survey.Survey, lock cluster.Lock, suspend bo
 
 func reread(api cluster.API, lock cluster.Lock) (cluster.Lock, error) {
 	now, err := api.RereadLock(lock)
-	if kubectl.HasReason(err, "NotFound") || kubectl.LacksRight(err) {
+	if cluster.IsNotFound(err) || cluster.LacksRight(err) {
 		return now, final{err}
 	}
 	return now, err

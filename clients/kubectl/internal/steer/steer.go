@@ -5,12 +5,16 @@ package steer
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
+	"io"
 	"time"
 
+	"github.com/spf13/pflag"
+
 	"holdfast.dev/kubectl-holdfast/internal/cluster"
+	"holdfast.dev/kubectl-holdfast/internal/rules"
 	"holdfast.dev/kubectl-holdfast/internal/survey"
+	"holdfast.dev/kubectl-holdfast/internal/text"
 )
 
 const (
@@ -22,9 +26,9 @@ const (
 // patience is the option --timeout.
 type patience struct{ timeout time.Duration }
 
-func (p *patience) declare(flags *flag.FlagSet) {
+func (p *patience) declare(flags *pflag.FlagSet) {
 	p.timeout = defaultTimeout
-	flags.Func("timeout", "", func(value string) (err error) {
+	flags.Func("timeout", "Wait at most for this `duration` (default 2m)", func(value string) (err error) {
 		if p.timeout, err = time.ParseDuration(value); err != nil || p.timeout <= 0 {
 			return errors.New("write a duration such as 30s or 5m")
 		}
@@ -45,7 +49,7 @@ func (p patience) until(ctx context.Context, clock survey.Clock, look func() err
 		case err == nil || errors.As(err, &final{}):
 			return err
 		case ctx.Err() != nil:
-			return fmt.Errorf("interrupted: %w", err)
+			return cluster.ErrInterrupted
 		case !clock.Now().Before(deadline):
 			return fmt.Errorf("after %v: %w", p.timeout, err)
 		}
@@ -56,8 +60,8 @@ func (p patience) until(ctx context.Context, clock survey.Clock, look func() err
 // consent is the option --accept, with the word that upgrade has for the same harm.
 type consent struct{ isUnguardedAccepted bool }
 
-func (c *consent) declare(flags *flag.FlagSet) {
-	flags.Func("accept", "", func(word string) error {
+func (c *consent) declare(flags *pflag.FlagSet) {
+	flags.Func("accept", "With `unguarded`, also ask a WhenHeld pod; it hands over when its application next asks for the lock", func(word string) error {
 		if c.isUnguardedAccepted = word == "unguarded"; !c.isUnguardedAccepted {
 			return errors.New("write unguarded")
 		}
@@ -66,9 +70,11 @@ func (c *consent) declare(flags *flag.FlagSet) {
 }
 
 // allowsLoss refuses to take a lock from an application that may never ask whether it still has it.
-func (c consent) allowsLoss(holder cluster.Pod) error {
-	isUnguarded := holder.HasSidecar() && holder.StartsWhenHeld() && holder.Metadata.Annotations["holdfast.dev/on-lost"] != "Stop"
-	if !isUnguarded || c.isUnguardedAccepted {
+func (c consent) allowsLoss(out io.Writer, holder cluster.Pod) error {
+	if rules.FailsJobAfterLoss(holder) {
+		text.Linef(out, "!! %s has holdfast.dev/on-lost: Stop, so it fails when it hands over, and its Job counts that.", holder.Metadata.Name)
+	}
+	if !rules.RunsOnAfterLoss(holder) || c.isUnguardedAccepted {
 		return nil
 	}
 	return fmt.Errorf("%s has holdfast.dev/start: WhenHeld without holdfast.dev/on-lost: Stop, so its application would run on without the lock\n"+

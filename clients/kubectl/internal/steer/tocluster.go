@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"holdfast.dev/kubectl-holdfast/internal/cluster"
-	"holdfast.dev/kubectl-holdfast/internal/kubectl"
 	"holdfast.dev/kubectl-holdfast/internal/rules"
 	"holdfast.dev/kubectl-holdfast/internal/survey"
 	"holdfast.dev/kubectl-holdfast/internal/text"
@@ -19,7 +18,7 @@ import (
 const requestTime = "2006-01-02T15:04:05.000Z"
 
 // moveToCluster lets the operators do the work, because only they reach across clusters.
-func (c *HandOver) moveToCluster(ctx context.Context, api cluster.API, s *survey.Survey, lock cluster.Lock, out io.Writer) error {
+func (c *handOver) moveToCluster(ctx context.Context, api cluster.API, s *survey.Survey, lock cluster.Lock, out io.Writer) error {
 	name, began := lock.Metadata.Name, c.Clock.Now()
 	if holders := lock.Holders(); lock.IsShared() && len(holders) > 0 && holders[0].Cluster == c.toCluster {
 		text.Linef(out, "%s holds %s in cluster %s already.", holders[0].Pod, name, c.toCluster)
@@ -31,7 +30,7 @@ func (c *HandOver) moveToCluster(ctx context.Context, api cluster.API, s *survey
 	}
 
 	request := c.toCluster + " " + began.UTC().Format(requestTime)
-	if err := api.RequestCluster(lock, request); kubectl.LacksRight(err) {
+	if err := api.RequestCluster(lock, request); cluster.LacksRight(err) {
 		return fmt.Errorf("you may not patch DistributedLocks in %s, which --to-cluster needs; ask for that right", s.Where())
 	} else if err != nil {
 		return fmt.Errorf("%s cannot be asked to move: %w", name, err)
@@ -66,7 +65,7 @@ func (c *HandOver) moveToCluster(ctx context.Context, api cluster.API, s *survey
 }
 
 // allowsMove also refuses a request that would wait, and move the lock when nobody expects it any more.
-func (c *HandOver) allowsMove(lock cluster.Lock, local []cluster.Pod) error {
+func (c *handOver) allowsMove(lock cluster.Lock, local []cluster.Pod) error {
 	name, clusters := lock.Metadata.Name, lock.ClusterNames()
 	switch index := slices.Index(clusters, c.toCluster); {
 	case !lock.IsShared():
@@ -78,9 +77,9 @@ func (c *HandOver) allowsMove(lock cluster.Lock, local []cluster.Pod) error {
 	case len(lock.Holders()) == 0:
 		return fmt.Errorf("nobody holds %s; see kubectl holdfast status %v", name, lock)
 	case lock.Status.Clusters[index].Candidates == 0:
-		return fmt.Errorf("no pod of cluster %s can take %s over; see kubectl holdfast status %v there", c.toCluster, name, lock)
+		return fmt.Errorf("no pod of cluster %s can take %s over; with its context, see kubectl holdfast --context CONTEXT status %v", c.toCluster, name, lock)
 	case len(local) > 0:
-		return c.allowsLoss(local[0])
+		return c.allowsLoss(c.Out, local[0])
 	case c.isUnguardedAccepted:
 		return fmt.Errorf("--accept unguarded needs the holder's pod; run the command with the --context of cluster %s", text.Line(lock.Holders()[0].Cluster))
 	}
@@ -95,7 +94,7 @@ func missingForMove(lock cluster.Lock, request string) error {
 	case lock.Metadata.Annotations[cluster.HandOverAnnotation] != request:
 		return final{errors.New("somebody has changed the annotation " + cluster.HandOverAnnotation + "; if a tool applies the lock from Git, set it there")}
 	case lock.Status.HandOver.Request != request:
-		return errors.New("the operator has not seen the request; see kubectl holdfast check")
+		return errors.New("the operator has not seen the request; see kubectl holdfast check -n " + lock.Metadata.Namespace)
 	case slices.Contains([]string{"HandOverFailed", "UnknownCluster", "NotAcrossClusters"}, done.Reason):
 		return final{errors.New(text.Line(done.Message))}
 	default:
@@ -122,7 +121,7 @@ func toCluster(lock cluster.Lock, name string) string {
 // pausedElsewhere is nil unless another cluster pauses the lock.
 func pausedElsewhere(lock cluster.Lock) error {
 	if by := lock.PausedBy(); len(by) > 0 {
-		return fmt.Errorf("%s is paused by %s; run kubectl holdfast resume %v there", lock.Metadata.Name, text.Line(rules.Clusters(by)), lock)
+		return fmt.Errorf("%s is paused by %s; with its context, run kubectl holdfast --context CONTEXT resume %v", lock.Metadata.Name, text.Line(rules.Clusters(by)), lock)
 	}
 	return nil
 }

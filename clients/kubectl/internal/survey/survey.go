@@ -3,16 +3,17 @@
 package survey
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"holdfast.dev/kubectl-holdfast/internal/cluster"
-	"holdfast.dev/kubectl-holdfast/internal/kubectl"
 	"holdfast.dev/kubectl-holdfast/internal/rules"
 	"holdfast.dev/kubectl-holdfast/internal/text"
 )
@@ -29,7 +30,8 @@ type Part int
 // The parts. A command asks for one kind of pods at most.
 const (
 	LabelledPods Part = iota
-	// AllPods also finds the pods that lack the label.
+	// PodsWithLocks also finds the pods that name a lock but lack the label.
+	PodsWithLocks
 	AllPods
 	NodeSets
 	Operator
@@ -43,28 +45,32 @@ type Survey struct {
 	Pods     []cluster.Pod
 	NodeSets []cluster.NodeSet
 	Leases   []cluster.Lease
+	// LacksNamespace is whether the namespace does not exist.
+	LacksNamespace bool
 
-	PodsErr, NodeSetsErr, ClusterSetErr, LeasesErr error
+	PodsErr, NodeSetsErr, ClusterSetErr, LeasesErr, NamespaceErr error
 
 	podsOf map[string][]cluster.Pod
-}
-
-// ScopeOf returns the namespaces that the user has chosen.
-func ScopeOf(client *kubectl.Client) cluster.Scope {
-	return cluster.Scope{Namespace: client.Namespace, All: client.AllNamespaces}
 }
 
 // Together runs functions at the same time, and returns when all have.
 func Together(functions ...func()) {
 	var running sync.WaitGroup
 	for _, function := range functions {
-		running.Add(1)
-		go func() {
-			defer running.Done()
-			function()
-		}()
+		running.Go(function)
 	}
 	running.Wait()
+}
+
+// ForEach calls a function with each number below n, a few at a time, and returns when all calls have.
+func ForEach(n int, call func(i int)) {
+	const concurrency = 6
+	var running errgroup.Group
+	running.SetLimit(concurrency)
+	for i := range n {
+		running.Go(func() error { call(i); return nil })
+	}
+	_ = running.Wait() // No call fails.
 }
 
 // Read lists the locks of a scope, and the parts.
@@ -77,6 +83,8 @@ func Read(api cluster.API, clock Clock, scope cluster.Scope, parts ...Part) (*Su
 		switch part {
 		case LabelledPods:
 			calls = append(calls, func() { s.Pods, s.PodsErr = api.Pods(scope, "") })
+		case PodsWithLocks:
+			calls = append(calls, func() { s.Pods, s.PodsErr = podsWithLocks(api, scope) })
 		case AllPods:
 			calls = append(calls, func() { s.Pods, s.PodsErr = api.AllPods(scope) })
 		case NodeSets:
@@ -90,16 +98,22 @@ func Read(api cluster.API, clock Clock, scope cluster.Scope, parts ...Part) (*Su
 	s.Now = clock.Now()
 	Together(calls...)
 	switch {
-	case cluster.IsUnknownKind(err):
+	case api.Interrupted() != nil:
+		return nil, cluster.ErrInterrupted
+	case cluster.IsNotFound(err):
 		return nil, ErrNotInstalled
-	case kubectl.LacksRight(err) && scope.All:
+	case cluster.LacksRight(err) && scope.All:
 		return nil, errors.New("you may not list the DistributedLocks of all namespaces; name one with -n")
-	case kubectl.LacksRight(err):
+	case cluster.LacksRight(err):
 		return nil, fmt.Errorf("you may not list DistributedLocks in %s; name another with -n, or ask for the role view there", s.Where())
 	case err != nil:
 		return nil, err
-	case s.PodsErr != nil && !kubectl.LacksRight(s.PodsErr):
+	case s.PodsErr != nil && !cluster.LacksRight(s.PodsErr):
 		return nil, s.PodsErr
+	}
+	// A list succeeds in a namespace that does not exist.
+	if !scope.All && len(s.Locks)+len(s.Pods) == 0 {
+		s.LacksNamespace, s.NamespaceErr = api.LacksNamespace(scope.Namespace)
 	}
 	for _, set := range ofCluster {
 		if !slices.ContainsFunc(s.NodeSets, func(known cluster.NodeSet) bool { return known.String() == set.String() }) {
@@ -115,6 +129,16 @@ func Read(api cluster.API, clock Clock, scope cluster.Scope, parts ...Part) (*Su
 	return s, nil
 }
 
+func podsWithLocks(api cluster.API, scope cluster.Scope) ([]cluster.Pod, error) {
+	if !scope.All {
+		return api.AllPods(scope)
+	}
+	var labelled, others []cluster.Pod
+	var err, othersErr error
+	Together(func() { labelled, err = api.Pods(scope, "") }, func() { others, othersErr = api.UnlabelledPods(scope) })
+	return append(labelled, others...), cmp.Or(err, othersErr)
+}
+
 // LocksOf returns each lock that a pod names once.
 func LocksOf(pod cluster.Pod) []string {
 	var names []string
@@ -126,36 +150,8 @@ func LocksOf(pod cluster.Pod) []string {
 	return names
 }
 
-// ReadLock reads the namespace of a lock that the user has named, as LOCK or NAMESPACE/LOCK.
-func ReadLock(api cluster.API, clock Clock, typed string, parts ...Part) (*Survey, cluster.Lock, error) {
-	scope, name := ScopeOf(api.Client), typed
-	if namespace, rest, isQualified := strings.Cut(typed, "/"); isQualified {
-		name = rest
-		// kubectl's own notation for a resource.
-		if !slices.Contains([]string{"dlock", "distributedlock", "distributedlocks", "distributedlock.holdfast.dev"}, namespace) {
-			scope = cluster.Scope{Namespace: namespace}
-		}
-	}
-	if scope.All {
-		all, err := Read(api, clock, scope)
-		if err != nil {
-			return nil, cluster.Lock{}, err
-		}
-		lock, err := all.find(name)
-		if err != nil {
-			return nil, lock, err
-		}
-		scope = cluster.Scope{Namespace: lock.Metadata.Namespace}
-	}
-	s, err := Read(api, clock, scope, parts...)
-	if err != nil {
-		return nil, cluster.Lock{}, err
-	}
-	lock, err := s.find(name)
-	return s, lock, err
-}
-
-func (s *Survey) find(name string) (cluster.Lock, error) {
+// Find returns the lock of this name, or an error that suggests others.
+func (s *Survey) Find(name string) (cluster.Lock, error) {
 	var found cluster.Lock
 	var names, matches []string
 	for _, lock := range s.Locks {
@@ -167,6 +163,8 @@ func (s *Survey) find(name string) (cluster.Lock, error) {
 	switch {
 	case len(matches) > 1:
 		return found, fmt.Errorf("several namespaces have a lock %q; write one of %s", name, text.Some(matches))
+	case s.LacksNamespace:
+		return found, fmt.Errorf("%s does not exist; see kubectl holdfast status -A", s.Where())
 	case len(names) == 0 && !s.Scope.All:
 		return found, fmt.Errorf("%s has no locks; see kubectl holdfast status -A", s.Where())
 	case len(matches) == 0:
@@ -175,17 +173,12 @@ func (s *Survey) find(name string) (cluster.Lock, error) {
 	return found, nil
 }
 
-// Where names the scope. Only kubectl knows the namespace of its context, so that is taken from what was found.
+// Where names the scope.
 func (s *Survey) Where() string {
-	switch {
-	case s.Scope.All:
+	if s.Scope.All {
 		return "all namespaces"
-	case s.Scope.Namespace != "":
-		return "namespace " + s.Scope.Namespace
-	case len(s.Locks) > 0:
-		return "namespace " + s.Locks[0].Metadata.Namespace
 	}
-	return "the namespace of your context"
+	return "namespace " + s.Scope.Namespace
 }
 
 // Name has the namespace only if the survey has several.
@@ -229,7 +222,7 @@ func (s *Survey) Warnings() []string {
 	for _, lease := range s.Leases {
 		if s.IsAway(lease) {
 			warnings = append(warnings, "The operator has been away for "+rules.Ago(lease.Spec.RenewTime, s.Now)+
-				", so this picture is old. Locks still move between running pods. See kubectl holdfast check")
+				", so this picture is old. Locks still move between running pods. See kubectl holdfast check "+s.Scope.Option())
 		}
 	}
 	if s.PodsErr != nil {

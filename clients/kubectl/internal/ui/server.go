@@ -1,9 +1,11 @@
 package ui
 
 import (
+	"context"
 	"crypto/subtle"
 	"embed"
 	"encoding/json"
+	"fmt"
 	"io"
 	"net/http"
 	"net/url"
@@ -36,15 +38,6 @@ var lists = []list{
 	{regexp.MustCompile(`^/apis/coordination\.k8s\.io/v1/leases$`), "fieldSelector", "metadata.name=holdfast-operator"},
 }
 
-// acceptedPaths is for kubectl, which splits it at commas.
-func acceptedPaths() string {
-	var patterns []string
-	for _, list := range lists {
-		patterns = append(patterns, list.path.String())
-	}
-	return strings.Join(patterns, ",")
-}
-
 var (
 	isLocalHost = regexp.MustCompile(`(?i)^(localhost|127\.0\.0\.1)(:\d+)?$`).MatchString
 	// The package mime asks the system, and some installations of Windows call a script text/plain.
@@ -55,7 +48,16 @@ var (
 type server struct {
 	// prefix begins each path. It is a secret, because all users of a computer reach its ports.
 	prefix string
-	proxy  http.RoundTripper
+	get    func(ctx context.Context, target string) (*http.Response, error)
+	// selector is the label selector for locks.
+	selector   string
+	connection connection
+}
+
+// connection is the content of the page's module connection.js.
+type connection struct {
+	Cluster string `json:"cluster"`
+	Options string `json:"options"`
 }
 
 func (s server) ServeHTTP(out http.ResponseWriter, request *http.Request) {
@@ -81,6 +83,9 @@ func (s server) ServeHTTP(out http.ResponseWriter, request *http.Request) {
 func (s server) serve(out http.ResponseWriter, request *http.Request, wanted string) {
 	for _, list := range lists {
 		if list.path.MatchString(wanted) {
+			if s.selector != "" && path.Base(wanted) == "distributedlocks" {
+				list.selector, list.value = "labelSelector", s.selector
+			}
 			s.pass(out, request, wanted+"?"+list.query(request.URL.Query()))
 			return
 		}
@@ -92,6 +97,10 @@ func (s server) serve(out http.ResponseWriter, request *http.Request, wanted str
 	if err != nil {
 		refuse(out, http.StatusForbidden, "this address serves only the page, and the lists that it shows")
 		return
+	}
+	if wanted == "/connection.js" {
+		fields, _ := json.Marshal(s.connection) // It has only strings.
+		content = fmt.Appendf(nil, "export const connection = %s;\n", fields)
 	}
 	out.Header().Set("Content-Type", contentTypes[path.Ext(wanted)]+"; charset=utf-8")
 	out.Write(content)
@@ -112,15 +121,9 @@ func (l list) query(asked url.Values) string {
 
 // pass makes a new request, so no header of the browser reaches the API server. Impersonate-User would be one.
 func (s server) pass(out http.ResponseWriter, asked *http.Request, target string) {
-	request, err := http.NewRequestWithContext(asked.Context(), http.MethodGet, "http://localhost"+target, nil)
+	answer, err := s.get(asked.Context(), target)
 	if err != nil {
-		refuse(out, http.StatusBadRequest, err.Error())
-		return
-	}
-	request.Header.Set("Accept", "application/json")
-	answer, err := s.proxy.RoundTrip(request)
-	if err != nil {
-		refuse(out, http.StatusBadGateway, "kubectl proxy does not answer: "+err.Error())
+		refuse(out, http.StatusBadGateway, "the API server does not respond: "+err.Error())
 		return
 	}
 	defer answer.Body.Close()

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"holdfast.dev/kubectl-holdfast/internal/cluster"
+	"holdfast.dev/kubectl-holdfast/internal/rules"
 )
 
 // checksAtOnce bounds the load on a registry.
@@ -129,7 +130,7 @@ func verdict(pod cluster.Pod) (resumes bool, err error) {
 // checkImages fails unless all checks pass. It records which images cannot resume in which kind of pod.
 func (u *upgrade) checkImages(ctx context.Context, pods []cluster.Pod) error {
 	checks := checksFor(pods, u.rules.image)
-	u.say("", "starting %s to try the image", count(len(checks), "pod"))
+	u.say("", "starting %s to try the image", rules.Count(len(checks), "pod"))
 	return first(inParallel(ctx, checksAtOnce, checks, func(ctx context.Context, c check) error {
 		resumes, err := u.runCheck(ctx, c)
 		if err != nil {
@@ -146,14 +147,10 @@ func (u *upgrade) checkImages(ctx context.Context, pods []cluster.Pod) error {
 }
 
 func (u *upgrade) runCheck(ctx context.Context, c check) (resumes bool, err error) {
-	// The name is known beforehand, so the pod is deleted even if Ctrl-C ends the kubectl that creates it.
+	// The name is known beforehand, so the pod is deleted even if the response to its creation is lost.
 	namespace, name := c.beside.Metadata.Namespace, checkName()
 	defer func() {
-		err := u.api.DeleteByName(namespace, name)
-		if err != nil { // The same Ctrl-C may have ended this kubectl.
-			err = u.api.DeleteByName(namespace, name)
-		}
-		if err != nil {
+		if err := u.api.DeleteByName(namespace, name); err != nil {
 			u.say("!!", "%v; run kubectl -n %s delete pod %s", err, namespace, name)
 		}
 	}()

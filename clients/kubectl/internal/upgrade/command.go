@@ -5,21 +5,21 @@
 package upgrade
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"flag"
 	"fmt"
-	"io"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
-	"holdfast.dev/kubectl-holdfast/internal/cluster"
-	"holdfast.dev/kubectl-holdfast/internal/kubectl"
-)
+	"github.com/spf13/cobra"
 
-// Command is "kubectl holdfast upgrade".
-type Command struct{ options }
+	"holdfast.dev/kubectl-holdfast/internal/cli"
+	"holdfast.dev/kubectl-holdfast/internal/cluster"
+	"holdfast.dev/kubectl-holdfast/internal/rules"
+)
 
 type options struct {
 	scope                               cluster.Scope
@@ -30,87 +30,70 @@ type options struct {
 	accepted                            []harm
 }
 
-// Name returns the word that selects the command.
-func (*Command) Name() string { return "upgrade" }
-
-// Summary returns the command's line in the list of commands.
-func (*Command) Summary() string {
-	return "gives running pods another sidecar, and restarts no application"
-}
-
-// Help describes the command and its options.
-func (*Command) Help() string {
-	return `usage: kubectl holdfast upgrade [-n NAMESPACE | -A] [OPTION]...
-
-Gives running pods another sidecar, and restarts no application. It first proves that the image starts on each machine.
+// Command returns "kubectl holdfast upgrade". After an interrupt, it finishes the pods that it has begun, and deletes those
+// that it has created.
+func Command(session *cli.Session) *cobra.Command {
+	var o options
+	command := &cobra.Command{
+		Use:   "upgrade [-n NAMESPACE | -A] [-l SELECTOR]",
+		Short: "Give running pods another sidecar, and restart no application",
+		Long: `Gives running pods another sidecar, and restarts no application. It first proves that the image starts on each machine.
 Then it changes one pod of a workload at a time, holders last. If a pod does not recover, it gets its old image back,
 and the command stops. You can run it again at any time.
 
-  -l, --selector LABELS  only the pods with these labels
-  --image IMAGE          the sidecar's image (default: the one that new pods get)
-  --dry-run              print the plan, and change nothing
-  --parallel N           how many workloads change at once (default 3)
-  --timeout DURATION     how long one pod, hand-over or check of the image may take (default 60s)
-  --keep-holders         do not hand over a lock to keep its Service reachable
-  --skip-image-check     start no pods to try the image
-  --accept HARM,...      also upgrade the pods that are skipped because of:
-                           gap        a lock has no holder for some seconds, and gets a new token
-                           keys       the application loses the keys that it holds
-                           unguarded  a WhenHeld application runs on without its lock, beside the next holder
-
-Exit codes: 0 all pods have the image; 1 it failed or was interrupted; 3 it skipped pods.
-`
-}
-
-// Declare adds the command's options.
-func (c *Command) Declare(flags *flag.FlagSet) {
-	flags.StringVar(&c.selector, "l", "", "")
-	flags.StringVar(&c.selector, "selector", "", "")
-	flags.StringVar(&c.image, "image", "", "")
-	flags.BoolVar(&c.dryRun, "dry-run", false, "")
-	flags.IntVar(&c.parallel, "parallel", 3, "")
-	flags.DurationVar(&c.timeout, "timeout", time.Minute, "")
-	flags.BoolVar(&c.keepHolders, "keep-holders", false, "")
-	flags.BoolVar(&c.skipImageCheck, "skip-image-check", false, "")
-	flags.Func("accept", "", func(words string) error {
-		for _, word := range strings.Split(words, ",") {
-			if !slices.Contains([]harm{gap, lostKeys, unguarded}, harm(word)) {
-				return errors.New("write gap, keys or unguarded")
-			}
-			c.accepted = append(c.accepted, harm(word))
-		}
-		return nil
-	})
-}
-
-// Run upgrades the pods. When ctx ends, it finishes the pods that it has begun, and deletes those that it has created.
-func (c *Command) Run(ctx context.Context, client *kubectl.Client, arguments []string, out io.Writer) error {
-	switch {
-	case len(arguments) > 0:
-		return fmt.Errorf("upgrade takes no argument such as %q; select pods with -n, -A and -l", arguments[0])
-	case c.parallel < 1:
-		return errors.New("--parallel must be 1 or more")
-	case c.timeout <= 0:
-		return errors.New("--timeout must be longer than 0s")
-	case strings.ContainsAny(c.image, " \t\n"):
-		return fmt.Errorf("--image %q has a space; write a name such as registry.example/holdfast/sidecar:1.2.3", c.image)
+Exit codes: 0 all pods have the image; 1 it failed or was interrupted; 3 it skipped pods.`,
+		Args:              cli.Operands(0, 0),
+		ValidArgsFunction: cobra.NoFileCompletions,
+		PreRunE:           func(*cobra.Command, []string) error { return o.validate() },
 	}
-	c.scope = cluster.Scope{Namespace: client.Namespace, All: client.AllNamespaces}
-	return newUpgrade(c.options, cluster.API{Client: client}, systemClock{}, out).run(ctx)
+	flags, selector := command.Flags(), cli.AddSelector(command, "pods")
+	flags.StringVar(&o.image, "image", "", "The sidecar's image (default: the one that new pods get)")
+	flags.BoolFunc("dry-run", "Print the plan, and change nothing", func(value string) (err error) {
+		o.dryRun, err = strconv.ParseBool(cmp.Or(map[string]string{"client": "true", "server": "true", "none": "false"}[value], value))
+		return err
+	})
+	flags.IntVar(&o.parallel, "parallel", 3, "How many workloads change at once")
+	flags.DurationVar(&o.timeout, "timeout", time.Minute, "How long one pod, hand-over or check of the image may take")
+	flags.BoolVar(&o.keepHolders, "keep-holders", false, "Do not hand over a lock to keep its Service reachable")
+	flags.BoolVar(&o.skipImageCheck, "skip-image-check", false, "Start no pods to try the image")
+	flags.Func("accept", "Also upgrade the pods that are skipped because of these `harms`, with commas between:"+`
+  gap        a lock has no holder for some seconds, and gets a new token
+  keys       the application loses the keys that it holds
+  unguarded  a WhenHeld application runs on without its lock, beside the next holder`, o.accept)
+	command.RunE = session.Connected(func(ctx context.Context, _ []string) error {
+		o.scope, o.selector = session.Scope, selector.String()
+		return newUpgrade(o, session.API, session.Clock, session.Out).run(ctx)
+	})
+	return command
+}
+
+func (o *options) accept(words string) error {
+	for word := range strings.SplitSeq(words, ",") {
+		if !slices.Contains([]harm{gap, lostKeys, unguarded}, harm(word)) {
+			return errors.New("write gap, keys or unguarded")
+		}
+		o.accepted = append(o.accepted, harm(word))
+	}
+	return nil
+}
+
+func (o *options) validate() error {
+	switch {
+	case o.parallel < 1:
+		return errors.New("--parallel must be 1 or more")
+	case o.timeout <= 0:
+		return errors.New("--timeout must be longer than 0s")
+	case strings.ContainsAny(o.image, " \t\n"):
+		return fmt.Errorf("--image %q has a space; write a name such as registry.example/holdfast/sidecar:1.2.3", o.image)
+	}
+	return nil
 }
 
 // skippedPods is the result of an upgrade that did all it may do.
 type skippedPods int
 
 func (s skippedPods) Error() string {
-	return fmt.Sprintf("%s skipped; the lines with !! say what to do", count(int(s), "pod"))
+	return fmt.Sprintf("%s skipped; the lines with !! say what to do", rules.Count(int(s), "pod"))
 }
 
 func (skippedPods) ExitCode() int { return 3 }
-
-func count(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
-}

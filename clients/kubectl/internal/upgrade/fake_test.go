@@ -34,6 +34,7 @@ type fake struct {
 	locks      []cluster.Lock
 	// isOutrun lets a pod of another cluster take each lock that is handed over.
 	isOutrun bool
+	cordoned []string
 }
 
 func newFake(all ...cluster.Pod) *fake {
@@ -89,7 +90,7 @@ func (f *fake) Now() time.Time {
 	return f.now
 }
 
-func (f *fake) Sleep(d time.Duration) {
+func (f *fake) Sleep(_ context.Context, d time.Duration) {
 	defer f.locked()()
 	f.now = f.now.Add(d)
 	for name, steps := range f.kubelet {
@@ -111,6 +112,10 @@ func (f *fake) Locks(cluster.Scope) ([]cluster.Lock, error) {
 }
 
 func (f *fake) Kubelets() (map[string]string, error) { return nil, nil }
+
+func (f *fake) CordonedMachines() []string { return f.cordoned }
+
+func (f *fake) OldPods([]cluster.Pod) []string { return nil }
 
 func (f *fake) Reread(p cluster.Pod) (cluster.Pod, error) {
 	defer f.locked()()

@@ -53,7 +53,9 @@ func ready(status string) change {
 	}
 }
 
-func gated(p *cluster.Pod) { set(p, cluster.Condition{Type: "Ready", Status: "False"}) }
+func gated(p *cluster.Pod) {
+	set(p, cluster.Condition{Type: "Ready", Status: "False", Reason: "ReadinessGatesNotReady"})
+}
 
 func reports(lock, reason, token string) change {
 	return func(p *cluster.Pod) {

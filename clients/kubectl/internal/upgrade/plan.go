@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"holdfast.dev/kubectl-holdfast/internal/cluster"
+	"holdfast.dev/kubectl-holdfast/internal/rules"
 )
 
 // shortestLease outlasts the restart of a sidecar, also on a busy machine.
@@ -50,16 +51,18 @@ type step struct {
 
 type handOver struct{ lock, successor string }
 
-// rules are all that a plan depends on, apart from pods and locks.
-type rules struct {
+// A planner has all that a plan depends on, apart from pods and locks.
+type planner struct {
 	image string
 	// injected is the image that new pods get, or "" if that is unknown.
 	injected string
 	// cannotResume has the images that are known to ignore a saved state, for each kind of pod.
 	cannotResume map[usage]bool
 	kubelets     map[string]string
-	keepHolders  bool
-	accepted     []harm
+	// cordoned and outdated are those of rules.Succession.
+	cordoned, outdated []string
+	keepHolders        bool
+	accepted           []harm
 }
 
 // A usage is an image in a kind of pod. Some images resume from a volume, but not from shared memory.
@@ -76,7 +79,7 @@ type member struct {
 }
 
 // plan returns the steps for the pods of a group that are due, in their order. The other pods may take over locks.
-func (r rules) plan(pods []cluster.Pod, locks []cluster.Lock, isDue func(cluster.Pod) bool) []step {
+func (r planner) plan(pods []cluster.Pod, locks []cluster.Lock, isDue func(cluster.Pod) bool) []step {
 	var members, due []*member
 	for _, pod := range pods {
 		m := &member{pod, pod.Sidecar().Image == r.image, map[string]bool{}, map[string]bool{}}
@@ -105,19 +108,9 @@ func (r rules) plan(pods []cluster.Pod, locks []cluster.Lock, isDue func(cluster
 // inTurn puts broken sidecars first, so that two are never down at once, and holders last.
 func inTurn(a, b *member) int {
 	return cmp.Or(
-		trueFirst(isUnwell(a.Pod), isUnwell(b.Pod)),
+		rules.TrueFirst(isUnwell(a.Pod), isUnwell(b.Pod)),
 		cmp.Compare(len(a.holds), len(b.holds)),
 		cmp.Compare(a.Metadata.Name, b.Metadata.Name))
-}
-
-func trueFirst(a, b bool) int {
-	switch {
-	case a == b:
-		return 0
-	case a:
-		return -1
-	}
-	return 1
 }
 
 // isUnwell reports whether the sidecar has failed or restarted, and does not work yet. A new pod is not unwell.
@@ -140,7 +133,7 @@ func (s step) applyTo(changed *member, members []*member) {
 	}
 }
 
-func (r rules) decide(m *member, members []*member, locks []cluster.Lock) step {
+func (r planner) decide(m *member, members []*member, locks []cluster.Lock) step {
 	switch {
 	case m.hasImage:
 		return step{pod: m.Pod, action: await}
@@ -165,7 +158,7 @@ func (r rules) decide(m *member, members []*member, locks []cluster.Lock) step {
 
 // decideForWaiting never patches. The kubelet ignores a new image until the startup probe has passed, so it would end
 // the sidecar at the moment when the application starts.
-func (r rules) decideForWaiting(m *member) step {
+func (r planner) decideForWaiting(m *member) step {
 	const why = "it waits for its lock, and Kubernetes does not restart such a sidecar; "
 	switch {
 	case !slices.Contains([]string{"Deployment", "ReplicaSet", "StatefulSet", "DaemonSet"}, m.Workload().Kind):
@@ -177,7 +170,7 @@ func (r rules) decideForWaiting(m *member) step {
 	return step{pod: m.Pod, action: replace}
 }
 
-func (r rules) decideForRunning(m *member, members []*member, locks []cluster.Lock) step {
+func (r planner) decideForRunning(m *member, members []*member, locks []cluster.Lock) step {
 	s := step{pod: m.Pod, action: restart}
 	var refusals []string
 	risk := func(h harm, what string) {
@@ -196,7 +189,7 @@ func (r rules) decideForRunning(m *member, members []*member, locks []cluster.Lo
 		}
 		lock := locks[index]
 		obstacle := r.obstacleToResuming(m.Pod, lock)
-		successor := successorOf(m, name, members)
+		successor := r.successorOf(m, lock, members)
 		switch {
 		case lock.IsMutex():
 			if obstacle != "" {
@@ -232,7 +225,7 @@ func (r rules) decideForRunning(m *member, members []*member, locks []cluster.Lo
 }
 
 // obstacleToResuming says why the pod's next sidecar cannot go on with a lease. It is empty if it can.
-func (r rules) obstacleToResuming(pod cluster.Pod, lock cluster.Lock) string {
+func (r planner) obstacleToResuming(pod cluster.Pod, lock cluster.Lock) string {
 	shared := usesSharedMemory(pod)
 	cannotSave, cannotResume := r.cannotResume[usage{pod.Sidecar().Image, shared}], r.cannotResume[usage{r.image, shared}]
 	switch {
@@ -262,7 +255,7 @@ func mayRunInGVisor(pod cluster.Pod) bool {
 	return name != nil && (pod.StartsWhenHeld() || strings.Contains(*name, "gvisor") || strings.Contains(*name, "runsc"))
 }
 
-func (r rules) imageFor(pod cluster.Pod) cluster.Image {
+func (r planner) imageFor(pod cluster.Pod) cluster.Image {
 	return cluster.Image{Name: r.image, CannotResume: savesState(pod) && r.cannotResume[usage{r.image, usesSharedMemory(pod)}]}
 }
 
@@ -277,9 +270,12 @@ func usesSharedMemory(pod cluster.Pod) bool {
 
 // successorOf returns the pod that can best take a lock over, or nil. With WhenHeld, a holder's application would run on
 // without the lock, and a successor's would start.
-func successorOf(holder *member, lock string, members []*member) *member {
+func (r planner) successorOf(holder *member, lock cluster.Lock, members []*member) *member {
+	order := rules.Succession{Lock: lock, Cordoned: r.cordoned, Outdated: r.outdated}
 	able := slices.DeleteFunc(slices.Clone(members), func(m *member) bool {
-		return !m.campaigns[lock] || !m.Is("ContainersReady") || m.StartsWhenHeld()
+		// For these causes, the operator would return the lock at once.
+		_, cause := order.NextMove(m.Pod, []cluster.Pod{holder.Pod})
+		return !m.campaigns[lock.Metadata.Name] || !rules.IsFit(m.Pod) || m.StartsWhenHeld() || cause == rules.Cordon || cause == rules.Rollout
 	})
 	if len(able) == 0 || holder.StartsWhenHeld() {
 		return nil
@@ -287,8 +283,9 @@ func successorOf(holder *member, lock string, members []*member) *member {
 	// The lock need not move again from a pod that has the image. Nor must a rollout move it, from the same workload.
 	return slices.MinFunc(able, func(a, b *member) int {
 		return cmp.Or(
-			trueFirst(a.hasImage, b.hasImage),
-			trueFirst(a.Workload() == holder.Workload(), b.Workload() == holder.Workload()),
+			order.Compare(a.Pod, b.Pod),
+			rules.TrueFirst(a.hasImage, b.hasImage),
+			rules.TrueFirst(a.Workload() == holder.Workload(), b.Workload() == holder.Workload()),
 			cmp.Compare(a.Metadata.Name, b.Metadata.Name))
 	})
 }

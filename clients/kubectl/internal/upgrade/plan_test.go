@@ -12,7 +12,7 @@ import (
 
 type pods = []cluster.Pod
 
-func planned(r rules, group pods, locks []cluster.Lock) []string {
+func planned(r planner, group pods, locks []cluster.Lock) []string {
 	r.image = "v2"
 	var lines []string
 	for _, s := range r.plan(group, locks, func(p cluster.Pod) bool { return !strings.HasSuffix(p.Metadata.Name, "unselected") }) {
@@ -48,7 +48,7 @@ func TestPlan(t *testing.T) {
 		waits   = "it waits for its lock, and Kubernetes does not restart such a sidecar; "
 	)
 	for name, test := range map[string]struct {
-		rules rules
+		rules planner
 		pods  pods
 		want  []string
 	}{
@@ -65,7 +65,7 @@ func TestPlan(t *testing.T) {
 			want: []string{"a-2: restart its sidecar", "a-1: hand gate over to a-2; hand service over to a-2; restart its sidecar"},
 		},
 		"an exposed lock stays with --keep-holders": {
-			rules: rules{keepHolders: true},
+			rules: planner{keepHolders: true},
 			pods:  pods{pod("a-1", "service", holds("service")), pod("a-2", "service", image("v2"))},
 			want:  []string{"a-1: restart its sidecar; it keeps service; no Service reaches this holder of service for some seconds"},
 		},
@@ -88,7 +88,7 @@ func TestPlan(t *testing.T) {
 			},
 		},
 		"a released holder without a successor is skipped": {
-			rules: rules{accepted: []harm{lostKeys, unguarded}},
+			rules: planner{accepted: []harm{lostKeys, unguarded}},
 			pods:  pods{pod("a-1", "plain", released, holds("plain"))},
 			want: []string{"SKIP a-1: plain has no holder for some seconds, " + noPlace + " and no pod can take over; " +
 				rollOut + ", or use --accept gap"},
@@ -98,23 +98,23 @@ func TestPlan(t *testing.T) {
 			want: []string{"SKIP a-1: it has holdfast.dev/on-lost: Stop, so a slow restart of its sidecar would end its work; " + rollOut},
 		},
 		"a gap can be accepted": {
-			rules: rules{accepted: []harm{gap}},
+			rules: planner{accepted: []harm{gap}},
 			pods:  pods{pod("a-1", "short", holds("short"))},
 			want: []string{"a-1: restart its sidecar; short has no holder for some seconds, " +
 				"because a restart may outlast a lease below 10s and no pod can take over"},
 		},
 		"a rollback to an image that cannot resume hands over": {
-			rules: rules{cannotResume: map[usage]bool{{image: "v2"}: true}},
+			rules: planner{cannotResume: map[usage]bool{{image: "v2"}: true}},
 			pods:  pods{pod("a-1", "plain", holds("plain")), pod("a-2", "plain", image("v2"))},
 			want:  []string{"a-1: hand plain over to a-2; restart its sidecar"},
 		},
 		"so does the upgrade after it": {
-			rules: rules{cannotResume: map[usage]bool{{image: "v1"}: true}},
+			rules: planner{cannotResume: map[usage]bool{{image: "v1"}: true}},
 			pods:  pods{pod("a-1", "plain", holds("plain")), pod("a-2", "plain", image("v2"))},
 			want:  []string{"a-1: hand plain over to a-2; restart its sidecar"},
 		},
 		"only a released pod loses its keys": {
-			rules: rules{accepted: []harm{gap, unguarded}},
+			rules: planner{accepted: []harm{gap, unguarded}},
 			pods:  pods{pod("a-1", "keys", released), pod("a-2", "keys")},
 			want: []string{
 				"SKIP a-1: it loses any keys of keys, " + noPlace + "; " + rollOut + ", or use --accept keys",
@@ -126,7 +126,7 @@ func TestPlan(t *testing.T) {
 			want: []string{"a-1: restart its sidecar; it keeps service; no Service reaches this holder of service for some seconds"},
 		},
 		"a released one is skipped": {
-			rules: rules{accepted: []harm{gap, lostKeys}},
+			rules: planner{accepted: []harm{gap, lostKeys}},
 			pods:  pods{pod("a-1", "plain", released, whenHeld, ofJob, holds("plain")), pod("b-1", "plain", image("v2"))},
 			want:  []string{"SKIP a-1: its application runs on without plain, " + noPlace + "; let its Job end, or use --accept unguarded"},
 		},
@@ -140,7 +140,7 @@ func TestPlan(t *testing.T) {
 			want: []string{"SKIP a-1: its application runs without its lock; " + rollOut},
 		},
 		"a waiting pod is replaced, unless a Job would count that": {
-			rules: rules{injected: "v2"},
+			rules: planner{injected: "v2"},
 			pods:  pods{pod("a-1", "plain", waiting), pod("b-1", "plain", waiting, ofJob)},
 			want: []string{
 				"a-1: replace the pod, which waits for its lock and runs no application",
@@ -148,12 +148,12 @@ func TestPlan(t *testing.T) {
 			},
 		},
 		"a waiting pod stays if a new one would not get the image": {
-			rules: rules{injected: "v1"},
+			rules: planner{injected: "v1"},
 			pods:  pods{pod("a-1", "plain", waiting)},
 			want:  []string{"SKIP a-1: " + waits + "set the chart's sidecar.image to this image, and run this again"},
 		},
 		"a pod that has just got its lock is not replaced": {
-			rules: rules{injected: "v2"},
+			rules: planner{injected: "v2"},
 			pods:  pods{pod("a-1", "plain", waiting, holds("plain"))},
 			want:  []string{"SKIP a-1: it is starting; run this again when it runs"},
 		},
@@ -169,7 +169,7 @@ func TestPlan(t *testing.T) {
 			},
 		},
 		"an old kubelet would ignore the patch": {
-			rules: rules{kubelets: map[string]string{"node1": "v1.31.9-eks-1", "node2": "v1.32.0"}},
+			rules: planner{kubelets: map[string]string{"node1": "v1.31.9-eks-1", "node2": "v1.32.0"}},
 			pods:  pods{pod("a-1", "plain"), pod("a-2", "plain", on("node2"))},
 			want:  []string{"SKIP a-1: its machine has Kubernetes v1.31.9-eks-1, and this needs 1.32; " + rollOut, "a-2: restart its sidecar"},
 		},
@@ -202,7 +202,7 @@ func TestPlanForPodsThatReleasedVersionsInjected(t *testing.T) {
 	for i, name := range format1.Locks() {
 		read("6b8e1d52/resources/DistributedLock."+name+".json", &locks[i])
 	}
-	r := rules{image: "v2", accepted: []harm{gap, lostKeys}}
+	r := planner{image: "v2", accepted: []harm{gap, lostKeys}}
 	all := func(cluster.Pod) bool { return true }
 
 	if s := r.plan(pods{format0}, locks, all)[0]; s.action != skip || !strings.Contains(s.String(), "cannot read the configuration") {

@@ -25,7 +25,7 @@ func (u *upgrade) restart(s step) error {
 	if err := u.api.SetSidecarImage(s.pod, u.rules.imageFor(s.pod), false); errors.Is(err, cluster.ErrChanged) || errors.Is(err, cluster.ErrGone) {
 		return err
 	} else if err != nil {
-		// The patch may have arrived although its answer has not, as after Ctrl-C.
+		// The patch may have arrived although its answer has not.
 		if now, unknown := u.api.Reread(s.pod); unknown == nil && now.Sidecar().Image == s.pod.Sidecar().Image {
 			return fmt.Errorf("%v keeps its sidecar, because the patch failed: %w", s.pod, err)
 		}

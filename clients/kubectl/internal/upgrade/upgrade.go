@@ -9,6 +9,8 @@ import (
 	"sync"
 
 	"holdfast.dev/kubectl-holdfast/internal/cluster"
+	"holdfast.dev/kubectl-holdfast/internal/rules"
+	"holdfast.dev/kubectl-holdfast/internal/survey"
 )
 
 // mostTries bounds how often a pod is planned again, because it has changed or a lock has returned to it.
@@ -19,6 +21,8 @@ type api interface {
 	Pods(scope cluster.Scope, selector string) ([]cluster.Pod, error)
 	Locks(scope cluster.Scope) ([]cluster.Lock, error)
 	Kubelets() (map[string]string, error)
+	CordonedMachines() []string
+	OldPods(pods []cluster.Pod) []string
 	Reread(pod cluster.Pod) (cluster.Pod, error)
 	SidecarWarnings(pod cluster.Pod) ([]cluster.Event, error)
 	SetSidecarImage(pod cluster.Pod, image cluster.Image, dryRun bool) error
@@ -34,9 +38,9 @@ type api interface {
 type upgrade struct {
 	options
 	api   api
-	clock clock
+	clock survey.Clock
 	// rules and locks do not change once the first pod does.
-	rules rules
+	rules planner
 	locks []cluster.Lock
 
 	mutex             sync.Mutex
@@ -44,8 +48,8 @@ type upgrade struct {
 	upgraded, skipped int
 }
 
-func newUpgrade(o options, api api, clock clock, out io.Writer) *upgrade {
-	r := rules{image: o.image, cannotResume: map[usage]bool{}, keepHolders: o.keepHolders, accepted: o.accepted}
+func newUpgrade(o options, api api, clock survey.Clock, out io.Writer) *upgrade {
+	r := planner{image: o.image, cannotResume: map[usage]bool{}, keepHolders: o.keepHolders, accepted: o.accepted}
 	return &upgrade{options: o, api: api, clock: clock, rules: r, out: out}
 }
 
@@ -61,7 +65,7 @@ func (u *upgrade) run(ctx context.Context) error {
 	case len(plans) > 0:
 		defer context.AfterFunc(ctx, func() { u.say("!!", "interrupted; finishing the pods that have begun") })()
 		err = inParallel(ctx, u.parallel, plans, u.carryOut)
-		u.say("", "%s upgraded", count(u.upgraded, "pod"))
+		u.say("", "%s upgraded", rules.Count(u.upgraded, "pod"))
 	}
 	switch {
 	case errors.Is(err, context.Canceled):
@@ -95,8 +99,9 @@ func (u *upgrade) prepare(ctx context.Context) ([][]step, error) {
 
 	var plans [][]step
 	var restarted, samples []cluster.Pod
+	cordoned := u.api.CordonedMachines()
 	for _, group := range all {
-		steps := u.rules.plan(group, u.locks, isSelected)
+		steps := u.plan(group, cordoned, isSelected)
 		if len(steps) > 0 {
 			plans = append(plans, steps)
 		}
@@ -117,6 +122,12 @@ func (u *upgrade) prepare(ctx context.Context) ([][]step, error) {
 		err = u.checkImages(ctx, restarted)
 	}
 	return plans, err
+}
+
+func (u *upgrade) plan(group []cluster.Pod, cordoned []string, isDue func(cluster.Pod) bool) []step {
+	now := u.rules
+	now.cordoned, now.outdated = cordoned, u.api.OldPods(group)
+	return now.plan(group, u.locks, isDue)
 }
 
 // read returns the groups that have a selected pod.
@@ -191,7 +202,9 @@ func (u *upgrade) carryOut(ctx context.Context, planned []step) error {
 		}
 		var steps []step
 		for _, group := range groups(pods, u.locks) {
-			steps = append(steps, u.rules.plan(group, u.locks, isDue)...)
+			if slices.ContainsFunc(group, isDue) {
+				steps = append(steps, u.plan(group, u.api.CordonedMachines(), isDue)...)
+			}
 		}
 		if len(steps) == 0 || ctx.Err() != nil {
 			break

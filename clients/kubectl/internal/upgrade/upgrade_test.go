@@ -263,3 +263,22 @@ func TestFailureEndsTheOtherWorkAndBeginsNoMore(t *testing.T) {
 		t.Errorf("got %v after %d items", err, begun.Load())
 	}
 }
+
+func TestSuccessorIsOneThatTheOperatorWouldChoose(t *testing.T) {
+	lost := func(p *cluster.Pod) { set(p, cluster.Condition{Type: "Ready", Status: "False"}) }
+	preferred := func(p *cluster.Pod) { p.Metadata.Labels["zone"] = "a" }
+	all := pods{
+		pod("a-1", "service", holds("service")), pod("a-2", "service", image("v2"), preferred, lost),
+		pod("a-3", "service", image("v2"), preferred, on("drained")), pod("a-4", "service", image("v2")), pod("a-5", "service", image("v2"), preferred),
+	}
+	for count, want := range map[int]string{3: "it keeps service", 4: "hand service over to a-4", 5: "hand service over to a-5"} {
+		f := newFake(all[:count]...)
+		f.cordoned = []string{"drained"}
+		for i := range f.locks {
+			f.locks[i].Spec.Prefer = []map[string]string{{"zone": "a"}}
+		}
+		if out, err := f.upgrade(t.Context(), options{dryRun: true}); err != nil || !strings.Contains(out, want) {
+			t.Errorf("%d pods give %v and %s, want %q", count, err, out, want)
+		}
+	}
+}

@@ -8,18 +8,8 @@ import (
 	"time"
 )
 
-// pause lies between two looks at a pod. Each look starts kubectl.
+// pause lies between two looks at a pod.
 const pause = 500 * time.Millisecond
-
-type clock interface {
-	Now() time.Time
-	Sleep(time.Duration)
-}
-
-type systemClock struct{}
-
-func (systemClock) Now() time.Time        { return time.Now() }
-func (systemClock) Sleep(d time.Duration) { time.Sleep(d) }
 
 // final marks an error after which more waiting cannot help.
 type final struct{ error }
@@ -41,7 +31,7 @@ func (u *upgrade) until(ctx context.Context, look func() error) error {
 		case !u.clock.Now().Before(deadline):
 			return fmt.Errorf("after %v, %w", u.timeout, err)
 		}
-		u.clock.Sleep(pause)
+		u.clock.Sleep(ctx, pause)
 	}
 }
 

@@ -12,13 +12,13 @@ import { GROUPS } from "./entries.js";
  * @property {Set<string> | undefined} open the keys of the open locks; absent until the person opens or closes one
  */
 
-/** @typedef {{name: string, millis: number}} Scale */
+/** @typedef {{name: string, millis: number, step: number}} Scale The step lies between two ticks. */
 
 /** @type {Scale[]} */
 export const SCALES = [
-  { name: "15 min", millis: 900_000 },
-  { name: "hour", millis: 3_600_000 },
-  { name: "day", millis: 86_400_000 },
+  { name: "15 min", millis: 900_000, step: 180_000 },
+  { name: "hour", millis: 3_600_000, step: 600_000 },
+  { name: "day", millis: 86_400_000, step: 14_400_000 },
 ];
 
 /** @param {string} name */

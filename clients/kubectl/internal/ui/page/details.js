@@ -6,6 +6,7 @@
 /** @import { State, Verdict } from "./pod-rules.js" */
 /** @import { View } from "./row.js" */
 /** @import { TurnWithGap } from "./turns.js" */
+import { connection } from "./connection.js";
 import { h } from "./dom.js";
 import { endedBadly, SHORTEST_GAP_SECONDS, vacancyBefore } from "./lanes.js";
 import { condition, elsewhere, holders, isMutex, isShards, localUrl, time } from "./objects.js";
@@ -26,7 +27,9 @@ export function details(entry, view) {
   return h(
     "section",
     {},
-    next && !entry.pods.some(localUrl) && h("p", { key: "next" }, h("code", {}, next), copyButton("Copy", next, view)),
+    next &&
+      !entry.pods.some(localUrl) &&
+      h("p", { key: "next" }, h("code", {}, withOptions(next)), copyButton("Copy command", next, view)),
     here(lock) !== undefined && clusters(entry, view),
     isShards(lock) && map(entry),
     prefers(lock) &&
@@ -37,11 +40,17 @@ export function details(entry, view) {
   );
 }
 
-/** @param {string} name @param {Child[]} headings @param {Child[]} rows */
+const CAPTIONS = { clusters: "Clusters", "pods-of-lock": "Pods", turns: "History" };
+
+/** A plugin's options must follow its name. @param {string} command */
+const withOptions = (command) => command.replace(/^kubectl( holdfast)?/, (program) => program + connection.options);
+
+/** @param {keyof typeof CAPTIONS} name @param {Child[]} headings @param {Child[]} rows */
 const table = (name, headings, rows) =>
   h(
     "table",
-    { key: name, class: name, "aria-label": name.replaceAll("-", " ") },
+    { key: name, class: name },
+    h("caption", {}, CAPTIONS[name]),
     h(
       "thead",
       {},
@@ -64,7 +73,7 @@ function clusters({ lock, nodeSet, assessment }, view) {
       h("td", { class: "mono" }, share.name, share.name === here(lock) && h("span", { class: "soft" }, " (this one)")),
       h("td", {}, `${share.candidates ?? 0}`),
       h("td", { class: share.candidates ? undefined : "bad" }, role(lock, share)),
-      h("td", {}, command && copyButton("Copy hand-over", command, view)),
+      h("td", {}, command && copyButton("Copy hand-over command", command, view)),
     );
   });
   const move = condition(lock, "HandedOver");
@@ -122,10 +131,10 @@ function pods(entry, view) {
         verdict.rank !== undefined && h("span", { class: "soft" }, ` · rank ${rankText(entry.lock, verdict.rank)}`),
       ),
       h("td", { class: "soft" }, pod?.spec.nodeName),
-      h("td", {}, command && copyButton("Copy hand-over", command, view)),
+      h("td", {}, command && copyButton("Copy hand-over command", command, view)),
     );
   });
-  return table("pods-of-lock", ["Pod", "State", "Why", "Machine", h("span", { class: "spoken" }, "Command")], rows);
+  return table("pods-of-lock", ["Pod", "State", "Reason", "Kubernetes node", h("span", { class: "spoken" }, "Command")], rows);
 }
 
 /**
@@ -149,8 +158,8 @@ function handOver({ lock }, pod, verdict) {
 const copyButton = (label, command, { copy, copied }) =>
   h(
     "button",
-    { type: "button", title: command, "aria-live": "polite", onclick: () => copy(command) },
-    copied?.command === command ? copied.result : label,
+    { type: "button", title: withOptions(command), "aria-live": "polite", onclick: () => copy(withOptions(command)) },
+    copied?.command === withOptions(command) ? copied.result : label,
   );
 
 /** @param {Entry} entry @param {number} now */
@@ -166,7 +175,7 @@ function turns(entry, now) {
         h("td", { class: "mono soft" }, `${turn.fencingToken}`),
       ),
     );
-  return table("turns", ["Holder", "From", "For", "End", "Before it", "Token"], rows);
+  return table("turns", ["Holder", "Start", "Duration", "End reason", "Gap", "Token"], rows);
 }
 
 const MOST_MOVES = 10;
@@ -188,7 +197,7 @@ function shardMoves(entry, now) {
   return h(
     "div",
     { key: "moves" },
-    table("turns", ["Holder", "From", "For", "End", "Before it", "Shards"], rows),
+    table("turns", ["Holder", "Start", "Duration", "End reason", "Gap", "Shards"], rows),
     all.length > rows.length && h("p", { class: "soft" }, `kubectl holdfast history has ${all.length - rows.length} more.`),
   );
 }
@@ -219,7 +228,7 @@ const end = (turn) => (turn.until ? withDetail(ENDS.get(turn.ended) ?? turn.ende
 /** @param {Entry} entry @param {TurnWithGap} turn */
 function before(entry, turn) {
   if (turn.gapSeconds === undefined) return h("td", {});
-  if (turn.gapSeconds < SHORTEST_GAP_SECONDS) return h("td", { class: "soft" }, `gap under ${SHORTEST_GAP_SECONDS} s`);
+  if (turn.gapSeconds < SHORTEST_GAP_SECONDS) return h("td", { class: "soft" }, `under ${SHORTEST_GAP_SECONDS} s`);
   const vacancy = vacancyBefore(entry, turn);
   return h(
     "td",

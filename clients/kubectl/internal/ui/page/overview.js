@@ -5,12 +5,13 @@
 /** @import { Entry } from "./entries.js" */
 /** @import { View } from "./row.js" */
 import { SCALES } from "./choices.js";
+import { connection } from "./connection.js";
 import { draw, element, h } from "./dom.js";
 import { entries, GROUPS, matches } from "./entries.js";
 import { isOld, notes } from "./notes.js";
 import { time } from "./objects.js";
 import { row } from "./row.js";
-import { span } from "./words.js";
+import { ticks, timeZone } from "./ticks.js";
 
 /** @typedef {Pick<View, "copy" | "copied"> & {choose: (change: Partial<Choices>) => void}} Actions */
 
@@ -38,11 +39,12 @@ export function drawPage(cluster, choices, actions, now) {
   );
   const lines = notes(cluster);
   const urgent = all.filter(({ assessment }) => assessment.group === "needs-you").length;
-  const title = urgent > 0 ? `(${urgent}) Locks` : "Locks";
+  const title = (urgent > 0 ? `(${urgent}) Locks` : "Locks") + (connection.cluster && ` in ${connection.cluster}`);
 
   if (document.title !== title) document.title = title;
   document.body.classList.toggle("old", isOld(cluster));
   element("locks").classList.toggle("dense", all.length > MANY);
+  draw("cluster", connection.cluster ? [h("span", { class: "soft" }, "in cluster "), h("b", {}, connection.cluster)] : []);
   draw("groups", cluster.isLoaded ? groups(all, choices, actions) : []);
   draw("live", [
     isOld(cluster) ? h("span", { class: "bad" }, "not live") : cluster.isLoaded && h("span", { class: "on" }, "live"),
@@ -51,6 +53,8 @@ export function drawPage(cluster, choices, actions, now) {
     "notes",
     lines.map((line) => h("p", {}, line)),
   );
+  element("locks").style.setProperty("--last-tick", `${ticks(view.scale, now)[0].right}%`);
+  element("locks").style.setProperty("--tick-step", `${(100 * view.scale.step) / view.scale.millis}%`);
   draw("axis", axis(view, actions));
   draw("locks", shown.length > 0 ? shown.map((entry) => row(entry, view)) : [h("p", {}, whyEmpty(cluster, all, lines))]);
   return view;
@@ -71,18 +75,22 @@ const groups = (all, { only }, { choose }) =>
   });
 
 /** @param {View} view @param {Actions} actions */
-function axis({ scale: chosen }, { choose }) {
+function axis({ scale: chosen, now }, { choose }) {
   const scales = SCALES.map((scale) =>
     h("button", { type: "button", "aria-pressed": scale === chosen, onclick: () => choose({ scale }) }, scale.name),
   );
   return [
-    ...["Lock", "Held by", "Pods", "For"].map((heading) => h("span", { "aria-hidden": true }, heading)),
+    ...["Lock", "Holder", "Pods", "Duration"].map((heading) => h("span", { "aria-hidden": true }, heading)),
     h(
       "span",
       { class: "scale" },
-      h("span", {}, `${span(chosen.millis)} ago`),
+      h("span", { class: "zone" }, `Times in ${timeZone(now)}`),
       h("span", { role: "group", "aria-label": "Time shown" }, scales),
-      h("span", {}, "now"),
+    ),
+    h(
+      "span",
+      { class: "ticks", "aria-hidden": true },
+      ticks(chosen, now).map(({ label, right }) => h("span", { style: { right: `${right}%` } }, label)),
     ),
   ];
 }

@@ -207,7 +207,13 @@ function failure(pod, container, subject) {
   if (["ErrImagePull", "ImagePullBackOff", "ErrImageNeverPull", "InvalidImageName"].includes(reason)) {
     return { why: `the image ${container.image} cannot be pulled`, next: describe(pod) };
   }
-  if (reason === "CrashLoopBackOff") return { why: `${subject} keeps ending`, next: `${logs(pod, container.name)} --previous` };
+  if (reason === "CrashLoopBackOff") {
+    const isPortInUse = container.name === "holdfast" && container.lastState?.terminated?.exitCode === 3;
+    return {
+      why: isPortInUse ? "a port of its sidecar is in use" : `${subject} keeps ending`,
+      next: `${logs(pod, container.name)} --previous`,
+    };
+  }
   return { why: `${subject} cannot start: ${withDetail(reason, message)}`, next: describe(pod) };
 }
 

@@ -7,7 +7,7 @@ import { h } from "./dom.js";
 import { isLiving } from "./lock-rules.js";
 import { condition, holders, isMutex, isPaused, isShards, shardCount, time } from "./objects.js";
 import { withoutOwner } from "./shards.js";
-import { freeSince, isBlind, pausedBy } from "./sharing.js";
+import { freeSince, isBlind } from "./sharing.js";
 import { timeline } from "./timeline.js";
 import { count, span } from "./words.js";
 
@@ -70,7 +70,7 @@ function heldBy({ lock }) {
     return pods > 0 ? `${owned} on ${count(pods, "pod")}` : owned;
   }
   if (isBlind(lock) && !isPaused(lock)) return "unknown";
-  if (holders(lock).length === 0) return isPaused(lock) || pausedBy(lock).length > 0 ? "paused" : "nobody";
+  if (holders(lock).length === 0) return "nobody";
   return slots > 1 ? `${holders(lock).length} of ${slots} slots` : holders(lock)[0].pod;
 }
 

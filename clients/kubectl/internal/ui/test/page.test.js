@@ -53,7 +53,7 @@ test("locks that need a person come first, and each pod says why", async () => {
   await open(threeLocks());
 
   await tab.shows(".name", ["shop/mailer", "billing/payments", "shop/ledger"]);
-  await tab.shows(".by", ["nobody", "payments-b9985b96c-p9nwp", "paused"]);
+  await tab.shows(".by", ["nobody", "payments-b9985b96c-p9nwp", "nobody"]);
   await tab.shows("#groups button", ["1 needs you", "1 fine", "1 idle"]);
   await tab.shows("title", /^\(1\) Locks/);
   await tab.shows(".needs-you .pods-of-lock td:nth-child(3)", Array(2).fill("its application does not answer GET :8080/healthz"));
@@ -85,7 +85,7 @@ test("a lock that another cluster holds is fine, has a lane for each cluster, an
 
   api.put(sharedLock("shop/pay", { turns: [["pay-0.fra", 30, 5, "Unknown"]], pods }, { suspended: true }));
 
-  await tab.shows(".idle .by", ["paused"]);
+  await tab.shows(".idle .by", ["nobody"]);
   await tab.shows(".clusters td:nth-child(3)", ["pauses it", "paused"]);
   assert.deepEqual(await stretches(), ["paused", "held", "paused"]);
 });
@@ -162,7 +162,7 @@ test("64 shards have one lane and a map, which marks those without an owner by s
   assert.equal((await tab.each(".lane")).length, 1);
   assert.deepEqual(await stretches(), ["held", "gap", "held", "gap"]);
   await tab.shows(".turns td:last-child", ["shards 0-31", "shards 40-41", "shards 32-39, 42-63", "shards 0-31"]);
-  await tab.shows("section button", ["Copy"]);
+  await tab.shows("section button", ["Copy command"]);
 });
 
 test("a Shards lock of ./holdfast local has no hand-over either", async () => {
@@ -353,4 +353,23 @@ test("nothing is wider than a phone, in the dark theme too", async () => {
   assert.deepEqual(beyond.filter(Boolean), []);
   assert.deepEqual(await tab.each("html", "it.scrollWidth"), [390]);
   assert.deepEqual(await tab.each("body", "getComputedStyle(it).backgroundColor"), ["rgb(15, 18, 23)"]);
+});
+
+test("the timeline has round clock times of the browser's zone", async () => {
+  await tab.call("Emulation.setTimezoneOverride", { timezoneId: "Asia/Kathmandu" });
+  await open(heldBy("a"), "#last=day");
+  await tab.shows(".zone", ["Times in GMT+5:45"]);
+  const labels = await tab.each(".ticks span", "it.textContent");
+  assert.deepEqual(labels.toSorted(), ["00:00", "04:00", "08:00", "12:00", "16:00", "20:00"]);
+  await tab.call("Emulation.setTimezoneOverride", { timezoneId: "" });
+});
+
+test("the page names its cluster, and its commands reach that cluster", async () => {
+  await open(threeLocks());
+  await tab.evaluate(
+    `import("./connection.js").then((it) => Object.assign(it.connection, { cluster: "prod", options: " --context=prod" }))`,
+  );
+  await tab.shows("#cluster", ["in cluster prod"]);
+  await tab.shows(".idle code", ["kubectl holdfast --context=prod resume ledger -n shop"]);
+  assert.match((await tab.each(".fine section button", "it.title"))[0], /^kubectl --context=prod -n billing annotate /);
 });

@@ -1,26 +1,15 @@
-// node pictures.js: draws the pictures of the page in docs/ again, from made-up locks.
+// node pictures.js ADDRESS: takes docs/page.png from a running "kubectl holdfast ui". The address must open a lock.
 
 import { writeFile } from "node:fs/promises";
 import { Browser } from "./browser.js";
-import { FakeApi } from "./fake-api.js";
-import { threeLocks } from "./made-up.js";
-
-const PICTURES = [
-  { name: "page.png", objects: threeLocks(), choices: "#open=billing/payments", ready: ".votes", screen: { height: 690 } },
-];
 
 const browser = await Browser.start();
 try {
-  for (const { name, objects, choices, ready, screen } of PICTURES) {
-    const api = await new FakeApi().start();
-    api.put(objects);
-    const tab = await browser.newTab();
-    await tab.open(api.url + choices, screen);
-    await tab.shows(ready, /./);
-    const { data } = await tab.call("Page.captureScreenshot");
-    await writeFile(new URL(`../../../../../docs/${name}`, import.meta.url), data, "base64");
-    api.stop();
-  }
+  const tab = await browser.newTab();
+  await tab.open(process.argv[2], { height: 760 });
+  await tab.shows(".votes", /./);
+  const { data } = await tab.call("Page.captureScreenshot");
+  await writeFile(new URL("../../../../../docs/page.png", import.meta.url), data, "base64");
 } finally {
   await browser.close();
 }

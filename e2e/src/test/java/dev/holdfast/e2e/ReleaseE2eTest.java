@@ -121,6 +121,10 @@ class ReleaseE2eTest {
     private static ProgramRun build(String version, Path folder) {
         return ProgramRun.of(
                 Duration.ofMinutes(20),
+                "env",
+                // Each further platform takes minutes. The plugin's own test checks the archives of all.
+                "PLUGIN_PLATFORMS=linux/"
+                        + ProgramRun.of("go", "env", "GOARCH").orThrow().strip(),
                 Project.ROOT.resolve(".github/build-release").toString(),
                 version,
                 folder.toString(),

@@ -190,7 +190,7 @@ class UpgradesE2eTest {
     /** Sidecars of format 1 do not know {@code suspend}, so only the nodes keep them from the lock. */
     @Test
     @Order(2)
-    @EnabledIf(value = "dev.holdfast.e2e.Plugin#canBeBuilt", disabledReason = "needs Go 1.22 or later on the PATH")
+    @EnabledIf(value = "dev.holdfast.e2e.Plugin#canBeBuilt", disabledReason = "needs Go 1.26 or later on the PATH")
     void releasedSidecarsObeyAPause(@TempDir Path scratch) {
         assumeFalse(isFormat0, "its sidecars are too old for the plugin");
         Workers workers = workloads.getFirst();
@@ -290,7 +290,7 @@ class UpgradesE2eTest {
     @Test
     @Order(9)
     @Tag("slice-1")
-    @EnabledIf(value = "dev.holdfast.e2e.Plugin#canBeBuilt", disabledReason = "needs Go 1.22 or later on the PATH")
+    @EnabledIf(value = "dev.holdfast.e2e.Plugin#canBeBuilt", disabledReason = "needs Go 1.26 or later on the PATH")
     void pluginUpgradesTheReleasedSidecarsAndRollsAllBack(@TempDir Path scratch) {
         assumeFalse(isFormat0, "its pods cannot run a later sidecar");
         Plugin plugin = Plugin.build(scratch, installation, kube);

@@ -24,7 +24,18 @@ record Plugin(Path folder, Kubectl kubectl) {
 
     static Plugin build(Path folder, Kubectl kubectl) {
         String source = Project.ROOT.resolve("clients/kubectl").toString();
-        ProgramRun.of("env", "CGO_ENABLED=0", "go", "build", "-C", source, "-buildvcs=false", "-o", folder + "/")
+        ProgramRun.of(
+                        Duration.ofMinutes(15),
+                        "env",
+                        "CGO_ENABLED=0",
+                        "go",
+                        "build",
+                        "-C",
+                        source,
+                        "-trimpath",
+                        "-buildvcs=false",
+                        "-o",
+                        folder + "/")
                 .orThrow();
         return new Plugin(folder, kubectl);
     }

@@ -1,0 +1,73 @@
+package main
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+)
+
+var exampleTime = time.Date(2027, 1, 1, 12, 0, 0, 0, time.UTC)
+
+type ruleExample struct {
+	Name          string
+	Lock, NodeSet object
+	Pods          []object
+}
+
+var examples = sync.OnceValue(func() []ruleExample {
+	var all struct{ Locks, Turns []ruleExample }
+	if err := json.Unmarshal(must(os.ReadFile("testdata/examples.json")), &all); err != nil {
+		panic(err)
+	}
+	return append(all.Locks, all.Turns...)
+})
+
+// example returns a copy, whose sidecars have the image v2 and whose containers are ready.
+func example(t testing.TB, name string) (lock object, pods []object) {
+	index := slices.IndexFunc(examples(), func(each ruleExample) bool { return each.Name == name })
+	if index < 0 {
+		t.Fatalf("no example %q", name)
+	}
+	return edited(examples()[index].Lock), edited(examples()[index].Pods, `"initContainers":[{`, `"initContainers":[{"image":"v2",`,
+		`"type":"holdfast.dev/pay"}]`, `"type":"holdfast.dev/pay"},{"type":"ContainersReady","status":"True"}]`)
+}
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}
+
+func writeFile(t testing.TB, folder, name, content string) string {
+	path := filepath.Join(folder, name)
+	if err := os.WriteFile(path, []byte(content), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+func items(all ...object) object { return object{"items": all} }
+
+// edited replaces texts in the JSON of a value, in pairs of old and new.
+func edited[T any](value T, pairs ...string) (result T) {
+	text, _ := json.Marshal(value)
+	if err := json.Unmarshal([]byte(strings.NewReplacer(pairs...).Replace(string(text))), &result); err != nil {
+		panic(err)
+	}
+	return result
+}
+
+const healthy = "a holder and two standbys"
+
+func lease(renewed string) object {
+	return items(object{
+		"metadata": object{"namespace": "holdfast-system"},
+		"spec":     object{"holderIdentity": "operator-1_abc", "renewTime": "2027-01-01T" + renewed + ".000000Z"},
+	})
+}

@@ -1,0 +1,60 @@
+package cli
+
+import (
+	"context"
+	"iter"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"holdfast.dev/kubectl-holdfast/internal/text"
+)
+
+// completionTimeout keeps a shell responsive while the cluster is not.
+const completionTimeout = 5 * time.Second
+
+// Candidates lists what may follow the operands so far. The word has a kind or another scope if it has a slash.
+type Candidates func(operands []string, word Name) []string
+
+// Complete returns a completion that asks the cluster. It is silent about errors, as kubectl's is.
+func (s *Session) Complete(candidates Candidates) cobra.CompletionFunc {
+	return func(command *cobra.Command, operands []string, typed string) (matches []string, _ cobra.ShellCompDirective) {
+		ctx, cancel := context.WithTimeout(command.Context(), completionTimeout)
+		defer cancel()
+		if s.connect(ctx) == nil {
+			word := ParseName(typed, s.Scope, slices.Collect(maps.Values(shortNames))...)
+			for _, name := range candidates(operands, word) {
+				if rest, matched := strings.CutPrefix(name, word.Name); matched && !slices.Contains(operands, typed+rest) {
+					matches = append(matches, text.Line(typed+rest))
+				}
+			}
+		}
+		slices.Sort(matches)
+		return slices.Compact(matches), cobra.ShellCompDirectiveNoFileComp
+	}
+}
+
+// LockNames are the Candidates for a lock.
+func (s *Session) LockNames(_ []string, word Name) (names []string) {
+	locks, _ := s.API.Locks(word.Scope)
+	for _, lock := range locks {
+		names = append(names, lock.Metadata.Name)
+	}
+	return names
+}
+
+func (s *Session) completeOptions(root *cobra.Command) {
+	for option, names := range map[string]func() iter.Seq[string]{
+		"context": func() iter.Seq[string] { return maps.Keys(s.kubeconfig().Contexts) },
+		"cluster": func() iter.Seq[string] { return maps.Keys(s.kubeconfig().Clusters) },
+		"user":    func() iter.Seq[string] { return maps.Keys(s.kubeconfig().AuthInfos) },
+	} {
+		cobra.CheckErr(root.RegisterFlagCompletionFunc(option, func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
+			return slices.Sorted(names()), cobra.ShellCompDirectiveNoFileComp
+		}))
+	}
+	cobra.CheckErr(root.RegisterFlagCompletionFunc("namespace", s.Complete(func([]string, Name) []string { return s.API.Namespaces() })))
+}

@@ -1,0 +1,130 @@
+package cli
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"regexp"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	kubejson "k8s.io/apimachinery/pkg/util/json"
+	"k8s.io/cli-runtime/pkg/genericclioptions"
+	"k8s.io/cli-runtime/pkg/printers"
+	"sigs.k8s.io/yaml"
+
+	"holdfast.dev/kubectl-holdfast/internal/text"
+)
+
+// Output is the option -o, with --template and --no-headers.
+type Output struct {
+	// NoHeaders leaves only the rows of a table.
+	NoHeaders bool
+
+	session   *Session
+	format    string
+	templates *genericclioptions.KubeTemplatePrintFlags
+	// list is the field whose items are the rows of custom columns, and name is the JSONPath template of an item for -o name.
+	list, name string
+	print      func(document map[string]any) error
+}
+
+// AddOutput adds the options to a command, and sets its PreRunE.
+func (s *Session) AddOutput(command *cobra.Command, list, name string) *Output {
+	o := &Output{session: s, templates: genericclioptions.NewKubeTemplatePrintFlags(), list: list, name: name}
+	formats := append([]string{"json", "yaml", "name", "wide", "custom-columns"}, o.templates.AllowedFormats()...)
+	command.Flags().StringVarP(&o.format, "output", "o", "", "One of "+strings.Join(formats, ", "))
+	command.Flags().BoolVar(&o.NoHeaders, "no-headers", false, "Print only the rows of custom columns, or of the list of locks")
+	o.templates.AddFlags(command)
+	cobra.CheckErr(command.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(formats, cobra.ShellCompDirectiveNoFileComp)))
+	command.PreRunE = func(*cobra.Command, []string) error {
+		err := o.choose()
+		if genericclioptions.IsNoCompatiblePrinterError(err) {
+			return fmt.Errorf("there is no output format %q; write one of %s", o.format, strings.Join(formats, ", "))
+		}
+		return err
+	}
+	return o
+}
+
+// IsText reports whether the command prints its own text for people. Otherwise it calls Print.
+func (o *Output) IsText() bool { return o.print == nil && o.format != "json" }
+
+// IsWide reports whether the user wants more columns.
+func (o *Output) IsWide() bool { return o.format == "wide" }
+
+func (o *Output) choose() error {
+	out, format := o.session.Raw, o.format
+	if format == "" && *o.templates.TemplateArgument != "" {
+		format = "go-template"
+	} else if format == "name" {
+		format = "jsonpath={range ." + o.list + "[*]}" + o.name + "{end}"
+	}
+	switch columns, hasColumns := strings.CutPrefix(format, "custom-columns="); {
+	case format == "" || format == "wide" || format == "json":
+	case format == "yaml":
+		separator := ""
+		o.print = func(document map[string]any) error {
+			content, err := yaml.Marshal(document)
+			fmt.Fprintf(out, "%s%s", separator, content)
+			separator = "---\n"
+			return err
+		}
+	case hasColumns || format == "custom-columns":
+		o.print = func(document map[string]any) error { return o.printColumns(columns, document) }
+	default:
+		printer, err := o.templates.ToPrinter(format)
+		o.print = func(document map[string]any) error {
+			return printer.PrintObj(&unstructured.Unstructured{Object: document}, out)
+		}
+		return err
+	}
+	return nil
+}
+
+var nextField = regexp.MustCompile(`"next":"(?:[^"\\]|\\.)*"`)
+
+// Print writes a value in the chosen format. Its JSON names the fields. Each field "next" gets the user's Options.
+func (o *Output) Print(value map[string]any) error {
+	content, err := json.Marshal(value)
+	if err != nil {
+		return err
+	}
+	quoted, _ := json.Marshal(o.session.Options())
+	content = nextField.ReplaceAllFunc(content, func(field []byte) []byte {
+		return []byte(withOptions(string(field), string(quoted[1:len(quoted)-1])))
+	})
+	if o.format == "json" { // This keeps the order of the fields.
+		return text.JSON(o.session.Raw, json.RawMessage(content))
+	}
+	// Unlike encoding/json, this keeps a fencing token an integer.
+	var document map[string]any
+	if err := kubejson.Unmarshal(content, &document); err != nil {
+		return err
+	}
+	return o.print(document)
+}
+
+func (o *Output) printColumns(columns string, document map[string]any) error {
+	items, _ := document[o.list].([]any)
+	rows := make([][]string, 1+len(items))
+	for column := range strings.SplitSeq(columns, ",") {
+		header, path, hasPath := strings.Cut(column, ":")
+		printer, err := printers.NewJSONPathPrinter("{." + strings.Trim(path, "{.}") + "}")
+		if err != nil || !hasPath {
+			return fmt.Errorf("%q is no column; write -o custom-columns=HEADER:.field,HEADER:.field", column)
+		}
+		rows[0] = append(rows[0], header)
+		for i, item := range items {
+			var cell strings.Builder
+			_ = printer.Execute(&cell, item) // A missing field leaves the cell empty.
+			rows[1+i] = append(rows[1+i], cmp.Or(cell.String(), "<none>"))
+		}
+	}
+	if o.NoHeaders {
+		rows = rows[1:]
+	}
+	text.Table(o.session.Raw, "", rows)
+	return nil
+}

@@ -1,0 +1,150 @@
+// Package cli has what all commands share: kubectl's options, the names of resources, output formats and completion.
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+	"k8s.io/cli-runtime/pkg/genericclioptions"
+	_ "k8s.io/client-go/plugin/pkg/client/auth" // For a kubeconfig with an auth-provider.
+	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
+	"k8s.io/klog/v2"
+
+	"holdfast.dev/kubectl-holdfast/internal/cluster"
+	"holdfast.dev/kubectl-holdfast/internal/survey"
+)
+
+// Session is one run of the plugin. API and Scope are valid within a function that was given to Connected.
+type Session struct {
+	API   cluster.API
+	Scope cluster.Scope
+	Clock survey.Clock
+	// Out is for sentences; see Terminal. Raw is for data that must stay as it is.
+	Out, Raw io.Writer
+
+	config *genericclioptions.ConfigFlags
+	// connection has the options that select a cluster and a user.
+	connection *pflag.FlagSet
+}
+
+// NewSession adds kubectl's global options to the root command.
+func NewSession(root *cobra.Command, clock survey.Clock) *Session {
+	s := &Session{
+		Clock:      clock,
+		Raw:        root.OutOrStdout(),
+		config:     genericclioptions.NewConfigFlags(true).WithDeprecatedPasswordFlag(),
+		connection: pflag.NewFlagSet("", pflag.ContinueOnError),
+	}
+	s.Out = s.Terminal(s.Raw)
+	s.config.AddFlags(s.connection)
+	flags := root.PersistentFlags()
+	flags.AddFlagSet(s.connection)
+	flags.BoolVarP(&s.Scope.All, "all-namespaces", "A", false, "Look in all namespaces")
+	var logging flag.FlagSet
+	klog.InitFlags(&logging)
+	flags.AddGoFlag(logging.Lookup("v"))
+	flags.AddGoFlag(logging.Lookup("vmodule"))
+	s.completeOptions(root)
+	return s
+}
+
+// Connected returns a function for cobra.Command.RunE, which logs in before it calls run.
+func (s *Session) Connected(run func(ctx context.Context, operands []string) error) func(*cobra.Command, []string) error {
+	return func(command *cobra.Command, operands []string) error {
+		if err := s.connect(command.Context()); err != nil {
+			return err
+		}
+		return run(command.Context(), operands)
+	}
+}
+
+func (s *Session) connect(ctx context.Context) error {
+	config, err := s.config.ToRESTConfig()
+	if err == nil {
+		s.Scope.Namespace, _, err = s.config.ToRawKubeConfigLoader().Namespace()
+	}
+	if err == nil {
+		s.API, err = cluster.Connect(ctx, config)
+	}
+	return err
+}
+
+// ClusterName returns the name by which the user knows the cluster, which is usually that of a context.
+func (s *Session) ClusterName() string {
+	return cmp.Or(*s.config.APIServer, *s.config.ClusterName, *s.config.Context, s.kubeconfig().CurrentContext)
+}
+
+// kubeconfig is empty if it cannot be read, which connect reports.
+func (s *Session) kubeconfig() clientcmdapi.Config {
+	config, _ := s.config.ToRawKubeConfigLoader().RawConfig()
+	return config
+}
+
+// ReadLock reads the namespace of a lock that the user has named.
+func (s *Session) ReadLock(typed string, parts ...survey.Part) (*survey.Survey, cluster.Lock, error) {
+	name, err := s.Locate(typed)
+	if err != nil {
+		return nil, cluster.Lock{}, err
+	}
+	read, err := survey.Read(s.API, s.Clock, name.Scope, parts...)
+	if err != nil {
+		return nil, cluster.Lock{}, err
+	}
+	lock, err := read.Find(name.Name)
+	return read, lock, err
+}
+
+// Locate parses the name of a lock. With -A, it looks for its namespace.
+func (s *Session) Locate(typed string) (Name, error) {
+	name := ParseName(typed, s.Scope, cluster.LockKind)
+	if !name.Scope.All {
+		return name, nil
+	}
+	all, err := survey.Read(s.API, s.Clock, name.Scope)
+	if err != nil {
+		return name, err
+	}
+	lock, err := all.Find(name.Name)
+	name.Scope = cluster.Scope{Namespace: lock.Metadata.Namespace}
+	return name, err
+}
+
+// ForLocks makes a command run for each lock that its operands or -l select. It goes on after a failure, as kubectl does.
+func (s *Session) ForLocks(command *cobra.Command, run func(ctx context.Context, typed string) error) *cobra.Command {
+	selector := AddSelector(command, "locks")
+	command.Args = selector.OrNames(true)
+	command.ValidArgsFunction = s.Complete(s.LockNames)
+	command.RunE = s.Connected(func(ctx context.Context, operands []string) error {
+		return s.EachLock(ctx, selector, JoinType(operands, cluster.LockKind), run)
+	})
+	return command
+}
+
+// EachLock calls run for each of the names, or else for each lock that matches the selector.
+func (s *Session) EachLock(ctx context.Context, selector *Selector, names []string, run func(context.Context, string) error) error {
+	if len(names) == 0 {
+		all, err := survey.Read(s.API, s.Clock, s.Scope)
+		if err != nil {
+			return err
+		}
+		for _, lock := range selector.Locks(all.Locks) {
+			names = append(names, lock.String())
+		}
+		if len(names) == 0 { // The exit code 0 of pause is a promise.
+			return fmt.Errorf("no lock in %s matches %v", all.Where(), selector)
+		}
+	}
+	var failures []error
+	for _, name := range names {
+		if failures = append(failures, run(ctx, name)); errors.Is(failures[len(failures)-1], cluster.ErrInterrupted) {
+			break
+		}
+	}
+	return errors.Join(failures...)
+}

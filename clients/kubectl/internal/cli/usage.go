@@ -1,0 +1,65 @@
+package cli
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+)
+
+// SetHelp lists the many global options only in the help of the root command.
+func SetHelp(root *cobra.Command) {
+	root.SetUsageTemplate(strings.Replace(root.UsageTemplate(), "{{.InheritedFlags.FlagUsages | trimTrailingWhitespaces}}",
+		"  -n, -A, --context, --as, -v and the others are those of kubectl. See kubectl holdfast help", 1))
+	root.SetFlagErrorFunc(func(command *cobra.Command, err error) error {
+		return fmt.Errorf("%w; see %s --help", err, command.CommandPath())
+	})
+	// Cobra's own help ends with code 0 for a command that does not exist.
+	root.InitDefaultHelpCmd()
+	help, _, _ := root.Find([]string{"help"})
+	help.Args = func(_ *cobra.Command, operands []string) error {
+		_, _, err := root.Find(operands)
+		return err
+	}
+}
+
+// Normalize rewrites what released versions accept and Cobra does not: -namespace, --n, and options after "-- KEY".
+func Normalize(root *cobra.Command, words []string) []string {
+	if len(words) > 0 && strings.HasPrefix(words[0], cobra.ShellCompRequestCmd) {
+		return words
+	}
+	root.InitDefaultHelpFlag()
+	known := map[string]*pflag.Flag{}
+	for _, command := range append(slices.Clone(root.Commands()), root) {
+		command.LocalFlags().VisitAll(func(option *pflag.Flag) { known[option.Name], known[option.Shorthand] = option, option })
+	}
+	delete(known, "")
+	normal, escaped := []string{}, []string{}
+	for i := 0; i < len(words); i++ {
+		word, hasNext := words[i], i+1 < len(words)
+		name, value, hasValue := strings.Cut(strings.TrimLeft(word, "-"), "=")
+		option, isOption := known[name], len(word) > 1 && word[0] == '-'
+		switch {
+		case word == "--" && hasNext:
+			i++
+			escaped = append(escaped, words[i])
+		case !isOption && len(escaped) > 0:
+			escaped = append(escaped, word)
+		case !isOption || option == nil:
+			normal = append(normal, word)
+		case hasValue:
+			normal = append(normal, "--"+option.Name+"="+value)
+		case option.NoOptDefVal == "" && hasNext:
+			i++
+			normal = append(normal, "--"+option.Name+"="+words[i])
+		default:
+			normal = append(normal, "--"+option.Name)
+		}
+	}
+	if len(escaped) == 0 {
+		return normal
+	}
+	return slices.Concat(normal, []string{"--"}, escaped)
+}

@@ -1,0 +1,226 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/client-go/kubernetes/scheme"
+	"k8s.io/client-go/rest"
+)
+
+// ErrInterrupted means that the user has ended the command.
+var ErrInterrupted = errors.New("interrupted")
+
+const (
+	// requestTimeout applies without --request-timeout.
+	requestTimeout = 2 * time.Minute
+	// gracePeriod is how long a request of a clean-up may take after an interrupt.
+	gracePeriod = 5 * time.Second
+	pageSize    = "500"
+
+	core     = "api/v1"
+	apps     = "apis/apps/v1"
+	holdfast = "apis/holdfast.dev/v1alpha1"
+)
+
+// Scope is one namespace, or all.
+type Scope struct {
+	Namespace string
+	All       bool
+}
+
+// everywhere is also the scope of resources without a namespace.
+var everywhere = Scope{All: true}
+
+// Option returns the option of kubectl that selects the scope.
+func (s Scope) Option() string {
+	if s.All {
+		return "-A"
+	}
+	return "-n " + s.Namespace
+}
+
+// API makes the requests of one command, and ends them with its context. It is safe for concurrent use.
+type API struct {
+	ctx    context.Context
+	config *rest.Config
+	client *rest.RESTClient
+	grace  time.Duration
+}
+
+// Connect runs the user's credential program, if there is one. That may wait for the user until ctx ends.
+func Connect(ctx context.Context, config *rest.Config) (API, error) {
+	config = rest.CopyConfig(config)
+	config.NegotiatedSerializer = scheme.Codecs.WithoutConversion()
+	config.UserAgent = "kubectl-holdfast"
+	config.WarningHandler = rest.NoWarnings{} // They would be about the pods of dry runs.
+	config.QPS = -1                           // The commands limit their own concurrency.
+	client, err := rest.UnversionedRESTClientFor(config)
+	api := API{ctx: ctx, config: config, client: client}
+	if err != nil || config.ExecProvider == nil {
+		return api, err
+	}
+	// One request goes first. Otherwise each concurrent request would repeat a login that has failed.
+	_, err = await(ctx, func() (any, error) { return nil, client.Get().AbsPath("version").MaxRetries(0).Do(ctx).Error() })
+	if _, responded := errors.AsType[*apierrors.StatusError](err); responded && !apierrors.IsUnauthorized(err) {
+		return api, nil
+	}
+	return api, explain(err)
+}
+
+// WithTimeout returns an API whose requests all end after this time.
+func (a API) WithTimeout(timeout time.Duration) (_ API, cancel func()) {
+	a.ctx, cancel = context.WithTimeout(a.ctx, timeout)
+	return a, cancel
+}
+
+// Interrupted returns ErrInterrupted once the user has ended the command.
+func (a API) Interrupted() error {
+	if errors.Is(a.ctx.Err(), context.Canceled) {
+		return ErrInterrupted
+	}
+	return nil
+}
+
+// graceful returns an API for requests that finish or undo a change, also after an interrupt.
+func (a API) graceful() API {
+	a.grace = gracePeriod
+	return a
+}
+
+// await returns when ctx ends, although a credential program or a dialer ignores that.
+func await[T any](ctx context.Context, call func() (T, error)) (none T, _ error) {
+	var result T
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		result, err = call()
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		if err == nil || ctx.Err() == nil {
+			return result, err
+		}
+	case <-ctx.Done():
+	}
+	if errors.Is(ctx.Err(), context.Canceled) {
+		return none, ErrInterrupted
+	}
+	return none, errors.New("the request has timed out")
+}
+
+// request keeps the path of the server's URL, by which a proxy such as Rancher selects the cluster.
+func (a API) request(method, group string, scope Scope, resource string) *rest.Request {
+	return a.client.Verb(method).AbsPath(group).NamespaceIfScoped(scope.Namespace, !scope.All).Resource(resource)
+}
+
+func (a API) requestFor(method, group, resource string, object Metadata) *rest.Request {
+	return a.request(method, group, Scope{Namespace: object.Namespace}, resource).Name(object.Name)
+}
+
+func do[T any](a API, request *rest.Request) (result T, err error) {
+	ctx := a.ctx
+	if a.grace > 0 {
+		ctx = context.WithoutCancel(ctx)
+	}
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(a.config.Timeout, requestTimeout))
+	defer cancel()
+	defer context.AfterFunc(a.ctx, func() { time.AfterFunc(a.grace, cancel) })()
+	body, err := await(ctx, func() ([]byte, error) {
+		response := request.Do(ctx)
+		body, _ := response.Raw()
+		return body, response.Error()
+	})
+	if err != nil {
+		return result, explain(err)
+	} else if err := json.Unmarshal(body, &result); err != nil {
+		return result, fmt.Errorf("the response to %s cannot be read: %w", request.URL().Path, err)
+	}
+	return result, nil
+}
+
+func explain(err error) error {
+	if apierrors.IsUnauthorized(err) {
+		return fmt.Errorf("you must be logged in to the server (%w)", err)
+	}
+	return err
+}
+
+func send[T any](a API, request *rest.Request, contentType string, body any) (result T, err error) {
+	content, err := json.Marshal(body)
+	if err != nil {
+		return result, err
+	}
+	return do[T](a, request.SetHeader("Content-Type", contentType).Body(content))
+}
+
+// A query selects the objects of a list.
+type query struct {
+	labels, fields string
+	onlyMetadata   bool
+}
+
+func list[T any](a API, group string, scope Scope, resource string, q query) (all []T, err error) {
+	type page struct {
+		Metadata struct{ Continue string }
+		Items    []T
+	}
+	for next := ""; ; {
+		request := a.request(http.MethodGet, group, scope, resource)
+		for name, value := range map[string]string{"labelSelector": q.labels, "fieldSelector": q.fields, "limit": pageSize, "continue": next} {
+			if value != "" {
+				request.Param(name, value)
+			}
+		}
+		if q.onlyMetadata {
+			request.SetHeader("Accept", "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1,application/json")
+		}
+		part, err := do[page](a, request)
+		if err != nil {
+			return nil, err
+		}
+		if all, next = append(all, part.Items...), part.Metadata.Continue; next == "" {
+			return all, nil
+		}
+	}
+}
+
+// Get sends a request for a path with a query, and streams the response until ctx ends. The caller closes its body.
+func (a API) Get(ctx context.Context, target string) (*http.Response, error) {
+	path, query, _ := strings.Cut(target, "?")
+	address := a.client.Get().AbsPath(path).URL()
+	address.RawQuery = query
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, address.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+	request.Header.Set("Accept", "application/json")
+	// The client's timeout would end a watch.
+	return a.client.Client.Transport.RoundTrip(request)
+}
+
+// LacksRight reports whether the user may not make a request. A policy or a quota also says Forbidden, but in other words.
+func LacksRight(err error) bool {
+	return err != nil && strings.Contains(err.Error(), "is forbidden: User ")
+}
+
+// IsNotFound is true for each 404. For a list, it means that the cluster lacks the definition of the resource.
+func IsNotFound(err error) bool { return apierrors.IsNotFound(err) }
+
+// isAbsent reports whether the API server itself has said that an object does not exist. The 404 of a proxy proves nothing.
+func isAbsent(err error, resource, name string) bool {
+	status, ok := errors.AsType[*apierrors.StatusError](err)
+	if !ok || !IsNotFound(err) || apierrors.IsUnexpectedServerError(err) {
+		return false
+	}
+	details := status.Status().Details
+	return details != nil && details.Kind == resource && details.Name == name
+}

@@ -1,0 +1,55 @@
+package cluster
+
+import (
+	"context"
+	"io"
+	"net/http"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/client-go/tools/portforward"
+	"k8s.io/client-go/transport/spdy"
+	"k8s.io/streaming/pkg/httpstream"
+)
+
+// Forward calls use with a connection to a port of a pod, and returns its result. It opens no port on this computer.
+func Forward[T any](a API, pod Pod, port string, use func(io.ReadWriter) (T, error)) (T, error) {
+	return await(a.ctx, func() (none T, _ error) {
+		connection, err := a.dial(pod)
+		if err != nil {
+			return none, err
+		}
+		defer connection.Close()
+		defer context.AfterFunc(a.ctx, func() { connection.Close() })()
+		var stream httpstream.Stream
+		// The kubelet waits for both streams.
+		for _, kind := range []string{corev1.StreamTypeError, corev1.StreamTypeData} {
+			headers := http.Header{}
+			headers.Set(corev1.StreamType, kind)
+			headers.Set(corev1.PortHeader, port)
+			headers.Set(corev1.PortForwardRequestIDHeader, "0")
+			if stream, err = connection.CreateStream(headers); err != nil {
+				return none, err
+			} else if kind == corev1.StreamTypeError {
+				go io.Copy(io.Discard, stream) // An unread message would block the other stream.
+			}
+		}
+		return use(stream)
+	})
+}
+
+// dial tries WebSocket and then SPDY, as kubectl does, because some proxies pass only one of them.
+func (a API) dial(pod Pod) (httpstream.Connection, error) {
+	address := a.requestFor(http.MethodPost, core, "pods", pod.Metadata).SubResource("portforward").URL()
+	transport, upgrader, err := spdy.RoundTripperFor(a.config)
+	if err != nil {
+		return nil, err
+	}
+	tunnel, err := portforward.NewSPDYOverWebsocketDialerForStreaming(address, a.config)
+	if err != nil {
+		return nil, err
+	}
+	plain := spdy.NewDialerForStreaming(upgrader, &http.Client{Transport: transport}, http.MethodPost, address)
+	connection, _, err := portforward.NewFallbackDialerForStreaming(tunnel, plain, func(err error) bool { return err != nil }).
+		Dial(portforward.PortForwardProtocolV1Name)
+	return connection, err
+}

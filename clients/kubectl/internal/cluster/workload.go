@@ -1,0 +1,57 @@
+package cluster
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+)
+
+// Workload has the fields of a ReplicaSet, StatefulSet, DaemonSet or Job that the plugin reads.
+type Workload struct {
+	Kind     string
+	Metadata Metadata
+	Spec     struct {
+		Replicas int
+		Template Pod
+	}
+	Status struct {
+		Replicas, CurrentNumberScheduled, DesiredNumberScheduled, Active int
+		UpdateRevision                                                   string
+		Conditions                                                       []Condition
+	}
+}
+
+// WorkloadOf returns the object of an Event. It is empty if that no longer exists.
+func (a API) WorkloadOf(event ObjectEvent) (Workload, error) {
+	about := event.InvolvedObject
+	group, resource := "apis/"+about.APIVersion, strings.ToLower(about.Kind)+"s"
+	if about.APIVersion == "v1" {
+		group = core
+	}
+	found, err := do[Workload](a, a.requestFor(http.MethodGet, group, resource, Metadata{Namespace: about.Namespace, Name: about.Name}))
+	if isAbsent(err, resource, about.Name) || err == nil && found.Metadata.UID != about.UID {
+		return Workload{}, nil
+	}
+	return found, err
+}
+
+// LacksPods reports whether its controller still tries to create pods.
+func (w Workload) LacksPods() bool {
+	if w.Kind == "Job" { // Each condition of a Job says that it is over or suspended.
+		return w.Status.Active == 0 && !slices.ContainsFunc(w.Status.Conditions, func(c Condition) bool { return c.Status == "True" })
+	}
+	return w.Status.Replicas < w.Spec.Replicas || w.Status.CurrentNumberScheduled < w.Status.DesiredNumberScheduled
+}
+
+// Owns reports whether it has created the pod.
+func (w Workload) Owns(pod Pod) bool {
+	return pod.Metadata.Namespace == w.Metadata.Namespace && pod.controller() == Owner{w.Kind, w.Metadata.Name, true}
+}
+
+// NextPod returns its template as a pod of it, without a name.
+func (w Workload) NextPod() Pod {
+	pod := w.Spec.Template
+	pod.Metadata.Name, pod.Metadata.Namespace = "", w.Metadata.Namespace
+	pod.Metadata.OwnerReferences = []Owner{{w.Kind, w.Metadata.Name, true}}
+	return pod
+}

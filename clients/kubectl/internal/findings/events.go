@@ -1,0 +1,90 @@
+package findings
+
+import (
+	"slices"
+	"strings"
+
+	"holdfast.dev/kubectl-holdfast/internal/cluster"
+	"holdfast.dev/kubectl-holdfast/internal/rules"
+	"holdfast.dev/kubectl-holdfast/internal/survey"
+)
+
+// Refusal is about a workload whose pods the API server refuses.
+type Refusal struct {
+	// Pod is the one that it tries to create. It has no name.
+	Pod cluster.Pod
+	// Finding is in the list only if the workload uses Holdfast.
+	Finding *Finding
+}
+
+// A warning is the last Event of its object and reason. For FailedCreate, it has the present state of that object.
+type warning struct {
+	cluster.ObjectEvent
+	workload cluster.Workload
+	err      error
+}
+
+// readWarnings reads Events, because nothing else says for each kind of workload why the API server refuses its pods.
+func readWarnings(api cluster.API, scope cluster.Scope) (warnings []warning, _ error) {
+	events, err := api.Warnings(scope)
+	slices.SortStableFunc(events, func(a, b cluster.ObjectEvent) int { return b.LastTimestamp.Compare(a.LastTimestamp) })
+	seen := map[cluster.ObjectEvent]bool{}
+	for _, event := range events {
+		if key := (cluster.ObjectEvent{InvolvedObject: event.InvolvedObject, Reason: event.Reason}); !seen[key] {
+			seen[key], warnings = true, append(warnings, warning{ObjectEvent: event})
+		}
+	}
+	survey.ForEach(len(warnings), func(i int) {
+		if w := &warnings[i]; w.Reason == "FailedCreate" {
+			w.workload, w.err = api.WorkloadOf(w.ObjectEvent)
+		}
+	})
+	return warnings, err
+}
+
+// checkWarnings leaves out the Events whose cause also shows in a condition, which is more up to date.
+func (r *Report) checkWarnings(warnings []warning, err error) {
+	r.isUnread(Workloads, "the Events of "+r.Where(), err)
+	for _, w := range warnings {
+		about, dated := w.InvolvedObject, rules.Ago(w.LastTimestamp, r.Now)+" ago: "+w.Message
+		lock := r.locks[about.Namespace+"/"+about.Name]
+		pod, _, _ := strings.Cut(w.Message, " ")
+		_, holds := lock.TurnOf(pod)
+		set := slices.IndexFunc(r.NodeSets, func(set cluster.NodeSet) bool { return set.Metadata.UID == about.UID })
+		switch {
+		case w.Reason == "FailedCreate":
+			r.checkRefusal(w, dated)
+		case w.Reason == "RolloutBlocked" && w.IsAbout(lock) && holds:
+			r.addAboutLock(Fault, lock, w.Message, "kubectl -n "+about.Namespace+" delete pod "+pod)
+		case w.Reason == "SuspensionBroken" && w.IsAbout(lock) && lock.IsPaused():
+			r.addAboutLock(Remark, lock, "its pause was not certain "+dated, "")
+		case w.Reason == "ConfigurationRefused" && set >= 0:
+			r.addAboutSet(Remark, r.NodeSets[set], dated)
+		}
+	}
+}
+
+// checkRefusal knows that an Event outlives its cause by an hour.
+func (r *Report) checkRefusal(w warning, dated string) {
+	about, pod := w.InvolvedObject, w.workload.NextPod()
+	isNewer := func(pod cluster.Pod) bool {
+		return w.workload.Owns(pod) && pod.Metadata.CreationTimestamp.After(w.LastTimestamp)
+	}
+	if r.isUnread(Workloads, about.Kind+" "+about.Namespace+"/"+about.Name+", whose pod was refused "+dated, w.err) ||
+		!w.workload.LacksPods() || slices.ContainsFunc(r.Pods, isNewer) {
+		return
+	}
+	f := &Finding{Severity: Fault, Subject: Workloads, Message: "Kubernetes refused its last pod " + dated, locks: map[string]bool{},
+		Next: "kubectl -n " + about.Namespace + " describe " + strings.ToLower(w.workload.Kind) + " " + w.workload.Metadata.Name}
+	f.about(strings.ToLower(pod.Workload().Kind), cluster.Metadata{Namespace: about.Namespace, Name: pod.Workload().Name})
+	r.Refusals = append(r.Refusals, Refusal{pod, f})
+	if len(pod.Locks()) > 0 || strings.Contains(w.Message, "holdfast") {
+		r.Findings = append(r.Findings, f)
+	}
+	for _, name := range pod.Locks() {
+		lock, exists := r.Lock(pod, name)
+		if f.locks[lock.String()] = exists; exists && r.Assess(lock).Why == rules.Unused {
+			r.blame(lock, f)
+		}
+	}
+}

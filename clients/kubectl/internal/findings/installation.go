@@ -1,0 +1,170 @@
+package findings
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"holdfast.dev/kubectl-holdfast/internal/cluster"
+	"holdfast.dev/kubectl-holdfast/internal/rules"
+	"holdfast.dev/kubectl-holdfast/internal/survey"
+)
+
+const (
+	injector   = "inject.holdfast.dev"
+	ofOperator = " -l app.kubernetes.io/component=operator"
+	applyChart = "Install or upgrade the whole chart; see docs/install.md"
+)
+
+// installation has the objects of the chart. Each error says why some are unknown.
+type installation struct {
+	operators    []cluster.Deployment
+	webhooks     []cluster.WebhookConfiguration
+	knowsSuspend bool
+
+	operatorsErr, webhooksErr, schemaErr error
+}
+
+func readInstallation(api cluster.API) (i installation) {
+	survey.Together(
+		func() { i.operators, i.operatorsErr = api.Operators() },
+		func() { i.webhooks, i.webhooksErr = api.Webhooks() },
+		func() { i.knowsSuspend, i.schemaErr = api.KnowsSuspend() })
+	return i
+}
+
+// checkInstallation returns the image of the sidecar that new pods get, or "".
+func (r *Report) checkInstallation(api cluster.API, i installation) (image string) {
+	switch {
+	case cluster.IsNotFound(r.NodeSetsErr):
+		r.add(Fault, "CRDs", "the cluster does not know RedisNodeSets", applyChart)
+	case r.isUnread("CRDs", "their schema", i.schemaErr):
+	case !i.knowsSuspend:
+		r.add(Remark, "CRDs", "they are older than this plugin, so locks cannot pause and keep no history", "See docs/upgrade.md")
+	default:
+		r.add(OK, "CRDs", "the cluster knows DistributedLocks and RedisNodeSets", "")
+	}
+	mayRun := r.checkReplicas(i)
+	if mayRun {
+		r.checkLeader()
+	}
+	if r.checkRegistration(i) && mayRun {
+		image = r.tryWebhook(api)
+	}
+	if image == "" && len(i.operators) == 1 {
+		return i.operators[0].SidecarImage()
+	}
+	return image
+}
+
+// checkReplicas reports whether a replica may be running.
+func (r *Report) checkReplicas(i installation) (mayRun bool) {
+	const effect = ", so the status of locks is old, and new pods get no sidecar"
+	if r.isUnread("operator", "its Deployment", i.operatorsErr) {
+		return true
+	} else if len(i.operators) == 0 {
+		r.add(Fault, "operator", "it has no Deployment"+effect, applyChart)
+	}
+	for _, operator := range i.operators {
+		wanted, ready, kubectl := operator.Spec.Replicas, operator.Status.ReadyReplicas, "kubectl -n "+operator.Metadata.Namespace
+		count := fmt.Sprintf("%d of %s ready", ready, rules.Count(wanted, "replica"))
+		switch mayRun = mayRun || ready > 0; {
+		case wanted == 0:
+			r.add(Fault, "operator", "it is scaled to zero"+effect, kubectl+" scale deployment "+operator.Metadata.Name+" --replicas=2")
+		case ready == 0:
+			r.add(Fault, "operator", count+effect, kubectl+" describe pods"+ofOperator)
+		case ready < wanted:
+			r.add(Fault, "operator", count, kubectl+" describe pods"+ofOperator)
+		default:
+			r.add(OK, "operator", count, "")
+		}
+	}
+	return mayRun
+}
+
+func (r *Report) checkLeader() {
+	if !r.isUnread("operator", "its Lease", r.LeasesErr) && len(r.Leases) == 0 {
+		r.add(Fault, "operator", "there is no Lease holdfast-operator, so no replica has ever led", applyChart)
+	}
+	for _, lease := range r.Leases {
+		if r.IsAway(lease) {
+			r.add(Fault, "operator", "no replica has led for "+rules.Ago(lease.Spec.RenewTime, r.Now)+", so the status of locks is old",
+				"kubectl -n "+lease.Metadata.Namespace+" logs"+ofOperator)
+		} else {
+			pod, _, _ := strings.Cut(lease.Spec.HolderIdentity, "_")
+			r.add(OK, "operator", pod+" leads", "")
+		}
+	}
+}
+
+// checkRegistration reports whether the API server may be calling the webhook.
+func (r *Report) checkRegistration(i installation) bool {
+	if r.isUnread("webhook", "its configuration", i.webhooksErr) {
+		return true
+	}
+	for _, configuration := range i.webhooks {
+		for _, webhook := range configuration.Webhooks {
+			if webhook.Name == injector && webhook.ClientConfig.CABundle == "" {
+				r.add(Fault, "webhook", "its configuration has no caBundle, so the API server does not trust it", "See docs/install.md#the-webhooks-certificate")
+				return false
+			} else if webhook.Name == injector {
+				r.add(OK, "webhook", "it is registered, with a caBundle", "")
+				return true
+			}
+		}
+	}
+	r.add(Fault, "webhook", injector+" is not registered, so new pods get no sidecar", applyChart)
+	return false
+}
+
+// tryWebhook creates a pod as a dry run, because only that proves that the API server reaches the webhook. It returns the
+// image of the pod's sidecar, or "".
+func (r *Report) tryWebhook(api cluster.API) string {
+	index := slices.IndexFunc(r.Locks, func(lock cluster.Lock) bool { return lock.Condition("Ready").Status == "True" })
+	if index < 0 {
+		r.add(Unknown, "webhook", "whether it answers; trying that needs a lock that is Ready", "")
+		return ""
+	}
+	lock := r.Locks[index]
+	switch pod, err := api.Create(lock.Metadata.Namespace, trialPod(lock), true); {
+	case err == nil && pod.HasSidecar():
+		r.add(OK, "webhook", "it gives a new pod its sidecar", "")
+		return pod.Sidecar().Image
+	case err == nil || notInjected.MatchString(err.Error()):
+		r.add(Fault, "webhook", "it does not give a new pod in namespace "+lock.Metadata.Namespace+" a sidecar",
+			"See docs/network.md#when-the-api-server-cannot-reach-the-webhook")
+	case cluster.LacksRight(err):
+		r.add(Unknown, "webhook", "whether it answers; trying that needs the right to create pods", "")
+	default:
+		r.add(Unknown, "webhook", "whether it answers; the dry run of a pod has failed: "+err.Error(), "")
+	}
+	return ""
+}
+
+var notInjected = regexp.MustCompile(`ValidatingAdmissionPolicy 'holdfast|calling webhook "[^"]*holdfast\.dev"`)
+
+// trialPod meets Pod Security "restricted", and has resources for the sake of quotas.
+func trialPod(lock cluster.Lock) cluster.Object {
+	resources := cluster.Object{"cpu": "10m", "memory": "16Mi"}
+	return cluster.Object{
+		"apiVersion": "v1",
+		"kind":       "Pod",
+		"metadata": cluster.Object{
+			"generateName": "holdfast-check-",
+			"labels":       cluster.Object{cluster.InjectLabel: "true"},
+			"annotations":  cluster.Object{cluster.LocksAnnotation: lock.Metadata.Name},
+		},
+		"spec": cluster.Object{"containers": []cluster.Object{{
+			"name":      "check",
+			"image":     "never-pulled",
+			"resources": cluster.Object{"requests": resources, "limits": resources},
+			"securityContext": cluster.Object{
+				"runAsNonRoot":             true,
+				"allowPrivilegeEscalation": false,
+				"capabilities":             cluster.Object{"drop": []string{"ALL"}},
+				"seccompProfile":           cluster.Object{"type": "RuntimeDefault"},
+			},
+		}}},
+	}
+}

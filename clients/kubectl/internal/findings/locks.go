@@ -1,0 +1,75 @@
+package findings
+
+import (
+	"fmt"
+	"slices"
+
+	"holdfast.dev/kubectl-holdfast/internal/cluster"
+	"holdfast.dev/kubectl-holdfast/internal/rules"
+)
+
+func (r *Report) checkLocks() {
+	counts := map[rules.Group]int{}
+	for _, lock := range r.Locks {
+		if r.checkLock(lock); r.CauseOfLock(lock) == nil || r.Assess(lock).Group == rules.Fine {
+			counts[r.Assess(lock).Group]++
+		}
+	}
+	switch {
+	case r.LacksNamespace:
+		r.add(Fault, "namespace", r.Where()+" does not exist", "kubectl get namespaces")
+	case r.isUnread("namespace", r.Where(), r.NamespaceErr):
+	case len(r.Locks) == 0:
+		r.add(Remark, Locks, "there are none in "+r.Where(), "")
+	case len(counts) > 0 && r.PodsErr == nil:
+		r.add(OK, Locks, fmt.Sprintf("%d in use, %d idle", counts[rules.Fine], counts[rules.Idle]), "")
+	}
+}
+
+func (r *Report) checkLock(lock cluster.Lock) {
+	assessment, set, name := r.Assess(lock), r.Situation(lock).NodeSet, lock.String()
+	describe := "kubectl -n " + lock.Metadata.Namespace + " describe dlock " + lock.Metadata.Name
+	switch degraded := lock.Condition("Degraded"); {
+	case r.CauseOfLock(lock) != nil:
+	case set != nil && assessment.Next == rules.DescribeNodeSet(*set) && r.ofSet[set.String()] != nil:
+		r.ofLock[name] = r.ofSet[set.String()]
+	case assessment.Group == rules.NeedsYou:
+		r.addAboutLock(Fault, lock, assessment.Why, assessment.Next)
+	case lock.IsPaused() || len(lock.PausedBy()) > 0:
+		r.addAboutLock(Remark, lock, assessment.Why, assessment.Next)
+		return
+	case degraded.Status == "True":
+		r.addAboutLock(Fault, lock, degraded.Message, describe)
+	}
+	if why := rules.NoStandby(lock); why != "" {
+		severity := Remark // No cluster has a candidate between the runs of a Job.
+		if slices.ContainsFunc(lock.Status.Clusters, func(share cluster.Share) bool { return share.Candidates > 0 }) {
+			severity = Fault
+		}
+		r.addAboutLock(severity, lock, why, "With the context of that cluster, run kubectl holdfast --context CONTEXT status "+name)
+	}
+	if preferred := lock.Condition("Preferred"); len(lock.Spec.Prefer) > 0 && preferred.Status == "False" && preferred.Reason != "NoHolder" {
+		r.addAboutLock(Remark, lock, rules.Preferred(lock), "")
+	}
+	if move := lock.Condition("HandedOver"); move.Status == "False" {
+		r.addAboutLock(Remark, lock, "hand-over: "+move.Message, describe)
+	}
+}
+
+// addAboutLock gives one finding to locks with the same message and remedy, such as two locks of one failing pod.
+func (r *Report) addAboutLock(severity Severity, lock cluster.Lock, message, next string) {
+	f := r.addOnce(severity, cause{Locks, lock.Metadata.Namespace, next, message}, next).about("distributedlock", lock.Metadata)
+	f.locks[lock.String()] = true
+	if assessment := r.Assess(lock); severity == Fault && assessment.Group != rules.NeedsYou {
+		r.blame(lock, f)
+	} else if assessment.Why == message {
+		r.ofLock[lock.String()] = f
+	}
+}
+
+// blame records a fault of a lock that the rules do not see.
+func (r *Report) blame(lock cluster.Lock, f *Finding) {
+	assessment := r.Assess(lock)
+	assessment.Group, assessment.Why, assessment.Next = rules.NeedsYou, f.Message, f.Next
+	r.assessments[lock.String()], r.ofLock[lock.String()] = assessment, f
+}

@@ -1,0 +1,85 @@
+package findings
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"holdfast.dev/kubectl-holdfast/internal/cluster"
+	"holdfast.dev/kubectl-holdfast/internal/rules"
+	"holdfast.dev/kubectl-holdfast/internal/text"
+)
+
+func (r *Report) checkNodeSets() {
+	r.isUnread("nodes", "the RedisNodeSets of "+r.Where(), r.NodeSetsErr)
+	if slices.ContainsFunc(r.Locks, func(lock cluster.Lock) bool { return lock.Spec.NodeSet == "" }) {
+		r.isUnread("nodes", "the RedisNodeSet of the cluster's Redis", r.ClusterSetErr)
+	}
+	var well []string
+	for _, set := range r.NodeSets {
+		before := len(r.Findings)
+		if r.checkNodeSet(set); len(r.Findings) == before {
+			well = append(well, set.String())
+		}
+	}
+	if len(well) > 0 {
+		r.add(OK, "nodes", "all nodes vote in "+text.Some(well), "")
+	}
+}
+
+func (r *Report) checkNodeSet(set cluster.NodeSet) {
+	if why := missingVotes(set); why != "" {
+		r.ofSet[set.String()] = r.addAboutSet(Fault, set, why)
+	}
+	if len(set.Spec.External.Clusters) > 0 && !set.IsDurable() {
+		f := r.addAboutSet(Remark, set, "it is not durable, so while a cluster is lost, one restart of another node can stop all its locks")
+		f.Next = "Make a new set with external.durable: true, or with storage if operators run all nodes; see docs/clusters.md"
+	}
+	for _, kind := range []string{"NodesSpread", "UpToDate", "CapacitySufficient"} {
+		switch condition := set.Condition(kind); {
+		case condition.Status != "False" || condition.Message == set.Condition("Ready").Message:
+		case kind == "CapacitySufficient" || condition.Reason == "MajorityOnOneMachine" || condition.Reason == "ObjectRefused":
+			r.addAboutSet(Fault, set, condition.Message)
+		default:
+			r.addAboutSet(Remark, set, condition.Message)
+		}
+	}
+}
+
+// missingVotes joins what the conditions and the nodes say, because one failed node shows in several of them.
+func missingVotes(set cluster.NodeSet) (why string) {
+	say := func(part string) {
+		if !strings.Contains(why, part) {
+			why = strings.TrimPrefix(why+"; "+part, "; ")
+		}
+	}
+	// FullStrength is the name in the oldest release.
+	switch ready, votes := set.Condition("Ready"), cmp.Or(set.Condition("AllNodesVoting"), set.Condition("FullStrength")); {
+	case ready.Type == "":
+		say("the operator has not seen it")
+	case ready.Status != "True":
+		say(cmp.Or(ready.Message, "it is not Ready"))
+	case votes.Status != "True":
+		say(cmp.Or(votes.Message, "not all nodes vote"))
+	}
+	if local := set.Condition("LocalNodeReady"); local.Status == "False" {
+		say(local.Message)
+	}
+	say(rules.Disagreement(&set))
+	for _, node := range set.Status.Nodes {
+		if node.State != "Voting" && (node.Reason == "" || !strings.Contains(why, node.Reason)) {
+			say(strings.TrimSuffix(cmp.Or(node.Address, node.Name)+" is "+node.State+": "+node.Reason, ": "))
+		}
+	}
+	return why
+}
+
+func (r *Report) addAboutSet(severity Severity, set cluster.NodeSet, message string) *Finding {
+	f := r.add(severity, "nodes", message, rules.DescribeNodeSet(set)).about("redisnodeset", set.Metadata)
+	for name, lock := range r.locks {
+		if set.Serves(lock) {
+			f.locks[name] = true
+		}
+	}
+	return f
+}

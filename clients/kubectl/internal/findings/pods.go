@@ -1,0 +1,98 @@
+package findings
+
+import (
+	"fmt"
+	"strings"
+
+	"holdfast.dev/kubectl-holdfast/internal/cluster"
+	"holdfast.dev/kubectl-holdfast/internal/rules"
+	"holdfast.dev/kubectl-holdfast/internal/survey"
+	"holdfast.dev/kubectl-holdfast/internal/text"
+)
+
+func (r *Report) checkPods() {
+	r.isUnread(Pods, "the pods of "+r.Where(), r.PodsErr)
+	well := 0
+	for _, pod := range r.Pods {
+		isWell := len(pod.Locks()) > 0 && !pod.IsOver()
+		for _, name := range survey.LocksOf(pod) {
+			if f := r.checkPod(pod, name); f != nil {
+				isWell, r.ofPod[podLock{pod.String(), name}], f.locks[pod.Metadata.Namespace+"/"+name] = false, f, true
+			}
+		}
+		if len(pod.Locks()) == 0 && pod.HasSidecar() && !pod.IsOver() {
+			r.addAboutPod(Remark, pod, "it has a sidecar and names no lock, as a copy by kubectl debug does", "")
+		} else if isWell {
+			well++
+		}
+	}
+	if well > 0 {
+		r.add(OK, Pods, fmt.Sprintf("%d with locks and without a fault", well), "")
+	}
+}
+
+// checkPod returns the finding that says why a pod cannot use one of its locks, or nil.
+func (r *Report) checkPod(pod cluster.Pod, name string) *Finding {
+	lock, exists := r.Lock(pod, name)
+	isOff := pod.Metadata.Labels[cluster.InjectLabel] == "false"
+	if !exists && (pod.IsOver() || isOff) {
+		return nil
+	} else if !exists {
+		return r.addAboutPod(Fault, pod, "it names the lock "+name+", which does not exist", "Apply the lock, or correct the annotation "+cluster.LocksAnnotation)
+	}
+	verdict := rules.Judge(lock, pod, r.Now)
+	if verdict.State == rules.Off && !isOff {
+		return r.addAboutPod(Remark, pod, verdict.Why, "")
+	} else if !verdict.NeedsPerson {
+		return nil
+	}
+	for _, each := range pod.Locks() {
+		other, _ := r.Lock(pod, each)
+		if f := r.CauseOfLock(other); f != nil && f.Subject != Pods && (strings.Contains(f.Message, verdict.Why) || waitsFor(other, pod)) {
+			return f
+		}
+	}
+	message := verdict.Why
+	if verdict.State == rules.Holds {
+		message = "of " + name + ", it " + rules.Holding(lock, verdict)
+	}
+	f := r.addAboutPod(Fault, pod, message, verdict.Next)
+	if r.CauseOfLock(lock) == nil && strings.Contains(r.Assess(lock).Why, verdict.Why) {
+		r.ofLock[lock.String()] = f
+	}
+	return f
+}
+
+// waitsFor reports whether a pod fails only because a lock is not Ready. Without the lock's Secret, no sidecar starts.
+func waitsFor(lock cluster.Lock, pod cluster.Pod) bool {
+	state := pod.SidecarStatus().State
+	return lock.Condition("Ready").Status != "True" && (pod.Report(lock.Metadata.Name).Reason == "NoQuorum" || state.Waiting != nil && !state.CannotStart())
+}
+
+// addAboutPod gives one finding to the pods of a workload that have the same fault.
+func (r *Report) addAboutPod(severity Severity, pod cluster.Pod, message, next string) *Finding {
+	return r.addOnce(severity, cause{Pods, pod.Metadata.Namespace, pod.Workload().Name, message}, next).about("pod", pod.Metadata)
+}
+
+// checkSidecars finds no fault, because several versions may run side by side.
+func (r *Report) checkSidecars(image string) {
+	var outdated []string
+	all := 0
+	for _, pod := range r.Pods {
+		if pod.HasSidecar() && !pod.IsOver() && pod.Metadata.Labels[cluster.InjectLabel] == "true" {
+			if all++; pod.Sidecar().Image != image {
+				outdated = append(outdated, r.Name(pod.Metadata))
+			}
+		}
+	}
+	switch {
+	case all == 0:
+	case image == "":
+		r.add(Unknown, "sidecars", "whether they are up to date; the image of new pods is unknown", "")
+	case len(outdated) == 0:
+		r.add(OK, "sidecars", "all have the image "+image, "")
+	default:
+		r.add(Remark, "sidecars", fmt.Sprintf("%d of %d have another image than %s: %s", len(outdated), all, image, text.Some(outdated)),
+			"kubectl holdfast upgrade --dry-run "+r.Scope.Option())
+	}
+}

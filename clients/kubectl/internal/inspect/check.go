@@ -1,0 +1,76 @@
+package inspect
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"holdfast.dev/kubectl-holdfast/internal/cli"
+	"holdfast.dev/kubectl-holdfast/internal/findings"
+	"holdfast.dev/kubectl-holdfast/internal/rules"
+	"holdfast.dev/kubectl-holdfast/internal/survey"
+	"holdfast.dev/kubectl-holdfast/internal/text"
+)
+
+// slowWebhook outlasts the longest timeout that Kubernetes allows for a webhook.
+const slowWebhook = time.Minute
+
+// Check returns "kubectl holdfast check".
+func Check(session *cli.Session) *cobra.Command {
+	command := &cobra.Command{
+		Use:   "check [-n NAMESPACE | -A] [-l SELECTOR]",
+		Short: "Say whether everything is in order, and what to do if not",
+		Long: `Checks the definitions of the resources, the operator, its webhook, the node sets, the locks, their workloads and pods,
+and the versions of their sidecars. It changes nothing: the pod with which it tries the webhook is a dry run.
+
+  !!  needs you; the next line says what to do
+  ??  unknown, usually because you may not read it
+  --  worth knowing
+  ok  in order
+
+Exit codes: 0 nothing that was checked needs you; 1 something does.`,
+		Args:              cli.Operands(0, 0),
+		ValidArgsFunction: cobra.NoFileCompletions,
+	}
+	output, selector := session.AddOutput(command, "findings", findingNames), cli.AddSelector(command, "locks")
+	command.RunE = session.Connected(func(context.Context, []string) error {
+		report, err := findings.Read(session.API, session.Clock, session.Scope, survey.PodsWithLocks, slowWebhook)
+		if err != nil {
+			return err
+		}
+		if locks := selector.Locks(report.Locks); !selector.Empty() && len(locks) == 0 {
+			return fmt.Errorf("no lock in %s matches %v", report.Where(), selector)
+		} else if !selector.Empty() {
+			keepLocks(report, locks)
+		}
+		if output.IsText() {
+			newView(report, session.Out).printAll()
+		} else if err := output.Print(map[string]any{"findings": report.Findings}); err != nil {
+			return err
+		}
+		if faults := report.Count(findings.Fault); faults > 0 {
+			return errors.New(rules.Count(faults, "fault") + "; the lines with !! say what to do")
+		}
+		return nil
+	})
+	return command
+}
+
+func (v view) printAll() {
+	var rows [][]string
+	for _, f := range v.Findings {
+		rows = append(rows, v.rows(f)...)
+	}
+	text.Table(v.out, "", rows)
+	fmt.Fprintln(v.out)
+	switch {
+	case v.Count(findings.Fault) > 0:
+	case v.Count(findings.Unknown) > 0:
+		text.Linef(v.out, "No fault was found in %s, but the lines with ?? were not checked.", v.Where())
+	default:
+		text.Linef(v.out, "Everything is in order in %s.", v.Where())
+	}
+}

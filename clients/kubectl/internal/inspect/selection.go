@@ -1,0 +1,112 @@
+package inspect
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"holdfast.dev/kubectl-holdfast/internal/cli"
+	"holdfast.dev/kubectl-holdfast/internal/cluster"
+	"holdfast.dev/kubectl-holdfast/internal/findings"
+	"holdfast.dev/kubectl-holdfast/internal/text"
+)
+
+// A selection is what the operands of why mean.
+type selection struct {
+	pods     []cluster.Pod
+	refusals []*findings.Finding
+	// locks are those of the pods, and those that were named.
+	locks []cluster.Lock
+}
+
+func choose(report *findings.Report, names []cli.Name, selector *cli.Selector) (s selection, _ error) {
+	if len(names) == 0 && !s.add(report, func(pod cluster.Pod) bool { return selector.Selects(pod.Metadata) }) {
+		return s, fmt.Errorf("no pod in %s matches %v", report.Where(), selector)
+	}
+	for _, name := range names {
+		if slices.ContainsFunc(meanings(name), func(matches func(cluster.Pod) bool) bool { return s.add(report, matches) }) {
+			continue
+		}
+		lock, err := report.Find(name.Name)
+		if report.LacksNamespace {
+			return s, err
+		} else if err != nil {
+			return s, noPod(report, name.Name)
+		}
+		s.locks = append(s.locks, lock)
+	}
+	slices.SortFunc(s.locks, func(a, b cluster.Lock) int { return cmp.Compare(a.String(), b.String()) })
+	s.locks = slices.CompactFunc(s.locks, func(a, b cluster.Lock) bool { return a.String() == b.String() })
+	return s, nil
+}
+
+// meanings are tried in their order. A type only decides which comes first, because released versions ignore it.
+func meanings(name cli.Name) []func(cluster.Pod) bool {
+	isOfLock := func(pod cluster.Pod) bool { return slices.Contains(pod.Locks(), name.Name) }
+	return []func(cluster.Pod) bool{
+		func(pod cluster.Pod) bool {
+			return name.Kind == cluster.LockKind && isOfLock(pod) || pod.Workload().Kind == name.Kind && pod.Workload().Name == name.Name
+		},
+		func(pod cluster.Pod) bool { return pod.Metadata.Name == name.Name },
+		func(pod cluster.Pod) bool { return pod.Workload().Name == name.Name },
+		isOfLock,
+		func(pod cluster.Pod) bool {
+			return slices.ContainsFunc(pod.Metadata.OwnerReferences, func(owner cluster.Owner) bool { return isMadeBy(owner.Name, name.Name) })
+		},
+	}
+}
+
+// isMadeBy reports whether an owner of pods is the workload, or a ReplicaSet or Job of it.
+func isMadeBy(owner, workload string) bool {
+	suffix, hasPrefix := strings.CutPrefix(owner, workload+"-")
+	// A hash has no vowels, so "pay" does not match the workload "pay-worker".
+	return owner == workload || hasPrefix && !strings.ContainsAny(suffix, "aeiou-")
+}
+
+// add reports whether a pod matches, or one that was refused.
+func (s *selection) add(report *findings.Report, matches func(cluster.Pod) bool) bool {
+	found := slices.DeleteFunc(slices.Clone(report.Pods), func(pod cluster.Pod) bool { return !matches(pod) })
+	s.pods = append(s.pods, found...)
+	for _, refusal := range report.Refusals {
+		if matches(refusal.Pod) {
+			found, s.refusals = append(found, refusal.Pod), append(s.refusals, refusal.Finding)
+		}
+	}
+	for _, pod := range found {
+		for _, name := range pod.Locks() {
+			if lock, exists := report.Lock(pod, name); exists {
+				s.locks = append(s.locks, lock)
+			}
+		}
+	}
+	return len(found) > 0
+}
+
+// restrict drops the findings about other pods and locks.
+func (s selection) restrict(report *findings.Report) {
+	report.Keep(func(f *findings.Finding) bool {
+		isAbout := func(pod cluster.Pod) bool {
+			return f.Namespace == pod.Metadata.Namespace && slices.Contains(f.Objects, "pod/"+pod.Metadata.Name)
+		}
+		return slices.ContainsFunc(s.pods, isAbout) || f.Subject != findings.Pods && f.Concerns(s.locks...) && !slices.Contains(s.refusals, f)
+	})
+	report.Findings = slices.Insert(report.Findings, 0, s.refusals...)
+}
+
+func noPod(report *findings.Report, name string) error {
+	var names []string
+	for _, pod := range report.Pods {
+		names = append(names, pod.Workload().Name, pod.Metadata.Name)
+	}
+	hint := ""
+	if nearest := text.Nearest(name, names); nearest != "" {
+		hint = "; did you mean " + nearest + "?"
+	}
+	for _, f := range report.Findings {
+		if f.Severity == findings.Unknown && f.Subject == findings.Workloads {
+			hint = cmp.Or(hint, "; whether Kubernetes refused its pods is unknown: "+text.Line(f.Message))
+		}
+	}
+	return fmt.Errorf("there is no pod of %q in %s%s", name, report.Where(), hint)
+}

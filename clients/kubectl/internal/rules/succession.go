@@ -1,0 +1,100 @@
+package rules
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"holdfast.dev/kubectl-holdfast/internal/cluster"
+)
+
+// Succession says which pods may take a lock over, as the operator's class of that name does. With other rules, the operator
+// would undo a hand-over. testdata/succession.json tests both.
+type Succession struct {
+	Lock cluster.Lock
+	// Cordoned has the names of machines, and Outdated those of pods with an old revision. Both are empty if they are unknown.
+	Cordoned, Outdated []string
+}
+
+// CanWork reports whether a pod would acquire the lock, and work with it.
+func (s Succession) CanWork(pod cluster.Pod) bool {
+	return pod.Campaigns(s.Lock.Metadata.Name) && IsFit(pod)
+}
+
+// IsFit is the part of CanWork that also applies to a holder.
+func IsFit(pod cluster.Pod) bool {
+	return pod.HasSidecar() && !pod.IsOver() && !pod.HasLostItsMachine() && (pod.Is("ContainersReady") || pod.StartsWhenHeld())
+}
+
+// Compare is negative if a is the better holder, and 0 if the operator has no reason to prefer either.
+func (s Succession) Compare(a, b cluster.Pod) int {
+	return cmp.Or(
+		TrueFirst(IsFit(a), IsFit(b)),
+		TrueFirst(!s.isCordoned(a), !s.isCordoned(b)),
+		TrueFirst(!s.isOutdated(a), !s.isOutdated(b)),
+		Rank(s.Lock, a)-Rank(s.Lock, b))
+}
+
+// TrueFirst orders two values.
+func TrueFirst(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case a:
+		return -1
+	}
+	return 1
+}
+
+func (s Succession) isCordoned(pod cluster.Pod) bool {
+	return slices.Contains(s.Cordoned, pod.Spec.NodeName)
+}
+
+func (s Succession) isOutdated(pod cluster.Pod) bool {
+	return slices.Contains(s.Outdated, pod.Metadata.Name)
+}
+
+// Cause is why the operator moves a lock.
+type Cause string
+
+// The causes, the most urgent first.
+const (
+	Cordon     Cause = "CORDON"
+	Rollout    Cause = "ROLLOUT"
+	Preference Cause = "PREFERENCE"
+)
+
+// NextMove says to which standby the operator will move the lock from a holder, and why. The cause is empty if the lock stays.
+func (s Succession) NextMove(holder cluster.Pod, standbys []cluster.Pod) (cluster.Pod, Cause) {
+	for _, cause := range []Cause{Cordon, Rollout, Preference} {
+		better := slices.DeleteFunc(slices.Clone(standbys), func(pod cluster.Pod) bool { return !IsFit(pod) || !s.isBetter(pod, holder, cause) })
+		if len(better) > 0 && (cause == Rollout || !RunsOnAfterLoss(holder) && !FailsJobAfterLoss(holder)) {
+			return slices.MinFunc(better, s.Compare), cause
+		}
+	}
+	return cluster.Pod{}, ""
+}
+
+func (s Succession) isBetter(pod, holder cluster.Pod, cause Cause) bool {
+	switch cause {
+	case Cordon:
+		return s.isCordoned(holder) && !s.isCordoned(pod)
+	case Rollout:
+		isSupervised := strings.HasPrefix(pod.Report(s.Lock.Metadata.Name).Message, "with holdfast-run, ")
+		return (s.Lock.IsExposed() || isSupervised) && s.isOutdated(holder) && !s.isOutdated(pod) &&
+			pod.Workload() == holder.Workload() && (s.isCordoned(holder) || !s.isCordoned(pod))
+	}
+	return Rank(s.Lock, pod) < Rank(s.Lock, holder) && !s.isOutdated(pod) && !s.isCordoned(pod)
+}
+
+// RunsOnAfterLoss reports whether the pod's application would go on working without the lock.
+func RunsOnAfterLoss(pod cluster.Pod) bool {
+	return pod.HasSidecar() && pod.StartsWhenHeld() && !stopsOnLoss(pod)
+}
+
+// FailsJobAfterLoss reports whether the loss of the lock would count as a failure of the pod's Job.
+func FailsJobAfterLoss(pod cluster.Pod) bool { return stopsOnLoss(pod) && pod.Workload().Kind == "Job" }
+
+func stopsOnLoss(pod cluster.Pod) bool {
+	return pod.Metadata.Annotations["holdfast.dev/on-lost"] == "Stop"
+}

@@ -1,0 +1,91 @@
+package rules
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"holdfast.dev/kubectl-holdfast/internal/cluster"
+)
+
+// The operator's SuccessionTableTest reads the same cases.
+func TestSuccessionFollowsTheTable(t *testing.T) {
+	var table struct {
+		Cases []struct {
+			cluster.Lock
+			Name, Move string
+			Pods       map[string][]string
+			Successors []string
+			Harmful    bool
+		}
+	}
+	if err := json.Unmarshal(read(t, "../../testdata/succession.json"), &table); err != nil || len(table.Cases) == 0 {
+		t.Fatal("no cases", err)
+	}
+	for _, each := range table.Cases {
+		each.Metadata.Name = "pay"
+		s := Succession{Lock: each.Lock}
+		var able []cluster.Pod
+		for _, name := range slices.Sorted(maps.Keys(each.Pods)) {
+			traits := each.Pods[name]
+			if slices.Contains(traits, "cordoned") {
+				s.Cordoned = append(s.Cordoned, name)
+			}
+			if strings.Contains(fmt.Sprint(each.Pods), "new") && !slices.Contains(traits, "new") {
+				s.Outdated = append(s.Outdated, name)
+			}
+			if pod := podWith(t, name, traits); name != "holder" && s.CanWork(pod) {
+				able = append(able, pod)
+			}
+		}
+		holder := podWith(t, "holder", each.Pods["holder"])
+		next, cause := s.NextMove(holder, able)
+		successors := []string{}
+		for _, pod := range slices.SortedStableFunc(slices.Values(able), s.Compare) {
+			successors = append(successors, pod.Metadata.Name)
+		}
+		assertSame(t, each.Name, successors, each.Successors)
+		assertSame(t, each.Name, strings.TrimSpace(next.Metadata.Name+" "+string(cause)), each.Move)
+		assertSame(t, each.Name, RunsOnAfterLoss(holder) || FailsJobAfterLoss(holder), each.Harmful)
+	}
+}
+
+func podWith(t *testing.T, name string, traits []string) (pod cluster.Pod) {
+	pod.Metadata = cluster.Metadata{Name: name, OwnerReferences: []cluster.Owner{{Kind: "StatefulSet", Name: "web", Controller: true}}}
+	pod.Spec.NodeName, pod.Spec.InitContainers = name, []cluster.Container{{Name: cluster.Sidecar}}
+	pod.Status.InitContainerStatuses = []cluster.ContainerStatus{{Name: cluster.Sidecar, State: cluster.State{Running: &cluster.Running{}}}}
+	pod.Status.Conditions = []cluster.Condition{{Type: "Ready"}, {Type: "ContainersReady", Status: "True"}, {Type: "holdfast.dev/pay", Reason: "Campaigning"}}
+	ready, containers, report := &pod.Status.Conditions[0], &pod.Status.Conditions[1], &pod.Status.Conditions[2]
+	for _, trait := range traits {
+		switch trait {
+		case "new", "cordoned":
+		case "zoneA", "zoneB":
+			pod.Metadata.Labels = map[string]string{"zone": strings.ToLower(trait[len("zone"):])}
+		case "notReady":
+			containers.Status = "False"
+		case "lost":
+			ready.Status = "False"
+		case "gated":
+			ready.Status, ready.Reason = "False", "ReadinessGatesNotReady"
+		case "cutOff":
+			report.Reason = "NoQuorum"
+		case "deleted":
+			pod.Metadata.DeletionTimestamp = &time.Time{}
+		case "whenHeld":
+			pod.Spec.InitContainers[0].Env = []cluster.Variable{{Name: "HOLDFAST_START", Value: "WhenHeld"}}
+		case "stop":
+			pod.Metadata.Annotations = map[string]string{"holdfast.dev/on-lost": "Stop"}
+		case "supervised":
+			report.Message = "with holdfast-run, follows"
+		case "job":
+			pod.Metadata.OwnerReferences[0].Kind = "Job"
+		default:
+			t.Fatal("unknown trait", trait)
+		}
+	}
+	return pod
+}

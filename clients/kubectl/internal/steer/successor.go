@@ -1,0 +1,55 @@
+package steer
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"holdfast.dev/kubectl-holdfast/internal/cluster"
+	"holdfast.dev/kubectl-holdfast/internal/rules"
+	"holdfast.dev/kubectl-holdfast/internal/survey"
+	"holdfast.dev/kubectl-holdfast/internal/text"
+)
+
+// successor returns the wanted pod, or else the best one.
+func successor(s *survey.Survey, order rules.Succession, holder cluster.Pod, able []cluster.Pod, wanted string) (cluster.Pod, error) {
+	lock := order.Lock
+	all := s.Situation(lock).Pods
+	index := slices.Index(names(all), wanted)
+	other, isOther := namedElsewhere(lock, wanted)
+	switch {
+	case slices.Contains(names(able), wanted):
+		return all[index], nil
+	case index >= 0:
+		return cluster.Pod{}, fmt.Errorf("%s cannot take %s over: %s", wanted, lock.Metadata.Name, text.Line(rules.Judge(lock, all[index], s.Now).Why))
+	case isOther:
+		return cluster.Pod{}, fmt.Errorf("%s is no pod of this cluster; run %s", wanted, toCluster(lock, other))
+	case len(able) == 0 && len(lock.OtherCandidates()) > 0:
+		return cluster.Pod{}, fmt.Errorf("no other pod of this cluster can take %s over; run %s", lock.Metadata.Name, toCluster(lock, lock.OtherCandidates()[0]))
+	case len(able) == 0:
+		return cluster.Pod{}, fmt.Errorf("no other pod can take %s over; see kubectl holdfast status %v", lock.Metadata.Name, lock)
+	case wanted != "":
+		return cluster.Pod{}, fmt.Errorf("%s has no pod %q%s", lock.Metadata.Name, wanted, text.Hint(wanted, names(able)))
+	}
+	// Among equals, it takes a pod that outlives the holder's machine.
+	return slices.MinFunc(able, func(a, b cluster.Pod) int {
+		return cmp.Or(order.Compare(a, b), rules.TrueFirst(a.Spec.NodeName != holder.Spec.NodeName, b.Spec.NodeName != holder.Spec.NodeName))
+	}), nil
+}
+
+// warning says why the operator would not leave the lock with its next holder, or not give it to that pod. It is empty otherwise.
+func warning(order rules.Succession, next cluster.Pod, standbys []cluster.Pod) string {
+	name := next.Metadata.Name
+	switch better, cause := order.NextMove(next, standbys); {
+	case cause == rules.Cordon:
+		return fmt.Sprintf("%s runs on %s, and the operator hands locks over from a cordoned machine.", name, next.Spec.NodeName)
+	case cause == rules.Rollout:
+		return fmt.Sprintf("%s has an old revision, so the operator moves the lock on, to a pod such as %s.", name, better.Metadata.Name)
+	case cause == rules.Preference:
+		return fmt.Sprintf("%s has rank %d, so the operator moves the lock back after 5 minutes, to a pod such as %s with rank %d. To keep it there, change spec.prefer.",
+			name, rules.Rank(order.Lock, next), better.Metadata.Name, rules.Rank(order.Lock, better))
+	case !order.CanWork(next):
+		return "The containers of " + name + " are not ready, so the operator would not choose it."
+	}
+	return ""
+}

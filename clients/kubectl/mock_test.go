@@ -1,0 +1,196 @@
+package main
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/streaming/pkg/httpstream"
+	"k8s.io/streaming/pkg/httpstream/spdy"
+)
+
+type object = map[string]any
+
+// fakeClock moves only while a command sleeps.
+type fakeClock struct{ now time.Time }
+
+func (c *fakeClock) Now() time.Time                           { return c.now }
+func (c *fakeClock) Sleep(_ context.Context, d time.Duration) { c.now = c.now.Add(d) }
+
+// mock is an HTTP server with prepared responses, for what a real API server does not give on demand: objects of a chosen age,
+// and failures in a chosen order. It describes a request in a line such as "patch pods shop/pay-a {...}".
+type mock struct {
+	*testing.T
+	mutex  sync.Mutex
+	routes []*route
+	calls  []string
+}
+
+type route struct {
+	pattern   *regexp.Regexp
+	responses []any
+}
+
+func failure(message string) *apierrors.StatusError { return apierrors.NewBadRequest(message) }
+
+func notFound(resource, name string) *apierrors.StatusError {
+	return apierrors.NewNotFound(schema.GroupResource{Resource: resource}, name)
+}
+
+var (
+	forbidden = apierrors.NewForbidden(schema.GroupResource{Resource: "x"}, "", failure(`User "ann" cannot list resource "x"`))
+	// noRoute is the 404 of a proxy, which says nothing about any object.
+	noRoute = http.NotFoundHandler()
+)
+
+// newMock has a sound installation with the objects of an example of the rules, and refuses changes. It becomes the current
+// context.
+func newMock(t *testing.T, name string) *mock {
+	f := &mock{T: t}
+	server := httptest.NewServer(f)
+	t.Cleanup(server.Close)
+	t.Setenv("KUBECONFIG", writeFile(t, t.TempDir(), "config", `
+current-context: here
+contexts: [{name: here, context: {cluster: here, namespace: shop}}, {name: "it's prod", context: {cluster: here, namespace: shop}}]
+clusters: [{name: here, cluster: {server: "`+server.URL+`"}}]`))
+	lock, pods := example(t, name)
+	_, sound := example(t, healthy)
+	schema := json.RawMessage(`{"components":{"schemas":{"dev.holdfast.v1alpha1.DistributedLock":{"properties":{"spec":{"properties":{"suspend":{}}}}}}}}`)
+	return f.on("*", forbidden).on("list distributedlocks*", items(lock)).on(rereadLock, lock).on("list pods*", items(pods...)).
+		on("list events*", items()).on("list leases*", lease("11:59:59")).on("get schema", schema).on("create*dry-run", sound[0]).
+		on("list deployments*", operator(2)).on("list mutating*", webhook("abc")).on("list redisnodesets*", nodeSet())
+}
+
+// on responds to the requests that match a pattern with *, and wins over earlier patterns. The last response repeats.
+func (f *mock) on(pattern string, responses ...any) *mock {
+	f.mutex.Lock()
+	defer f.mutex.Unlock()
+	f.routes = slices.Insert(f.routes, 0, &route{regexp.MustCompile("^" + strings.ReplaceAll(regexp.QuoteMeta(pattern), `\*`, ".*") + "$"), responses})
+	return f
+}
+
+var resourcePath = regexp.MustCompile(`^/(?:api|apis/[^/]+)/[^/]+/(?:namespaces/([^/]+)/)?([^/]+)/?([^/]*)(/portforward)?$`)
+
+func describe(request *http.Request) string {
+	parts, query := resourcePath.FindStringSubmatch(request.URL.Path), request.URL.Query()
+	verb := strings.Replace(strings.ToLower(request.Method), "post", "create", 1)
+	body, _ := io.ReadAll(request.Body)
+	switch {
+	case parts == nil:
+		return "get schema"
+	case parts[4] != "":
+		return "forward " + parts[3]
+	case verb == "get" && parts[3] == "":
+		verb = "list"
+	case query.Has("dryRun"):
+		body = []byte("dry-run")
+	}
+	return strings.TrimSpace(fmt.Sprintf("%s %s %s/%s %s%s%s", verb, parts[2], parts[1], parts[3], query.Get("labelSelector"), query.Get("fieldSelector"), body))
+}
+
+func (f *mock) ServeHTTP(out http.ResponseWriter, request *http.Request) {
+	call := describe(request)
+	f.mutex.Lock()
+	f.calls = append(f.calls, call)
+	found := f.routes[slices.IndexFunc(f.routes, func(r *route) bool { return r.pattern.MatchString(call) })]
+	response := found.responses[0]
+	found.responses = found.responses[min(1, len(found.responses)-1):]
+	f.mutex.Unlock()
+	if strings.HasSuffix(call, "inject!=true") {
+		response = items()
+	}
+	respond(out, request, response)
+}
+
+func respond(out http.ResponseWriter, request *http.Request, response any) {
+	out.Header().Set("Content-Type", "application/json")
+	switch response := response.(type) {
+	case http.Handler:
+		response.ServeHTTP(out, request)
+	case *apierrors.StatusError:
+		status := response.Status()
+		status.TypeMeta = metav1.TypeMeta{Kind: "Status", APIVersion: "v1"}
+		out.WriteHeader(int(status.Code))
+		json.NewEncoder(out).Encode(status)
+	default:
+		json.NewEncoder(out).Encode(response)
+	}
+}
+
+// sidecar is a kubelet that forwards a port, behind a proxy that knows no WebSockets. The target is a port and a path.
+func sidecar(t *testing.T, target string, status int, body string) http.HandlerFunc {
+	return func(out http.ResponseWriter, request *http.Request) {
+		streams := make(chan func() httpstream.Stream, 2)
+		connection := spdy.NewResponseUpgrader().UpgradeResponse(out, request, func(stream httpstream.Stream, replied <-chan struct{}) error {
+			streams <- func() httpstream.Stream { <-replied; return stream }
+			return nil
+		})
+		if connection == nil {
+			return
+		}
+		defer connection.Close()
+		<-streams
+		data := (<-streams)()
+		if inner, err := http.ReadRequest(bufio.NewReader(data)); err != nil || data.Headers().Get("port")+inner.RequestURI != target {
+			t.Errorf("the request is %v %v (%v), want %s", data.Headers(), inner, err, target)
+		}
+		fmt.Fprintf(data, "HTTP/1.1 %d X\r\nLocation: /elsewhere\r\nContent-Length: %d\r\n\r\n%s", status, len(body), body)
+		<-connection.CloseChan()
+	}
+}
+
+// execute runs the plugin in this process, at the time of the examples.
+func execute(ctx context.Context, words ...string) (int, string) {
+	var out strings.Builder
+	code := run(ctx, &fakeClock{exampleTime}, words, &out, &out)
+	return code, out.String()
+}
+
+func assertRun(t *testing.T, line string, wantCode int, parts ...string) {
+	t.Helper()
+	code, out := execute(context.Background(), strings.Fields(line)...)
+	assertOutput(t, line, code, out, wantCode, parts...)
+}
+
+func assertOutput(t testing.TB, line string, code int, out string, wantCode int, parts ...string) {
+	t.Helper()
+	if code != wantCode || slices.ContainsFunc(parts, func(part string) bool { return !strings.Contains(out, part) }) {
+		t.Errorf("%s gives %d and:\n%s\nwant %d and %q", line, code, out, wantCode, parts)
+	}
+}
+
+func (f *mock) expectParts(line string, wantCode int, parts ...string) {
+	f.Helper()
+	assertRun(f.T, line, wantCode, parts...)
+}
+
+// expect compares all that a command prints. The text begins with a line break.
+func (f *mock) expect(line string, wantCode int, want string) {
+	f.Helper()
+	if code, out := execute(context.Background(), strings.Fields(line)...); code != wantCode || "\n"+out != want {
+		f.Errorf("%s gives %d and:\n%s\nwant %d and:%s", line, code, out, wantCode, want)
+	}
+}
+
+// expectCalls compares the requests with this beginning.
+func (f *mock) expectCalls(beginning string, want ...string) {
+	f.Helper()
+	f.mutex.Lock()
+	defer f.mutex.Unlock()
+	if got := slices.DeleteFunc(slices.Clone(f.calls), func(call string) bool { return !strings.HasPrefix(call, beginning) }); !slices.Equal(got, want) {
+		f.Errorf("calls:\n%s\nwant:\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
+	}
+}
