@@ -62,7 +62,16 @@ record Renewals(Contestants all) implements Row {
                         + (quick ? "One round." : "Medians of " + rounds + " rounds, in turn."),
                 List.of("contestant", "locks are", "calls/s", "requests/s", "CPU, % of a core", "× Redisson's CPU"),
                 lines(results),
-                List.of());
+                verdicts(results));
+    }
+
+    private List<Verdict> verdicts(Map<Setup, List<Usage>> results) {
+        var held = results.get(new Setup(all.holdfast, false));
+        var awaited = results.get(new Setup(all.holdfast, true));
+        var peer = results.get(new Setup(all.redissonLock, false));
+        return held == null || awaited == null || peer == null
+                ? List.of()
+                : List.of(Target.STANDBYS.judge(ratio(awaited, held)), Target.RENEWALS.judge(ratio(held, peer)));
     }
 
     private List<List<String>> lines(Map<Setup, List<Usage>> results) {
@@ -74,15 +83,15 @@ record Renewals(Contestants all) implements Row {
                 String.format(Locale.ROOT, "%.0f", median(rounds, Usage::calls)),
                 String.format(Locale.ROOT, "%.0f", median(rounds, Usage::requests)),
                 String.format(Locale.ROOT, "%.1f", 100 * median(rounds, Usage::processor)),
-                peer.isEmpty() || setup.hasWaiters ? "" : ratio(rounds, peer))));
+                peer.isEmpty() || setup.hasWaiters ? "" : String.format(Locale.ROOT, "%.1f", ratio(rounds, peer)))));
         return lines;
     }
 
-    private static String ratio(List<Usage> own, List<Usage> peer) {
+    private static double ratio(List<Usage> own, List<Usage> peer) {
         var ratios = IntStream.range(0, own.size())
                 .mapToObj(round -> own.get(round).processor / peer.get(round).processor)
                 .toList();
-        return String.format(Locale.ROOT, "%.1f", median(ratios, Double::doubleValue));
+        return median(ratios, Double::doubleValue);
     }
 
     private void measure(

@@ -18,6 +18,9 @@ enum Target {
     HANDOVER_P99("hand-over, p99", Bound.AT_MOST, 5, "ms"),
     TAKE_OVER("take-over after kill -9, the slowest, minus the lease", Bound.AT_MOST, 100, "ms"),
     APPLICATION_DIES("hand-over after kill -9 of the application, the slowest", Bound.AT_MOST, 50, "ms"),
+    WAITING_PODS("100 pods that wait for one key, time", Bound.AT_MOST, 12, "× 10 pods"),
+    STANDBYS("5,000 locks with a standby each, CPU of a node", Bound.AT_MOST, 1.5, "× without standbys"),
+    RENEWALS("5,000 locks without standbys, CPU of a node", Bound.AT_MOST, 2, "× Redisson"),
     MEMORY("sidecar, RSS", Bound.AT_MOST, 70, "MB"),
     FIRST_ANSWER("sidecar, first answer", Bound.AT_MOST, 0.5, "s"),
     IDLE_LOAD("sidecar, idle", Bound.AT_MOST, 0.5, "% of a core");

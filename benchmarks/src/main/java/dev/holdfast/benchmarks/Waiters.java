@@ -21,7 +21,7 @@ import redis.clients.jedis.Jedis;
 record Waiters(Contestants all) implements Row {
     private static final Lock KEY = Lock.key("waiters", Duration.ofSeconds(10));
 
-    /** Pairs, of which the second has ten times the waiters. */
+    /** Pairs, of which the second has ten times the waiters. The target is about the last pair. */
     private static final List<Crowd> CROWDS = List.of(
             new Crowd(Crowd.SIDECAR, 99),
             new Crowd(Crowd.SIDECAR, 990),
@@ -53,22 +53,30 @@ record Waiters(Contestants all) implements Row {
     @Override
     public Section run(Testbed testbed, List<Contestant> present, boolean quick) throws Exception {
         var rounds = quick ? new Rounds(1, 3) : new Rounds(4, 9);
+        var costs = present.isEmpty() ? List.<List<Cost>>of() : measure(testbed, rounds);
         return new Section(
                 "Many waiters on one key",
                 "The time from the first request until each waiter has had the key. Each releases it at once. A client"
                         + " stands for a pod, but all are in one process. Medians of " + rounds.measured()
                         + " rounds, in turn.",
                 List.of("clients", "waiters", "all, ms", "each, ms", "× a tenth as many", "CPU of a node for each, ms"),
-                present.isEmpty() ? List.of() : lines(measure(testbed, rounds)),
-                List.of());
+                lines(costs),
+                costs.isEmpty()
+                        ? List.of()
+                        : List.of(Target.WAITING_PODS.judge(
+                                (double) elapsed(costs.getLast()) / elapsed(costs.get(costs.size() - 2)))));
+    }
+
+    private static long elapsed(List<Cost> rounds) {
+        return median(rounds.stream().mapToLong(Cost::elapsed).toArray());
     }
 
     private static List<List<String>> lines(List<List<Cost>> costs) {
         var lines = new ArrayList<List<String>>();
         long before = 0;
-        for (var i = 0; i < CROWDS.size(); i++) {
+        for (var i = 0; i < costs.size(); i++) {
             var crowd = CROWDS.get(i);
-            var elapsed = median(costs.get(i).stream().mapToLong(Cost::elapsed).toArray());
+            var elapsed = elapsed(costs.get(i));
             var onNode = median(costs.get(i).stream().mapToLong(Cost::onNode).toArray());
             lines.add(List.of(
                     crowd.clients == Crowd.SIDECAR ? "a sidecar, by HTTP" : Integer.toString(crowd.clients),

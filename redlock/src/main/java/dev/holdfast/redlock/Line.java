@@ -67,6 +67,10 @@ final class Line {
         }
     }
 
+    boolean hasOneWaiter() {
+        return atFront == 1;
+    }
+
     boolean isEmpty() {
         return atFront == 0;
     }

@@ -338,6 +338,10 @@ final class SlotContender {
             }
             return;
         }
+        if (queue.onlyPolls() && !witness.isReservedFor(queue.waiterId())) {
+            takeableSince = null;
+            return; // It polls again when it has subscribed.
+        }
         if (takeableSince == null) {
             queue.onTakeable();
         }

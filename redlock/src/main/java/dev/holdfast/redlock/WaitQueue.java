@@ -8,6 +8,7 @@ import java.util.Arrays;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -15,6 +16,9 @@ import org.jspecify.annotations.Nullable;
  * from time to time, in case a notification was lost, and learns its rank. Waiters try in the order of their rank, a
  * little apart, so that a release causes one attempt and not a hundred. All of this only decides when the waiter tries,
  * so safety does not depend on it. Waiters of a better {@link Standing} rank first, and get a head start.
+ *
+ * <p>Either of the two costs less where the other is enough. A waiter polls less often while the holder's renewals show
+ * that notifications arrive. Far back in a queue that moves fast, it only polls, so that a release wakes few processes.
  *
  * <p>A waiter first stands in the {@link Line} of its process. Its id keeps its place among those of other processes.
  */
@@ -43,6 +47,12 @@ final class WaitQueue implements Line.Waiter {
     /** In nanoseconds. A process connects again and sees a node vote within this time. */
     private static final long RETURN_AFTER_OUTAGE = 1_500_000_000;
 
+    /** In nanoseconds. A waiter that polls less often still does so this long before it would lose its place. */
+    private static final long EXPIRY_MARGIN = 2 * LeaseTiming.SLOWEST_OPERATION.toNanos();
+
+    /** Waiters of a lower rank are always subscribed. A waiter unsubscribes only at twice this rank or more. */
+    private static final int NEAR_FRONT = 6;
+
     private final Contenders contenders;
     private final Engine engine;
     private final Lock lock;
@@ -64,6 +74,14 @@ final class WaitQueue implements Line.Waiter {
     private final BitSet failedPolls = new BitSet(0);
     private @Nullable Tick lastOutage;
 
+    /** When each node last notified the waiter of a renewal. */
+    private final @Nullable Tick[] renewedAt;
+
+    /** When a notification last lowered the rank. */
+    private @Nullable Tick movedAt;
+
+    private Environment.@Nullable Timer nextFastPoll;
+
     /** @param comesLast whether the waiter lets all others go first */
     WaitQueue(
             Contenders contenders,
@@ -82,6 +100,7 @@ final class WaitQueue implements Line.Waiter {
         this.waiterId = waiterId;
         this.observer = observer;
         this.ranks = new int[engine.nodes()];
+        this.renewedAt = new @Nullable Tick[engine.nodes()];
         this.attempts = new String[engine.nodes()];
         Arrays.fill(attempts, LockRecord.FREE);
         this.seat = engine.rounds.seat(this::pollIn);
@@ -156,11 +175,73 @@ final class WaitQueue implements Line.Waiter {
         joined = true;
         Arrays.fill(ranks, ahead);
         contenders.joined(waiterId, this::poll);
+        subscribe();
+        pollIn(engine.rounds.alone());
+    }
+
+    private void subscribe() {
         for (int node = 0; node < ranks.length; node++) {
             int at = node;
             subscriptions.add(engine.subscribe(node, name, () -> poll(at), change -> onChange(at, change)));
         }
-        pollIn(engine.rounds.alone());
+    }
+
+    private void unsubscribe() {
+        subscriptions.forEach(Subscription::cancel);
+        subscriptions.clear();
+        if (nextFastPoll != null) {
+            nextFastPoll.cancel();
+        }
+    }
+
+    /** Whether the waiter misses changes. A lock that it has seen free may then have had several holders since. */
+    boolean onlyPolls() {
+        return joined && subscriptions.isEmpty();
+    }
+
+    /** Unsubscribes if one poll replaces the notifications of two hand-overs or more. A process shares its subscriptions. */
+    private void onMovedUp() {
+        Tick now = engine.now();
+        long handover = movedAt == null ? LONGEST_TURN : now.mostSince(movedAt);
+        movedAt = now;
+        if (2 * handover <= untilTurn()
+                && rank() >= 2 * NEAR_FRONT
+                && !onlyPolls()
+                && !staysBehind()
+                && !comesLast
+                && line != null
+                && line.hasOneWaiter()) {
+            unsubscribe();
+            pollFast(handover);
+        }
+    }
+
+    /**
+     * Polls when about half of those ahead have had the lock. Subscribes again near the front, and when the queue has
+     * stopped, because those ahead may be gone.
+     *
+     * @param handover the recent time from one holder to the next, in nanoseconds
+     */
+    private void pollFast(long handover) {
+        int before = rank();
+        long interval = Math.min(before * Math.clamp(handover / 2, STEP / 2, STEP), LONGEST_TURN);
+        nextFastPoll = engine.after(interval, () -> {
+            BitSet replied = new BitSet();
+            IntConsumer decide = node -> {
+                replied.set(node);
+                if (replied.cardinality() != engine.quorum || !onlyPolls()) {
+                    return;
+                }
+                if (rank() < before && rank() >= NEAR_FRONT) {
+                    pollFast(interval / (before - rank()));
+                } else {
+                    subscribe();
+                }
+            };
+            for (int node = 0; node < ranks.length; node++) {
+                poll(node, decide);
+            }
+        });
     }
 
     void leave() {
@@ -183,8 +264,7 @@ final class WaitQueue implements Line.Waiter {
     private void withdraw() {
         joined = false;
         contenders.left(waiterId);
-        subscriptions.forEach(Subscription::cancel);
-        subscriptions.clear();
+        unsubscribe();
         cancelNextPoll();
         withdraw(waiterId);
     }
@@ -224,9 +304,18 @@ final class WaitQueue implements Line.Waiter {
         // vanished.
         pollEvery = timing.pollEvery() * (1 + Math.min(rank() / WAITERS_PER_STEP, MOST_STEPS));
         long next = (long) (pollEvery * jitter);
+        if (seesRenewals(round.began)) {
+            long latest = POLLS_TO_STAY * timing.pollEvery() - EXPIRY_MARGIN;
+            next = Math.max(next, (long) (latest * (1 - round.chance() / 10)));
+        }
         nextPoll = engine.after(next, () -> seat.lead(engine.now()));
         seat.bookPoll(round.began, next);
         pollAll();
+    }
+
+    private boolean seesRenewals(Tick now) {
+        long recently = timing.renewEvery() + timing.operationTimeout();
+        return Arrays.stream(renewedAt).allMatch(at -> at != null && now.mostSince(at) <= recently);
     }
 
     private void pollAll() {
@@ -236,9 +325,16 @@ final class WaitQueue implements Line.Waiter {
     }
 
     private void poll(int node) {
+        poll(node, _ -> {});
+    }
+
+    private void poll(int node, IntConsumer afterReply) {
         if (joined) {
             long stays = POLLS_TO_STAY * pollEvery / 1_000_000;
-            engine.ask(node, new Request.Observe(name, waiterId, stays), reply -> onPolled(node, reply));
+            engine.ask(node, new Request.Observe(name, waiterId, stays), reply -> {
+                onPolled(node, reply);
+                afterReply.accept(node);
+            });
         }
     }
 
@@ -258,11 +354,16 @@ final class WaitQueue implements Line.Waiter {
         LockRecord record = change.record();
         // Probably the first waiter in the queue took the lock.
         if (!record.isFree() && !record.attempt().equals(attempts[node]) && ranks[node] > 0) {
+            int before = rank();
             ranks[node]--;
+            if (rank() < before) {
+                onMovedUp();
+            }
             if (ranks[node] == NEARLY_FIRST) {
                 poll(node);
             }
         }
+        renewedAt[node] = record.isHeld() && record.attempt().equals(attempts[node]) ? engine.now() : null;
         attempts[node] = record.attempt();
         observed(node, change);
     }

@@ -127,9 +127,9 @@ class SharedRoundsTest {
 
         List<Long> polls = callsIn(LEASE.multipliedBy(2), Request.Observe.class::isInstance);
 
-        // A waiter polls about eight times in a lease.
-        assertThat(sum(polls)).isBetween(50 * 14L, 50 * 18L);
-        assertThat(polls).hasSizeLessThanOrEqualTo(2 * 18);
+        // A waiter that sees renewals polls about four times in a lease.
+        assertThat(sum(polls)).isBetween(50 * 7L, 50 * 9L);
+        assertThat(polls).hasSizeLessThanOrEqualTo(2 * 9);
     }
 
     @Test

@@ -122,6 +122,11 @@ public final class VirtualNodes {
         return servers.getFirst().requests;
     }
 
+    /** How many notifications the first node has sent. */
+    long notifications() {
+        return servers.getFirst().notifications;
+    }
+
     private boolean isMistreated() {
         return rosterFaults > 0 && random.nextDouble() < rosterFaults;
     }
@@ -133,6 +138,7 @@ public final class VirtualNodes {
         private final Map<String, List<Subscriber>> subscribers = new HashMap<>();
         private boolean isFull;
         private long requests;
+        private long notifications;
 
         Server() {
             state.beginGeneration("first", false);
@@ -158,6 +164,7 @@ public final class VirtualNodes {
         private void publish(String lock, Reply.Observed change) {
             for (Subscriber subscriber : subscribers.getOrDefault(lock, List.of())) {
                 if (subscriber.link.process.isConnected() && !(lock.endsWith("#pods") && isMistreated())) {
+                    notifications++;
                     subscriber.link.toClient(() -> subscriber.observer.accept(change));
                 }
             }

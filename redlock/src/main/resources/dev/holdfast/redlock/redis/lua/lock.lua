@@ -10,6 +10,7 @@ if found[1]~=ARGV[1] then return {'MARKER',found[1] or ''} end
 local max,floor=found[2] or '0000000000000000',ARGV[2]
 local known=max
 local latest={}   -- entries that an earlier request of this very call has written
+local millis      -- the wall time, once a poll has needed it
 local answers,n={},0
 local k,a=3,3     -- the next key, the next argument
 while ARGV[a] do
@@ -111,12 +112,17 @@ while ARGV[a] do
 
     elseif kind=='P' then
       -- OBSERVE by a waiter, with waiters. waiter, ms for which it stays in the queue without another request
-      local waiters,t,rank=KEYS[k],call('TIME'),0
-      local now=t[1]*1000+math.floor(t[2]/1000)
-      call('ZADD',waiters,now+ARGV[a],me)
-      call('ZREMRANGEBYSCORE',waiters,'-inf','('..string.format('%.0f',now))
-      call('PEXPIRE',waiters,600000)
-      for _,other in ipairs(call('ZRANGE',waiters,0,-1)) do if other<me then rank=rank+1 end end
+      local waiters,rank=KEYS[k],0
+      if not millis then
+        local t=call('TIME')
+        millis=t[1]*1000+math.floor(t[2]/1000)
+      end
+      call('ZADD',waiters,millis+ARGV[a],me)
+      call('PEXPIRE',waiters,'600000')
+      local all=call('ZRANGE',waiters,'0','-1')
+      -- Expired places come first, and this one is not among them.
+      local expired=all[1]==me and 0 or call('ZREMRANGEBYSCORE',waiters,'-inf',millis-1)
+      for i=expired+1,#all do if all[i]<me then rank=rank+1 end end
       answer={'OBSERVED',att,seq,ttl,number,rank}
       k,a=k+1,a+1
 

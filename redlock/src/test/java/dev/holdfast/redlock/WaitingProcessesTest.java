@@ -1,0 +1,133 @@
+package dev.holdfast.redlock;
+
+import static dev.holdfast.redlock.Asking.ask;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.LongStream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+
+/** Many processes wait for one key, in virtual time. Each has one waiter. */
+class WaitingProcessesTest {
+
+    private static final Duration LEASE = Duration.ofSeconds(10);
+    private static final Duration MOMENT = Duration.ofMillis(10);
+    private static final Lock KEY = Lock.key("orders/1", LEASE);
+
+    /** Process 0 holds the key, and the others wait in their order. Each of them releases it at once, but for the keeper. */
+    private static final class Crowd {
+        final VirtualNodes nodes;
+        final List<VirtualProcess> processes = new ArrayList<>();
+        final List<Lease> leases = new ArrayList<>();
+        final List<Integer> served = new ArrayList<>();
+        int keeper;
+        int overlaps;
+
+        Crowd(long seed, int waiters) {
+            nodes = new VirtualNodes(seed);
+            for (int i = 0; i <= waiters; i++) {
+                int number = i;
+                processes.add(new VirtualProcess(nodes));
+                var _ = ask(nodes.client("p" + i, LEASE, processes.getLast()), KEY, Contender.FOREVER)
+                        .thenAccept(result -> serve(number, ((Acquisition.Acquired) result).lease()));
+                nodes.pass(Duration.ofMillis(101)); // Their wall clocks differ by up to 100 ms.
+            }
+        }
+
+        private void serve(int number, Lease lease) {
+            if (leases.stream().anyMatch(old -> old.isHeld() || old.fencingToken() >= lease.fencingToken())) {
+                overlaps++;
+            }
+            leases.add(lease);
+            served.add(number);
+            if (number != keeper) {
+                lease.release();
+            }
+        }
+    }
+
+    static LongStream seeds() {
+        return LongStream.range(0, Extent.of(10, 100));
+    }
+
+    @Test
+    void aReleaseWakesFewOfAHundredProcessesAndTheyKeepTheirOrder() {
+        Crowd crowd = new Crowd(1, 100);
+        long before = crowd.nodes.requests() + crowd.nodes.notifications();
+
+        crowd.leases.getFirst().release();
+        crowd.nodes.pass(Duration.ofMillis(400));
+
+        assertThat(crowd.served).hasSize(101).isSorted();
+        // If all were subscribed, the node would send 100 notifications for each hand-over on average.
+        assertThat(crowd.nodes.requests() + crowd.nodes.notifications() - before)
+                .isLessThan(100 * 30);
+    }
+
+    @ParameterizedTest
+    @MethodSource("seeds")
+    void theLastWaiterAcquiresSoonIfAllAheadCrashWhileItOnlyPolls(long seed) {
+        Crowd crowd = new Crowd(seed, 80);
+        crowd.keeper = crowd.nodes.random.nextInt(5, 40);
+        crowd.leases.getFirst().release();
+        for (int step = 0; step < 100 && !crowd.served.contains(crowd.keeper); step++) {
+            crowd.nodes.pass(MOMENT);
+        }
+
+        crowd.processes.subList(crowd.keeper + 1, 80).forEach(VirtualProcess::kill);
+        crowd.leases.getLast().release();
+        crowd.nodes.pass(Duration.ofMillis(3 * 128 + 16)); // Two polls and its turn, with their round trips.
+
+        assertThat(crowd.served).endsWith(80);
+    }
+
+    @ParameterizedTest
+    @MethodSource("seeds")
+    void faultsCauseNoOverlapAndNoWaiterIsForgotten(long seed) {
+        Crowd crowd = new Crowd(seed, 60);
+        var random = crowd.nodes.random;
+        crowd.leases.getFirst().release();
+        for (int fault = 0; fault < 30; fault++) {
+            VirtualProcess victim = crowd.processes.get(random.nextInt(61));
+            switch (random.nextInt(3)) {
+                case 0 -> victim.freeze(true);
+                case 1 -> victim.cutOff(true);
+                default -> crowd.nodes.full(0, random.nextBoolean());
+            }
+            crowd.nodes.after(random.nextLong(LEASE.toNanos()), () -> {
+                victim.cutOff(false);
+                victim.freeze(false);
+            });
+            crowd.nodes.pass(MOMENT);
+        }
+        crowd.nodes.full(0, false);
+        crowd.nodes.pass(LEASE.multipliedBy(4));
+
+        assertThat(crowd.served).hasSize(61);
+        assertThat(crowd.overlaps).isZero();
+    }
+
+    @Test
+    void aStandbyThatSeesRenewalsPollsFourTimesInALeaseAndKeepsItsPlace() {
+        long[] requests = new long[2];
+        for (int waiters = 0; waiters < 2; waiters++) {
+            Crowd crowd = new Crowd(1, waiters);
+            Redlock other = crowd.nodes.client("other", LEASE, new VirtualProcess(crowd.nodes));
+            if (waiters == 0) { // It sends the same status requests as the standby.
+                crowd.nodes.client("idle", LEASE, new VirtualProcess(crowd.nodes));
+            }
+            for (int step = 0; step < 1000; step++) {
+                var isWaiting = other.isBetterWaiting(KEY, 0, Standing.STARTING);
+                crowd.nodes.pass(LEASE.dividedBy(100));
+                assertThat(isWaiting).isCompletedWithValue(waiters == 1);
+            }
+            requests[waiters] = crowd.nodes.requests();
+        }
+
+        assertThat(requests[1] - requests[0]).isBetween(35L, 48L);
+    }
+}
