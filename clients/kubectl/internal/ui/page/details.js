@@ -228,7 +228,7 @@ const end = (turn) => (turn.until ? withDetail(ENDS.get(turn.ended) ?? turn.ende
 /** @param {Entry} entry @param {TurnWithGap} turn */
 function before(entry, turn) {
   if (turn.gapSeconds === undefined) return h("td", {});
-  if (turn.gapSeconds < SHORTEST_GAP_SECONDS) return h("td", { class: "soft" }, `under ${SHORTEST_GAP_SECONDS} s`);
+  if (turn.gapSeconds < SHORTEST_GAP_SECONDS) return h("td", { class: "soft" }, `gap under ${SHORTEST_GAP_SECONDS} s`);
   const vacancy = vacancyBefore(entry, turn);
   return h(
     "td",

@@ -373,3 +373,9 @@ test("the page names its cluster, and its commands reach that cluster", async ()
   await tab.shows(".idle code", ["kubectl holdfast --context=prod resume ledger -n shop"]);
   assert.match((await tab.each(".fine section button", "it.title"))[0], /^kubectl --context=prod -n billing annotate /);
 });
+
+test("each heading stands above its column", async () => {
+  await open(heldBy("a"));
+  const left = "it.getBoundingClientRect().left";
+  await eventually(() => tab.each("summary > :not(.mark)", left), await tab.each("#axis > :not(.scale)", left));
+});
