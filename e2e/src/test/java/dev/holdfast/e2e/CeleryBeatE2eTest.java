@@ -25,7 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
         named = StopOnLossE2eTest.MACHINE,
         matches = ".+",
         disabledReason = "needs three machines; run e2e/gate as root")
-@Tag("slice-7")
+@Tag("slice-8")
 class CeleryBeatE2eTest extends EachInItsNamespace {
 
     private static final String PROBE =

@@ -27,5 +27,6 @@ def log_step(**_):
         ballast.append(b"x" * 2**24)
     with (STEPS / "log").open("a") as log:
         log.write(f"{time.time_ns() // 10**6} {pod} {os.environ.get('HOLDFAST_FENCING_TOKEN', 0)}\n")
-    while (STEPS / f"{pod}.busy").exists() and time.time() % 0.05 > 0.001:
+    end = time.monotonic() + 0.05
+    while (STEPS / f"{pod}.busy").exists() and time.monotonic() < end:
         pass
