@@ -4,7 +4,6 @@ import static dev.holdfast.operator.api.Json.object;
 
 import dev.holdfast.contract.ConditionReasons;
 import dev.holdfast.contract.PodContract;
-import dev.holdfast.operator.api.Json;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import io.fabric8.kubernetes.client.KubernetesClientException;
@@ -36,6 +35,7 @@ public final class PodPatches {
     private final Logger log = LoggerFactory.getLogger(PodPatches.class);
     private final KubernetesClient client;
     private final Clock wallClock;
+    private final PatchBatches batches = new PatchBatches();
 
     public PodPatches(KubernetesClient client, Clock wallClock) {
         this.client = client;
@@ -143,9 +143,11 @@ public final class PodPatches {
     private boolean patch(Pod pod, Object patch) {
         try {
             // By name instead of by pod, the client would read the pod first.
-            client.resource(pod)
-                    .subresource("status")
-                    .patch(PatchContext.of(PatchType.STRATEGIC_MERGE), Json.text(patch));
+            batches.send(
+                    patch,
+                    text -> client.resource(pod)
+                            .subresource("status")
+                            .patch(PatchContext.of(PatchType.STRATEGIC_MERGE), text));
             return true;
         } catch (KubernetesClientException e) {
             boolean isAnotherPod = e.getCode() == INVALID
