@@ -1,4 +1,4 @@
-// Command benchmarks runs a Go contestant of the row "clients". The class ProcessPairs describes its input and output.
+// Command benchmarks runs redsync, Holdfast's client or bare HTTP calls. The class ProcessPairs describes its input and output.
 package main
 
 import (

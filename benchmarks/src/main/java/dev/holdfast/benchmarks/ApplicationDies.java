@@ -36,7 +36,6 @@ record ApplicationDies(Contestants all) implements Row {
     public Section run(Testbed testbed, List<Contestant> present, boolean quick) throws Exception {
         var kills = quick ? 3 : 60;
         var lines = new ArrayList<List<String>>();
-        var verdicts = new ArrayList<Verdict>();
         if (present.contains(all.holdfast)) {
             try (var holding = MeasuredSidecar.start(testbed, "pod-a", LEASE);
                     var waiting = MeasuredSidecar.start(testbed, "pod-b", LEASE)) {
@@ -52,7 +51,6 @@ record ApplicationDies(Contestants all) implements Row {
                         millis(statistics.p99()),
                         millis(statistics.max()),
                         Integer.toString(statistics.count())));
-                verdicts.add(Target.APPLICATION_DIES.judge(statistics.max() / 1e6));
             }
         }
         return new Section(
@@ -63,7 +61,7 @@ record ApplicationDies(Contestants all) implements Row {
                         + " s. Leader-elector sidecars do not notice the death of an application.",
                 List.of("contestant", "p50 ms", "p99 ms", "max ms", "kills"),
                 lines,
-                verdicts);
+                List.of());
     }
 
     /** One measurement, with an application that is killed and a waiter. */

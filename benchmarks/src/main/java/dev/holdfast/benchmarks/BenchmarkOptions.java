@@ -7,7 +7,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 
-/** The options of the command line. An empty set means all. */
+/** The options of the command line. An empty set means the default. */
 record BenchmarkOptions(
         boolean quick,
         Set<String> rows,
@@ -15,10 +15,13 @@ record BenchmarkOptions(
         Optional<Path> redisServer,
         Optional<Path> report,
         Path home) {
+    /** These rows look at one part in detail, and have reports of their own. */
+    private static final Set<String> ON_REQUEST = Set.of("clients", "busy", "tuning", "pod");
+
     static final String USAGE = """
             usage: benchmarks/run [--quick] [--only ROW]... [--contestant NAME]... [--redis-server PATH] [--report FILE]
-              ROW    pair, callers, http, clients, busy, hand-over, waiters, renewals, take-over, application-dies, footprint
-                     or pod
+              ROW    pair, callers, http, clients, busy, hand-over, waiters, renewals, take-over, application-dies, footprint,
+                     tuning, operator, pod, failover or elections
               NAME   as in the report, or the start of it""";
 
     static BenchmarkOptions parse(List<String> arguments) {
@@ -50,8 +53,13 @@ record BenchmarkOptions(
         return words.removeFirst();
     }
 
-    boolean wants(Row row) {
-        return rows.isEmpty() || rows.contains(row.name());
+    List<Row> select(List<Row> all) {
+        if (!all.stream().map(Row::name).toList().containsAll(rows)) {
+            throw new IllegalArgumentException(USAGE);
+        }
+        return all.stream()
+                .filter(row -> rows.isEmpty() ? !ON_REQUEST.contains(row.name()) : rows.contains(row.name()))
+                .toList();
     }
 
     boolean wants(Contestant contestant) {

@@ -22,8 +22,8 @@ final class BenchmarksMain {
 
     public static void main(String[] arguments) throws Exception {
         try {
-            run(BenchmarkOptions.parse(List.of(arguments)));
-            System.exit(0); // Some clients leave threads behind.
+            var isWhole = run(BenchmarkOptions.parse(List.of(arguments)));
+            System.exit(isWhole ? 0 : 1); // Some clients leave threads behind.
         } catch (IllegalArgumentException e) {
             System.err.println(e.getMessage());
             System.exit(2);
@@ -33,24 +33,38 @@ final class BenchmarksMain {
         }
     }
 
-    private static void run(BenchmarkOptions options) throws Exception {
+    private static boolean run(BenchmarkOptions options) throws Exception {
         var target = Files.createDirectories(options.home().resolve("target"));
         var folder = Files.createTempDirectory(target, "run-").toAbsolutePath();
-        try (var processes = new StartedProcesses()) {
+        var all = new Contestants(options.home());
+        var rows = options.select(all.rows());
+        try (var processes = new StartedProcesses();
+                var _ = all.cluster) {
             var servers = new RedisServers(options, folder, processes);
             var main = new BenchmarksMain(options, new Report(servers.redisServer()), servers.start());
-            for (var row : new Contestants(options.home()).rows()) {
-                if (options.wants(row)) {
-                    main.run(row);
+            var isWhole = true;
+            for (var row : rows) {
+                isWhole &= main.tryToRun(row);
+                if (options.report().isPresent()) {
+                    main.report.write(options.report().get());
                 }
             }
-            var markdown = main.report.markdown();
-            System.out.print(markdown);
-            if (options.report().isPresent()) {
-                Files.writeString(options.report().get(), markdown);
-            }
+            System.out.print(main.report.markdown());
+            return isWhole;
         } finally {
             Testbed.delete(folder);
+        }
+    }
+
+    /** A row that fails must not cost the results of the others. */
+    private boolean tryToRun(Row row) {
+        try {
+            run(row);
+            return true;
+        } catch (Exception e) {
+            System.err.println("the row " + row.name() + " has failed: " + e);
+            report.absent("the row `" + row.name() + "`", "it has failed");
+            return false;
         }
     }
 
@@ -61,6 +75,9 @@ final class BenchmarksMain {
                 present.add(contestant);
             }
         }
+        if (present.isEmpty()) {
+            return;
+        }
         System.err.println("running " + row.name() + " ...");
         report.add(row.run(testbed, present, options.quick()));
     }
@@ -69,7 +86,7 @@ final class BenchmarksMain {
         var reason = contestant.missing();
         if (reason.isPresent()) {
             if (absent.add(contestant)) {
-                report.absent(contestant, reason.get());
+                report.absent(contestant.name(), reason.get());
             }
             return false;
         }

@@ -5,6 +5,8 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
+import java.util.stream.Stream;
 
 /** Measures acquire and release by many callers at once, each with its own key. */
 record Callers(Contestants all) implements Row {
@@ -21,6 +23,7 @@ record Callers(Contestants all) implements Row {
                 all.rawCompare,
                 all.nodeRedlock,
                 all.nodeRedlockPipelining,
+                all.redsync,
                 all.sequentialJedis,
                 all.redissonRedLock,
                 all.etcd,
@@ -29,8 +32,8 @@ record Callers(Contestants all) implements Row {
 
     @Override
     public Section run(Testbed testbed, List<Contestant> present, boolean quick) throws Exception {
-        var time = quick ? Duration.ofSeconds(1) : Duration.ofSeconds(2);
-        var rounds = quick ? new Rounds(2, 4) : new Rounds(3, 10);
+        var time = Duration.ofSeconds(1);
+        var rounds = quick ? new Rounds(2, 4) : new Rounds(6, 10);
         var results = rounds.alternate(
                 present, contestant -> contestant.pairs(testbed), session -> session.throughput(CALLERS, time));
 
@@ -50,9 +53,12 @@ record Callers(Contestants all) implements Row {
                         + " the median of each round's ratio.",
                 List.of("contestant", "pairs/s", "of the rounds", "Holdfast / this"),
                 lines,
-                Result.ratio(all.holdfast, all.nodeRedlock, results, Double::doubleValue)
-                        .map(Target.MANY_CALLERS::judge)
-                        .stream()
+                Stream.of(
+                                Result.ratio(all.holdfast, all.nodeRedlock, results, Double::doubleValue)
+                                        .map(Target.MANY_CALLERS::judge),
+                                Result.ratio(all.holdfast, all.redsync, results, Double::doubleValue)
+                                        .map(Target.MANY_CALLERS_IN_GO::judge))
+                        .flatMap(Optional::stream)
                         .toList());
     }
 

@@ -2,7 +2,6 @@ package dev.holdfast.benchmarks;
 
 import dev.holdfast.benchmarks.Rounds.Result;
 import dev.holdfast.client.Holdfast;
-import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -26,7 +25,7 @@ record ClientPairs(Contestants all, Path home) implements Row {
 
     /** The commands run in the folder of the benchmarks. */
     private enum Language {
-        GO("Go", "net/http", "redsync", "go", "go build -C go -o ../target/go-pairs", "target/go-pairs"),
+        GO("Go", "net/http", "redsync", "go", Redsync.BUILD, "target/go-pairs"),
         THREADS(
                 "Python, threads",
                 "http.client",
@@ -80,14 +79,7 @@ record ClientPairs(Contestants all, Path home) implements Row {
 
         @Override
         public Optional<String> missing() {
-            return Executables.find(language.program).isPresent()
-                    ? Optional.empty()
-                    : Optional.of("no " + language.program + " on the PATH");
-        }
-
-        @Override
-        public LockClient client(Testbed testbed, Duration lease) {
-            throw new UnsupportedOperationException("needs the sidecar of its row");
+            return Executables.missing(language.program);
         }
     }
 
@@ -163,14 +155,7 @@ record ClientPairs(Contestants all, Path home) implements Row {
         if (language == Language.NODE) {
             all.nodeRedlock.prepare(testbed);
         }
-        if (new ProcessBuilder("bash", "-c", language.build)
-                        .directory(home.toFile())
-                        .inheritIO()
-                        .start()
-                        .waitFor()
-                != 0) {
-            throw new IOException("this command has failed: " + language.build);
-        }
+        Executables.shell(home, language.build);
     }
 
     private PairLoop open(Testbed testbed, MeasuredSidecar sidecar, Entrant entrant) throws Exception {

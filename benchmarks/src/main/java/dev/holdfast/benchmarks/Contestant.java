@@ -16,7 +16,9 @@ interface Contestant {
     default void prepare(Testbed testbed) throws Exception {}
 
     /** A client with its own connections. If the client dies, its locks expire after {@code lease}. */
-    LockClient client(Testbed testbed, Duration lease) throws Exception;
+    default LockClient client(Testbed testbed, Duration lease) throws Exception {
+        throw new UnsupportedOperationException(name() + " does not run in this process");
+    }
 
     /** A loop of acquire and release. A contestant that is not a Java library runs this loop in its own process. */
     default PairLoop pairs(Testbed testbed) throws Exception {

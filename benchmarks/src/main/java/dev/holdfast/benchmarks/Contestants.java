@@ -14,6 +14,8 @@ final class Contestants {
     final Contestant holdfast = new HoldfastLibrary();
     final Contestant overHttp = new OverHttp();
     final SidecarImage image;
+    final Cluster cluster;
+    final Contestant redsync;
     final Contestant nodeRedlock;
     final Contestant nodeRedlockPipelining;
 
@@ -21,6 +23,8 @@ final class Contestants {
 
     Contestants(Path home) {
         this.home = home;
+        cluster = new Cluster(home);
+        redsync = new Redsync(home);
         image = SidecarImage.builtBeside(home);
         var sources = home.resolve("node-redlock");
         var installation = home.resolve("target/node-redlock");
@@ -28,6 +32,7 @@ final class Contestants {
         nodeRedlockPipelining = new NodeRedlock(sources, installation, NodeRedlock.Writes.AUTO_PIPELINED);
     }
 
+    /** The rows on a cluster come last. */
     List<Row> rows() {
         return List.of(
                 new Pair(this),
@@ -42,7 +47,10 @@ final class Contestants {
                 new ApplicationDies(this),
                 new Footprint(this, image),
                 new Tuning(this, image),
-                new PodCost(this));
+                new ManyLocks(this, home),
+                new PodCost(this),
+                new Failover(cluster),
+                new Elections(cluster));
     }
 
     /** The contestant with this name, for {@link HolderMain}. */

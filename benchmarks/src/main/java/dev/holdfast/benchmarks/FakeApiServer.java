@@ -20,8 +20,11 @@ import javax.net.ssl.SSLContext;
 /** Answers every patch of a pod over TLS, as an API server does. */
 record FakeApiServer(HttpsServer server, KeyStore keys, AtomicInteger patches) implements AutoCloseable {
     private static final String PASSWORD = "changeit";
-    private static final byte[] ANSWER =
-            "{\"kind\":\"PartialObjectMetadata\",\"apiVersion\":\"meta.k8s.io/v1\",\"metadata\":{}}".getBytes(UTF_8);
+
+    /** A sidecar polls its pod until the containers have run for a while, and is not idle before. */
+    private static final byte[] POD = """
+    {"kind": "Pod", "metadata": {"uid": "uid"}, "status": {"containerStatuses": [{"name": "app", "state": {"running": {"startedAt": "2026-01-01T00:00:00Z"}}}]}}
+    """.getBytes(UTF_8);
 
     /** @param folder for its certificate */
     static FakeApiServer start(Path folder) throws IOException, GeneralSecurityException, InterruptedException {
@@ -36,8 +39,8 @@ record FakeApiServer(HttpsServer server, KeyStore keys, AtomicInteger patches) i
         server.createContext("/", call -> {
             call.getRequestBody().readAllBytes();
             call.getResponseHeaders().add("Content-Type", "application/json");
-            call.sendResponseHeaders(200, ANSWER.length);
-            call.getResponseBody().write(ANSWER);
+            call.sendResponseHeaders(200, POD.length);
+            call.getResponseBody().write(POD);
             call.close();
             patches.incrementAndGet();
         });

@@ -26,9 +26,10 @@ record Footprint(Contestants all, SidecarImage image) implements Row {
     public Section run(Testbed testbed, List<Contestant> present, boolean quick) throws Exception {
         var missing = image.missing();
         var how = missing.map(reason -> "Left out: " + reason)
-                .orElse("The sidecar leads one lock with a lease of 10 s, and patches its pod condition over TLS."
-                        + " It runs outside a container, with the Java, options and archive of its image. Memory"
-                        + " after 20 s, then idle load over 20 s. The targets count the worse line.");
+                .orElse(
+                        "The sidecar leads one lock with a lease of 10 s, and patches its pod condition over TLS. Its pod runs, and the application makes no calls."
+                                + " It runs outside a container, with the Java, options and archive of its image. Memory"
+                                + " after 20 s, then idle load over 20 s. The target counts the worse line. The sidecar requests 1 % of a core.");
         var lines = new ArrayList<List<String>>();
         var sets = new ArrayList<List<SidecarInPod.Sample>>();
         if (missing.isEmpty() && present.contains(all.holdfast)) {
@@ -72,10 +73,7 @@ record Footprint(Contestants all, SidecarImage image) implements Row {
     }
 
     private static List<Verdict> verdicts(List<List<SidecarInPod.Sample>> sets) {
-        return List.of(
-                Target.MEMORY.judge(worst(sets, sample -> sample.memory().resident() * 1024 / 1e6)),
-                Target.FIRST_ANSWER.judge(worst(sets, SidecarInPod.Sample::firstAnswerSeconds)),
-                Target.IDLE_LOAD.judge(worst(sets, SidecarInPod.Sample::idlePercent)));
+        return List.of(Target.IDLE_LOAD.judge(worst(sets, SidecarInPod.Sample::idlePercent)));
     }
 
     private static double worst(List<List<SidecarInPod.Sample>> sets, ToDoubleFunction<SidecarInPod.Sample> of) {

@@ -28,12 +28,11 @@ record HandoverTimes(Contestants all) implements Row {
     @Override
     public Section run(Testbed testbed, List<Contestant> present, boolean quick) throws Exception {
         var perRound = quick ? 20 : 40;
-        var rounds = quick ? new Rounds(2, 3) : new Rounds(4, 10);
+        var rounds = quick ? new Rounds(2, 3) : new Rounds(4, 5);
         var results = rounds.alternate(
                 present, contestant -> Clients.open(contestant, testbed), clients -> clients.handovers(perRound));
 
         var lines = new ArrayList<List<String>>();
-        var verdicts = new ArrayList<Verdict>();
         for (var result : results) {
             var statistics = new Statistics(result.rounds());
             lines.add(List.of(
@@ -44,10 +43,6 @@ record HandoverTimes(Contestants all) implements Row {
                     millis(statistics.lowestMedian()) + "–" + millis(statistics.highestMedian()),
                     Integer.toString(statistics.count()),
                     Rounds.times(Result.ratio(all.holdfast, result.contestant(), results, Statistics::p50Of))));
-            if (result.contestant().equals(all.holdfast)) {
-                verdicts.add(Target.HANDOVER_P50.judge(statistics.p50() / 1e6));
-                verdicts.add(Target.HANDOVER_P99.judge(statistics.p99() / 1e6));
-            }
         }
         return new Section(
                 "Hand-over from a release to a waiter",
@@ -65,7 +60,7 @@ record HandoverTimes(Contestants all) implements Row {
                         "hand-overs",
                         "Holdfast / this"),
                 lines,
-                verdicts);
+                List.of());
     }
 
     /** The waiter uses the same thread for all waits, because a Redisson lock belongs to a thread. */

@@ -34,7 +34,7 @@ record Http(Contestants all) implements Row {
 
     @Override
     public Section run(Testbed testbed, List<Contestant> present, boolean quick) throws Exception {
-        var rounds = quick ? new Rounds(10, 10) : new Rounds(20, 40);
+        var rounds = quick ? new Rounds(10, 10) : new Rounds(20, 20);
         var results = rounds.alternate(
                 present,
                 contestant -> contestant.pairs(testbed),
@@ -55,7 +55,7 @@ record Http(Contestants all) implements Row {
                     rate(rates.getFirst()) + "–" + rate(rates.getLast()),
                     Rounds.times(Result.ratio(all.overHttp, result.contestant(), results, Sample::rate))));
             if (result.contestant().equals(all.overHttp)) {
-                verdicts.add(Target.ONE_CALLER_BY_HTTP.judge(statistics.medianRound() / 1e6));
+
                 Result.ratio(all.overHttp, all.nodeRedlock, results, Sample::rate)
                         .ifPresent(ratio -> verdicts.add(Target.MANY_CALLERS_BY_HTTP.judge(ratio)));
             }

@@ -3,7 +3,6 @@ package dev.holdfast.benchmarks;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 
@@ -39,12 +38,7 @@ final class NodeRedlock implements Contestant {
 
     @Override
     public Optional<String> missing() {
-        for (var program : List.of("node", "npm")) {
-            if (Executables.find(program).isEmpty()) {
-                return Optional.of("no " + program + " on the PATH");
-            }
-        }
-        return Optional.empty();
+        return Executables.missing("node", "npm");
     }
 
     @Override
@@ -69,11 +63,6 @@ final class NodeRedlock implements Contestant {
                 throw new IOException("npm ci failed, see " + installation.resolve("npm.log"));
             }
         }
-    }
-
-    @Override
-    public LockClient client(Testbed testbed, Duration lease) {
-        throw new UnsupportedOperationException("runs in its own process");
     }
 
     @Override

@@ -12,11 +12,6 @@ final class OverHttp implements Contestant {
     }
 
     @Override
-    public LockClient client(Testbed testbed, Duration lease) {
-        throw new UnsupportedOperationException("runs in its own process");
-    }
-
-    @Override
     public PairLoop pairs(Testbed testbed) throws Exception {
         return new HttpPairs(MeasuredSidecar.start(testbed, "pod", LEASE));
     }

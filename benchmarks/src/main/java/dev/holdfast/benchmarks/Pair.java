@@ -23,6 +23,7 @@ record Pair(Contestants all) implements Row {
                 all.rawDelete,
                 all.rawCompare,
                 all.nodeRedlock,
+                all.redsync,
                 all.sequentialJedis,
                 all.redissonRedLock,
                 all.etcd,

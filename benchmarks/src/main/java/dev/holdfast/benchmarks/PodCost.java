@@ -13,7 +13,6 @@ import java.util.Random;
 
 /** Measures on a cluster how much later a pod's application starts with a sidecar, and the memory of that sidecar. */
 record PodCost(Contestants all) implements Row {
-    private static final String KUBECONFIG = "HOLDFAST_E2E_KUBECONFIG";
 
     private static final String LOCK = """
             {apiVersion: holdfast.dev/v1alpha1, kind: DistributedLock, metadata: {name: %s}, spec: {mode: %s}}""";
@@ -57,12 +56,7 @@ record PodCost(Contestants all) implements Row {
 
     @Override
     public Section run(Testbed testbed, List<Contestant> present, boolean quick) throws Exception {
-        var kubeconfig = System.getenv(KUBECONFIG);
-        if (kubeconfig == null) {
-            return section(
-                    "Left out: set " + KUBECONFIG + " to a cluster on this computer that has Holdfast.", List.of());
-        }
-        var kubectl = new Kubectl(kubeconfig, "holdfast-benchmarks");
+        var kubectl = all.cluster.kubectl("holdfast-benchmarks");
         kubectl.run("create", "namespace", kubectl.namespace());
         try {
             kubectl.create(LOCK.formatted("leader", "Leader"));
@@ -127,7 +121,7 @@ record PodCost(Contestants all) implements Row {
 
     private static Launch launch(Kubectl kubectl, String name, String metadata)
             throws IOException, InterruptedException {
-        var image = System.getenv().getOrDefault("HOLDFAST_E2E_APP_IMAGE", "buildpack-deps:bookworm-curl");
+        var image = System.getenv().getOrDefault("HOLDFAST_E2E_APP_IMAGE", "holdfast-e2e/debian:local");
         var asked = Instant.now();
         kubectl.create(manifest(name, metadata, image));
         kubectl.run("wait", "pod", name, "--for=condition=Ready", "--timeout=2m");

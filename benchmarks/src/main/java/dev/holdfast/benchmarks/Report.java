@@ -14,11 +14,15 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
+import java.util.stream.Stream;
 
 /** Writes the results of a run as Markdown, with the environment, a table for each row, and the targets. */
 final class Report {
     private final List<String> lines = new ArrayList<>();
     private final List<Verdict> verdicts = new ArrayList<>();
+
+    private Optional<Chart> chart = Optional.empty();
 
     Report(Path redisServer) throws IOException {
         lines.add("# Benchmarks, " + LocalDate.now(ZoneOffset.UTC));
@@ -40,22 +44,34 @@ final class Report {
     }
 
     void add(Section section) {
-        heading(section.title());
-        lines.add(section.how());
-        lines.add("");
-        table(section.columns(), section.lines());
+        lines.addAll(List.of("", "## " + section.title(), "", section.how(), ""));
+        lines.addAll(table(section.columns(), section.lines()));
         verdicts.addAll(section.verdicts());
+        if (!section.bars().isEmpty()) {
+            chart = Optional.of(new Chart(section.title(), section.bars()));
+        }
     }
 
-    void absent(Contestant contestant, String reason) {
+    void absent(String what, String reason) {
         lines.add("");
-        lines.add("Left out: " + contestant.name() + " (" + reason + ").");
+        lines.add("Left out: " + what + " (" + reason + ").");
+    }
+
+    /** Writes the chart beside the report, with the same name. */
+    void write(Path file) throws IOException {
+        Files.writeString(file, markdown());
+        if (chart.isPresent()) {
+            Files.writeString(
+                    Path.of(file.toString().replaceFirst("\\.md$", "") + ".svg"),
+                    chart.get().svg());
+        }
     }
 
     String markdown() {
+        var all = new ArrayList<>(lines);
         if (!verdicts.isEmpty()) {
-            heading("Targets");
-            table(
+            all.addAll(List.of("", "## Targets", ""));
+            all.addAll(table(
                     List.of("figure", "target", "measured", "reached"),
                     verdicts.stream()
                             .map(verdict -> List.of(
@@ -63,25 +79,15 @@ final class Report {
                                     verdict.target(),
                                     verdict.measured(),
                                     verdict.reached() ? "yes" : "**no**"))
-                            .toList());
+                            .toList()));
         }
-        return String.join("\n", lines) + "\n";
+        return String.join("\n", all) + "\n";
     }
 
-    private void heading(String title) {
-        lines.add("");
-        lines.add("## " + title);
-        lines.add("");
-    }
-
-    private void table(List<String> columns, List<List<String>> cells) {
-        line(columns);
-        line(Collections.nCopies(columns.size(), "---"));
-        cells.forEach(this::line);
-    }
-
-    private void line(List<String> cells) {
-        lines.add("| " + String.join(" | ", cells) + " |");
+    private static List<String> table(List<String> columns, List<List<String>> cells) {
+        return Stream.concat(Stream.of(columns, Collections.nCopies(columns.size(), "---")), cells.stream())
+                .map(line -> "| " + String.join(" | ", line) + " |")
+                .toList();
     }
 
     private static String processor() throws IOException {

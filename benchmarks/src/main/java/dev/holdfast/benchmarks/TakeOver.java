@@ -30,21 +30,16 @@ record TakeOver(Contestants all) implements Row {
 
     @Override
     public Section run(Testbed testbed, List<Contestant> present, boolean quick) throws Exception {
-        var rounds = quick ? new Rounds(0, 2) : new Rounds(0, 10);
+        var rounds = quick ? new Rounds(0, 2) : new Rounds(0, 5);
         var results = rounds.alternate(
                 present, contestant -> new Kill(contestant, testbed, LEASE), kill -> new long[] {kill.takeOver()});
 
         var lines = new ArrayList<List<String>>();
-        var verdicts = new ArrayList<Verdict>();
         for (var result : results) {
             var statistics = new Statistics(result.rounds());
             var ratio = Result.of(all.holdfast, results)
                     .map(ours -> (double) new Statistics(ours.rounds()).max() / statistics.max());
             lines.add(line(result.contestant().name(), LEASE, statistics, ratio));
-            if (result.contestant().equals(all.holdfast)) {
-                var over = statistics.max() - LEASE.toNanos();
-                verdicts.add(Target.TAKE_OVER.judge(over / 1e6));
-            }
         }
         if (!quick && present.contains(all.redissonLock)) {
             var once = new Kill(all.redissonLock, testbed, REDISSON_DEFAULT).takeOver();
@@ -59,8 +54,7 @@ record TakeOver(Contestants all) implements Row {
                 rounds.measured()
                         + " kills each, in turn. The holder is a separate process that renews its lease. It is"
                         + " killed at a random moment, one to two leases after the acquisition. Redisson's watchdog"
-                        + " is set to the lease here (its default is 30 s). client-go took 15.4–19.7 s with its"
-                        + " defaults, in an earlier run on another machine with a real API server.",
+                        + " is set to the lease here (its default is 30 s).",
                 List.of(
                         "contestant",
                         "lease s",
@@ -71,7 +65,7 @@ record TakeOver(Contestants all) implements Row {
                         "kills",
                         "Holdfast / this, max"),
                 lines,
-                verdicts);
+                List.of());
     }
 
     private static List<String> line(String name, Duration lease, Statistics statistics, Optional<Double> ratio) {

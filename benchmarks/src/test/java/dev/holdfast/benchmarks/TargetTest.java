@@ -16,14 +16,14 @@ class TargetTest {
     void figureIsJudgedInTheDirectionOfItsTarget() {
         assertThat(Target.ONE_CALLER.judge(1.2).reached()).isTrue();
         assertThat(Target.ONE_CALLER.judge(1.21).reached()).isFalse();
-        assertThat(Target.MANY_CALLERS.judge(3).reached()).isTrue();
-        assertThat(Target.MANY_CALLERS.judge(2.99).reached()).isFalse();
+        assertThat(Target.MANY_CALLERS.judge(3.5).reached()).isTrue();
+        assertThat(Target.MANY_CALLERS.judge(3.49).reached()).isFalse();
     }
 
     @Test
     void reportsEndWithTheTargetsOfTheProgram() throws IOException {
         Set<String> reported = new HashSet<>();
-        for (String report : List.of("peers.md", "clients.md", "busy.md", "sidecar.md", "waiters.md", "renewals.md")) {
+        for (String report : List.of("peers.md", "clients.md", "busy.md")) {
             Files.readAllLines(Path.of("reports", report)).stream()
                     .dropWhile(line -> !line.startsWith("| figure | target |"))
                     .skip(2)

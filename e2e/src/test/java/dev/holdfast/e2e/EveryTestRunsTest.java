@@ -21,7 +21,7 @@ import org.junit.jupiter.api.condition.OS;
 class EveryTestRunsTest {
 
     private static final List<String> CAMPAIGNS_AND_BENCHMARKS =
-            List.of("GapCampaignE2eTest", "OperatorScale", "SharedRedisScale");
+            List.of("GapCampaignE2eTest", "OperatorGrowth", "OperatorScale", "SharedRedisScale");
 
     private static final Pattern TEST = Pattern.compile("(?m)^ *@(\\w*Test|TestFactory|TestTemplate)\\b");
     private static final Pattern TAG = Pattern.compile("@(?:[\\w.]+\\.)?Tag\\(\"?([^\")]*)");

@@ -48,7 +48,7 @@ class OperatorScale {
     @Test
     void measureAThousandLocks(ApiServer server) throws Exception {
         Chart.render().install(server.client());
-        try (ScaledCluster cluster = new ScaledCluster(server.client());
+        try (ScaledCluster cluster = new ScaledCluster(server.client(), ScaledCluster.NAMESPACES);
                 StatusWatch watch = new StatusWatch(server.client());
                 ClusterRedis redis = new ClusterRedis(server.client(), Chart.NAMESPACE)) {
             cluster.createLocks();
@@ -84,7 +84,7 @@ class OperatorScale {
         System.out.println(report);
     }
 
-    private static void startNodes(ApiServer server, ClusterRedis redis) throws IOException {
+    static void startNodes(ApiServer server, ClusterRedis redis) throws IOException {
         await().atMost(TIMEOUT)
                 .until(() -> server.client()
                                 .secrets()
@@ -101,7 +101,7 @@ class OperatorScale {
     private void restarted(ApiServer server, OperatorProcess operator) throws IOException {
         Instant before = Instant.now();
         long start = System.nanoTime();
-        await().atMost(TIMEOUT).until(() -> hasReconciledAll(operator));
+        await().atMost(TIMEOUT).until(() -> hasReconciled(operator, ScaledCluster.LOCKS));
         row(
                 "restart: start of the process to every lock reconciled · CPU time of that",
                 since(start) + " · %.1f s".formatted(cpuTicks(operator.pid()) / 100.0));
@@ -110,9 +110,9 @@ class OperatorScale {
         row("restart: requests that write", Integer.toString(writes.size()));
     }
 
-    private static boolean hasReconciledAll(OperatorProcess operator) {
+    static boolean hasReconciled(OperatorProcess operator, int locks) {
         String metrics = operator.metrics();
-        return value(metrics, "operator_sdk_reconciliations_success_total") >= ScaledCluster.LOCKS
+        return value(metrics, "operator_sdk_reconciliations_success_total") >= locks
                 && value(metrics, "operator_sdk_reconciliations_queue_size_distributedlock") == 0;
     }
 
@@ -154,7 +154,8 @@ class OperatorScale {
                                 call -> call.verb() + ' ' + call.resource(), TreeMap::new, Collectors.counting()))
                         .toString());
         row(when + ": CPU", "%.1f %% of a core".formatted(share * 100));
-        row(when + ": RSS · heap in use after a collection", memory(operator.pid()));
+        Memory memory = memory(operator.pid());
+        row(when + ": RSS · heap in use after a collection", "%d MB · %d MB".formatted(memory.resident, memory.heap));
         assertThat(writes).isEmpty();
     }
 
@@ -172,17 +173,25 @@ class OperatorScale {
         return key(lock) + '=' + seconds + 's';
     }
 
-    private static String key(HeldLock lock) {
+    static String key(HeldLock lock) {
         return lock.namespace().name() + '/' + lock.name();
     }
 
     private void one(String what, ScaledCluster cluster, StatusWatch watch, Function<HeldLock, String> change) {
-        List<Integer> numbers = random.ints(0, ScaledCluster.LOCKS)
+        row(
+                what + ", one after the other (" + SAMPLES + "): p50 · p99 · slowest",
+                quantiles(delays(random, cluster, ScaledCluster.LOCKS, watch, change)));
+    }
+
+    /** In milliseconds, sorted. The change returns what the watch must show. */
+    static double[] delays(
+            Random random, ScaledCluster cluster, int locks, StatusWatch watch, Function<HeldLock, String> change) {
+        List<Integer> numbers = random.ints(0, locks)
                 .distinct()
-                .limit(SAMPLES)
+                .limit(Math.min(SAMPLES, locks))
                 .boxed()
                 .toList();
-        double[] millis = numbers.stream()
+        return numbers.stream()
                 .mapToDouble(number -> {
                     long start = System.nanoTime();
                     String key = change.apply(cluster.lock(number));
@@ -194,7 +203,6 @@ class OperatorScale {
                 })
                 .sorted()
                 .toArray();
-        row(what + ", one after the other (" + SAMPLES + "): p50 · p99 · slowest", quantiles(millis));
     }
 
     private void burst(ScaledCluster cluster, StatusWatch watch) throws Exception {
@@ -232,7 +240,7 @@ class OperatorScale {
                                         + b.getLocalPort() + "', '127.0.0.1:" + c.getLocalPort() + "']}}");
             }
             try (OperatorProcess operator = OperatorProcess.start(server, directory, "silent", OperatorMain.class)) {
-                await().atMost(TIMEOUT).until(() -> hasReconciledAll(operator));
+                await().atMost(TIMEOUT).until(() -> hasReconciled(operator, ScaledCluster.LOCKS));
                 one(
                         "one pod's condition, while no node of the cluster's Redis and of 50 other sets answers",
                         cluster,
@@ -249,14 +257,17 @@ class OperatorScale {
                 .collect(Collectors.joining(" · "));
     }
 
-    private static long cpuTicks(long pid) throws IOException {
+    static long cpuTicks(long pid) throws IOException {
         String[] fields = Files.readString(Path.of("/proc/" + pid + "/stat"))
                 .replaceFirst(".*\\) ", "")
                 .split(" ", -1);
         return Long.parseLong(fields[11]) + Long.parseLong(fields[12]);
     }
 
-    private static String memory(long pid) throws IOException, InterruptedException {
+    /** In MiB. The heap is that in use after a collection. */
+    record Memory(long resident, long heap) {}
+
+    static Memory memory(long pid) throws IOException, InterruptedException {
         jcmd(pid, "GC.run");
         String heap = jcmd(pid, "GC.heap_info");
         long used = Pattern.compile("used (\\d+)K")
@@ -269,7 +280,7 @@ class OperatorScale {
                 .filter(line -> line.startsWith("VmRSS:"))
                 .mapToLong(line -> Long.parseLong(line.replaceAll("\\D", "")))
                 .sum();
-        return "%d MB · %d MB".formatted(rss / 1024, used / 1024);
+        return new Memory(rss / 1024, used / 1024);
     }
 
     private static String jcmd(long pid, String command) throws IOException, InterruptedException {

@@ -18,12 +18,14 @@ import java.util.Map;
 /** A replica in its own process, with the JVM options of its image and the rights of its account. */
 final class OperatorProcess implements AutoCloseable {
 
-    /** As in the image. The heap is a third of the chart's memory limit of 384Mi. */
+    /** A third of the chart's memory limit of 384Mi. */
+    static final int HEAP_MIB = 128;
+
+    /** As in the image. */
     private static final List<String> OPTIONS = List.of(
             "--enable-native-access=ALL-UNNAMED",
             "-XX:+UseSerialGC",
             "-XX:TieredStopAtLevel=1",
-            "-Xmx128m",
             "-XX:+ExitOnOutOfMemoryError",
             "-XX:-UsePerfData");
 
@@ -38,6 +40,7 @@ final class OperatorProcess implements AutoCloseable {
             Path directory,
             String pod,
             Map<String, String> settings,
+            int heapMib,
             Class<?> main,
             List<String> arguments)
             throws IOException {
@@ -52,6 +55,7 @@ final class OperatorProcess implements AutoCloseable {
         List<String> command = new ArrayList<>();
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
         command.addAll(OPTIONS);
+        command.add("-Xmx" + heapMib + "m");
         command.addAll(List.of("-ea:dev.holdfast...", "-cp", classPath, main.getName()));
         command.addAll(arguments);
         ProcessBuilder builder =
@@ -86,14 +90,20 @@ final class OperatorProcess implements AutoCloseable {
     /** With another main class, and with the cluster's Redis. */
     static OperatorProcess start(ApiServer server, Path directory, String pod, Class<?> main, String... arguments)
             throws IOException {
+        return start(server, directory, pod, HEAP_MIB, main, arguments);
+    }
+
+    static OperatorProcess start(
+            ApiServer server, Path directory, String pod, int heapMib, Class<?> main, String... arguments)
+            throws IOException {
         return new OperatorProcess(
-                server, directory, pod, Map.of("HOLDFAST_CLUSTER_NODE_SET", "{}"), main, List.of(arguments));
+                server, directory, pod, Map.of("HOLDFAST_CLUSTER_NODE_SET", "{}"), heapMib, main, List.of(arguments));
     }
 
     /** With more environment variables. */
     static OperatorProcess start(ApiServer server, Path directory, String pod, Map<String, String> settings)
             throws IOException {
-        return new OperatorProcess(server, directory, pod, settings, OperatorMain.class, List.of());
+        return new OperatorProcess(server, directory, pod, settings, HEAP_MIB, OperatorMain.class, List.of());
     }
 
     private static Path kubeconfig(ApiServer server, Path file) throws IOException {

@@ -28,9 +28,9 @@ final class ScaledCluster implements AutoCloseable {
     private final List<TestNamespace> namespaces;
     private final ExecutorService threads = Executors.newFixedThreadPool(THREADS);
 
-    ScaledCluster(KubernetesClient client) {
+    ScaledCluster(KubernetesClient client, int namespaces) {
         this.client = client;
-        this.namespaces = IntStream.range(0, NAMESPACES)
+        this.namespaces = IntStream.range(0, namespaces)
                 .mapToObj(i -> TestNamespace.create(client, "scale-" + i))
                 .toList();
     }
@@ -84,6 +84,20 @@ final class ScaledCluster implements AutoCloseable {
             HeldLock lock = lock(number);
             lock.namespace().pods().create(lock.pod(), "10.1." + number / 250 + '.' + number % 250, lock.name());
             lock.hold(1);
+        });
+    }
+
+    /** Creates the locks with these numbers, each with a holder and a standby. The API server has too few addresses for their Services. */
+    void createWithStandbys(int from, int until) throws InterruptedException, ExecutionException {
+        inParallel(until - from, i -> {
+            int number = from + i;
+            HeldLock lock = lock(number);
+            String host = number / 250 + "." + number % 250;
+            lock.namespace().createLockOnCluster(lock.name(), "{}");
+            lock.namespace().pods().create(lock.pod(), "10.1." + host, lock.name());
+            lock.hold(1);
+            lock.namespace().pods().create(lock.pod() + "-standby", "10.2." + host, lock.name());
+            lock.namespace().pods().campaign(lock.pod() + "-standby", lock.name());
         });
     }
 

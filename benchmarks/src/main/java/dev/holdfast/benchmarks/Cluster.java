@@ -1,0 +1,66 @@
+package dev.holdfast.benchmarks;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.Callable;
+
+/** The three machines of {@code e2e/cluster}, with Holdfast. They start at their first use, because they would slow the other rows. */
+final class Cluster implements AutoCloseable {
+    private static final Duration TIMEOUT = Duration.ofMinutes(5);
+
+    final Path home;
+    private String kubeconfig = System.getenv().getOrDefault("HOLDFAST_E2E_KUBECONFIG", "");
+    private boolean isOwn;
+
+    Cluster(Path home) {
+        this.home = home.toAbsolutePath().normalize();
+    }
+
+    Kubectl kubectl(String namespace) throws IOException, InterruptedException {
+        if (kubeconfig.isEmpty()) {
+            kubeconfig = Executables.shell(home, "./cluster").strip();
+            isOwn = true;
+        }
+        return new Kubectl(kubeconfig, namespace);
+    }
+
+    /** Runs {@code e2e/cluster/machine}. */
+    void machine(String command, String machine) throws IOException, InterruptedException {
+        Executables.shell(home, "../e2e/cluster/machine " + command + " " + machine);
+    }
+
+    /** The processes of all machines and their pods. */
+    List<ProcessHandle> processes() {
+        return ProcessHandle.allProcesses()
+                .filter(process -> commandLine(process).matches("\\S*unshare .*/e2e/cluster/init [123]"))
+                .flatMap(ProcessHandle::descendants)
+                .toList();
+    }
+
+    static String commandLine(ProcessHandle process) {
+        return process.info().commandLine().orElse("");
+    }
+
+    static void await(String what, Callable<Boolean> condition) throws Exception {
+        var begin = System.nanoTime();
+        while (!condition.call()) {
+            if (System.nanoTime() - begin > TIMEOUT.toNanos()) {
+                throw new IOException("waited " + TIMEOUT.toMinutes() + " minutes for " + what);
+            }
+            Thread.sleep(500);
+        }
+    }
+
+    @Override
+    public void close() throws IOException {
+        if (isOwn) {
+            new ProcessBuilder(home.resolve("../e2e/cluster/stop").toString())
+                    .inheritIO()
+                    .start()
+                    .onExit()
+                    .join();
+        }
+    }
+}

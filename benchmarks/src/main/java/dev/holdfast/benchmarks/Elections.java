@@ -1,0 +1,173 @@
+package dev.holdfast.benchmarks;
+
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.NoSuchElementException;
+import java.util.concurrent.Callable;
+import java.util.regex.Pattern;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+
+/** Measures on real pods what many elections cost while nothing happens, with Holdfast and with client-go. */
+record Elections(Cluster cluster) implements Row {
+    private static final int DEPLOYMENTS = 20;
+    private static final int EACH = 50;
+    private static final Duration SETTLE = Duration.ofSeconds(30);
+    private static final Duration MEASURE = Duration.ofSeconds(30);
+
+    private enum Part {
+        CONTROL_PLANE("API server and etcd", "(kube-apiserver|etcd) --"),
+        PODS("applications and sidecars", "/shared/elector|SidecarMain"),
+        SERVERS("Redis and operators", "redis-server|OperatorMain");
+
+        private final String title;
+        private final Pattern command;
+
+        Part(String title, String command) {
+            this.title = title;
+            this.command = Pattern.compile(command);
+        }
+    }
+
+    /** What a process has used so far. */
+    private record Usage(Part part, long nanos, long kibibytes) {}
+
+    @Override
+    public String name() {
+        return "elections";
+    }
+
+    @Override
+    public List<Contestant> contestants() {
+        return Elector.ALL;
+    }
+
+    @Override
+    public Section run(Testbed testbed, List<Contestant> present, boolean quick) throws Exception {
+        var lines = new ArrayList<List<String>>();
+        awaitNoPods();
+        lines.add(measure("none", 0, () -> StepLog.parse("")));
+        for (var deployments : quick ? List.of(DEPLOYMENTS / 10) : List.of(DEPLOYMENTS / 10, DEPLOYMENTS)) {
+            for (var contestant : present) {
+                lines.add(elect((Elector) contestant, deployments));
+            }
+        }
+        var columns = new ArrayList<>(
+                List.of("contestant", "elections", "ever led", "API writes/s", "API reads/s", "new terms"));
+        Stream.of(Part.values()).forEach(part -> columns.add(part.title));
+        return new Section(
+                "The cost of many elections",
+                "Each election has a leader and a standby. A pod takes part in " + EACH
+                        + " elections, so that all pods fit on one machine."
+                        + " This favors Holdfast, which needs a sidecar for each pod. The contestants run one after the other. Each is measured for "
+                        + MEASURE.toSeconds()
+                        + " s, from " + SETTLE.toSeconds()
+                        + " s after all pods run. A new term in that time means that an election lacked a leader. Requests are those of the whole cluster, from the API server's metrics."
+                        + " The last columns have the CPU in percent of a core, and the anonymous memory. Redis and the operators also run beside client-go, which does not need them.",
+                columns,
+                lines,
+                List.of());
+    }
+
+    private List<String> elect(Elector elector, int deployments) throws Exception {
+        awaitNoPods();
+        var pods = ElectorPods.create(cluster, elector, name());
+        try {
+            for (var i = 0; i < deployments; i++) {
+                var name = "worker-" + i;
+                // With such rare steps, each line of the log is a new term.
+                pods.deploy(
+                        name,
+                        IntStream.range(0, EACH)
+                                .mapToObj(each -> name + "-" + each)
+                                .toList(),
+                        Duration.ofDays(1));
+                pods.kubectl().run("rollout", "status", "deployment/" + name, "--timeout=5m");
+            }
+            pods.start();
+            Thread.sleep(SETTLE);
+            return measure(elector.name(), deployments * EACH, pods::log);
+        } finally {
+            pods.delete();
+        }
+    }
+
+    private void awaitNoPods() throws Exception {
+        var kubectl = cluster.kubectl("default");
+        Cluster.await(
+                "the end of earlier pods",
+                () -> !kubectl.run("get", "namespaces").contains("Terminating"));
+    }
+
+    private List<String> measure(String name, int elections, Callable<StepLog> terms) throws Exception {
+        var kubectl = cluster.kubectl("default");
+        var termsBefore = terms.call().steps().size();
+        var metricsBefore = kubectl.run("get", "--raw=/metrics");
+        var begin = System.nanoTime();
+        var before = usage();
+        Thread.sleep(MEASURE);
+        var nanos = System.nanoTime() - begin;
+        var after = usage();
+        var metrics = kubectl.run("get", "--raw=/metrics");
+        var seconds = (System.nanoTime() - begin) / 1e9;
+        var line = new ArrayList<>(List.of(
+                name, Integer.toString(elections), Long.toString(terms.call().elections())));
+        for (var verbs : List.of("POST|PUT|PATCH|APPLY|DELETE", "GET|LIST")) {
+            line.add(String.format(
+                    Locale.ROOT, "%.1f", (requests(metrics, verbs) - requests(metricsBefore, verbs)) / seconds));
+        }
+        line.add(Integer.toString(terms.call().steps().size() - termsBefore));
+        for (var part : Part.values()) {
+            var used = 0L;
+            var kibibytes = 0L;
+            for (var process : after.entrySet()) {
+                var now = process.getValue();
+                if (now.part == part) {
+                    used += now.nanos - before.getOrDefault(process.getKey(), new Usage(part, 0, 0)).nanos;
+                    kibibytes += now.kibibytes;
+                }
+            }
+            line.add(String.format(Locale.ROOT, "%.1f %%, %,d MiB", 100.0 * used / nanos, kibibytes / 1024));
+        }
+        System.err.println(line);
+        return line;
+    }
+
+    /** By process id. */
+    private Map<Long, Usage> usage() {
+        var all = new HashMap<Long, Usage>();
+        for (var process : cluster.processes()) {
+            var command = Cluster.commandLine(process);
+            for (var part : Part.values()) {
+                if (part.command.matcher(command).find()) {
+                    var figures = new ProcessFigures(process.pid());
+                    try {
+                        all.put(
+                                process.pid(),
+                                new Usage(
+                                        part,
+                                        figures.processorNanos(),
+                                        figures.memory().dirty()));
+                    } catch (IOException | NoSuchElementException _) {
+                        // It has just ended.
+                    }
+                }
+            }
+        }
+        return all;
+    }
+
+    /** @param verbs a regular expression */
+    private static double requests(String metrics, String verbs) {
+        return Pattern.compile("(?m)^apiserver_request_total\\{.*verb=\"(?:" + verbs + ")\".*} (\\S+)$")
+                .matcher(metrics)
+                .results()
+                .mapToDouble(line -> Double.parseDouble(line.group(1)))
+                .sum();
+    }
+}

@@ -1,0 +1,22 @@
+package dev.holdfast.benchmarks;
+
+import java.util.List;
+import java.util.Optional;
+
+/** The ways in which the program in {@code benchmarks/elector} elects a leader. */
+record Elector(String name, String namespace, String timings) implements Contestant {
+    static final Elector HOLDFAST = new Elector("Holdfast", "benchmark-holdfast", "");
+    static final Elector DEFAULTS = new Elector(
+            "client-go, its defaults", "benchmark-defaults", "-lease=15s -renew-deadline=10s -retry-period=2s");
+
+    /** It has Holdfast's lease, and renews as often. */
+    static final Elector EQUAL = new Elector(
+            "client-go, equal timings", "benchmark-equal", "-lease=10s -renew-deadline=5s -retry-period=3333ms");
+
+    static final List<Contestant> ALL = List.of(DEFAULTS, EQUAL, HOLDFAST);
+
+    @Override
+    public Optional<String> missing() {
+        return Executables.missing("go");
+    }
+}

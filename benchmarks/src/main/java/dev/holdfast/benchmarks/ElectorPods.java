@@ -1,0 +1,116 @@
+package dev.holdfast.benchmarks;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.stream.Collectors;
+
+/** The namespace of one contestant, with Deployments of two candidates each. These run on the machines 2 and 3. */
+record ElectorPods(Elector elector, Kubectl kubectl, Cluster cluster) {
+    private static final String LOCK = """
+            ---
+            {apiVersion: holdfast.dev/v1alpha1, kind: DistributedLock, metadata: {name: NAME}, spec: {}}
+            """;
+
+    static ElectorPods create(Cluster cluster, Elector elector, String row) throws IOException, InterruptedException {
+        Executables.shell(cluster.home, "CGO_ENABLED=0 go build -C elector -trimpath -o ../target/elector");
+        var kubectl = cluster.kubectl(elector.namespace() + "-" + row);
+        kubectl.run("create", "namespace", kubectl.namespace());
+        if (!elector.equals(Elector.HOLDFAST)) {
+            kubectl.run("create", "role", "leases", "--verb=get,create,update", "--resource=leases");
+            kubectl.run(
+                    "create",
+                    "rolebinding",
+                    "leases",
+                    "--role=leases",
+                    "--serviceaccount=" + kubectl.namespace() + ":default");
+        }
+        var pods = new ElectorPods(elector, kubectl, cluster);
+        Files.deleteIfExists(pods.logFile());
+        return pods;
+    }
+
+    /** @param step how often a leader logs */
+    void deploy(String name, List<String> elections, Duration step) throws IOException, InterruptedException {
+        var hasSidecar = elector.equals(Elector.HOLDFAST);
+        if (hasSidecar) {
+            kubectl.create(elections.stream()
+                    .map(election -> LOCK.replace("NAME", election))
+                    .collect(Collectors.joining()));
+        }
+        var options = "-namespace=%s -step=%sms %s".formatted(kubectl.namespace(), step.toMillis(), elector.timings());
+        kubectl.create("""
+            apiVersion: apps/v1
+            kind: Deployment
+            metadata: {name: %1$s}
+            spec:
+              replicas: 2
+              strategy: {rollingUpdate: {maxSurge: 0, maxUnavailable: 1}}
+              selector: {matchLabels: {app: %1$s}}
+              template:
+                metadata:
+                  labels: {app: %1$s%2$s}
+                  annotations: {%3$s}
+                spec:
+                  affinity:
+                    nodeAffinity: {requiredDuringSchedulingIgnoredDuringExecution: {nodeSelectorTerms: [{matchExpressions: [{key: node-role.kubernetes.io/control-plane, operator: DoesNotExist}]}]}}
+                    podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [{topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: %1$s}}}]}
+                  volumes: [{name: shared, hostPath: {path: '%4$s'}}]
+                  containers:
+                    - name: app
+                      image: holdfast-e2e/debian:local
+                      command: [sh, -c, 'trap exit TERM; until [ -e %6$s ]; do sleep 1; done; exec /shared/elector %5$s -log=%6$s %7$s']
+                      volumeMounts: [{name: shared, mountPath: /shared}]
+            """.formatted(
+                        name,
+                        hasSidecar ? ", holdfast.dev/inject: 'true'" : "",
+                        hasSidecar ? "holdfast.dev/locks: '" + String.join(",", elections) + "'" : "",
+                        logFile().getParent(),
+                        options,
+                        "/shared/" + logFile().getFileName(),
+                        String.join(" ", elections)));
+    }
+
+    /** The programs wait for their log, because no more pods could start once they overload the API server. */
+    void start() throws IOException {
+        Files.writeString(logFile(), "");
+    }
+
+    List<ProcessHandle> programs() {
+        return cluster.processes().stream()
+                .filter(process ->
+                        Cluster.commandLine(process).matches("\\S*/elector -namespace=" + kubectl.namespace() + " .*"))
+                .toList();
+    }
+
+    void awaitRollouts() throws IOException, InterruptedException {
+        kubectl.run("rollout", "status", "deployments", "--timeout=5m");
+    }
+
+    private Path logFile() {
+        return cluster.home.resolve("target/" + kubectl.namespace() + ".log");
+    }
+
+    StepLog log() throws IOException {
+        return StepLog.parse(Files.readString(logFile()));
+    }
+
+    /** Waits until a pod has taken ten new steps, and returns its name. */
+    String awaitLeader() throws Exception {
+        var now = System.currentTimeMillis();
+        Cluster.await("a leader of " + elector.name(), () -> log().countAfter(now) >= 10);
+        return log().steps().getLast().pod();
+    }
+
+    String machineOf(String pod) throws IOException, InterruptedException {
+        return kubectl.run("get", "pod", pod, "--output=jsonpath={.spec.nodeName}");
+    }
+
+    void delete() throws IOException, InterruptedException {
+        Files.deleteIfExists(logFile());
+        programs().forEach(ProcessHandle::destroyForcibly);
+        kubectl.run("delete", "namespace", kubectl.namespace(), "--wait=false");
+    }
+}

@@ -1,0 +1,49 @@
+package dev.holdfast.benchmarks;
+
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.IntStream;
+
+/** Compares the operator with many locks and with a tenth of them. {@code OperatorGrowth} measures, because it needs the operator's fixtures. */
+record ManyLocks(Contestants all, Path home) implements Row {
+
+    @Override
+    public String name() {
+        return "operator";
+    }
+
+    @Override
+    public List<Contestant> contestants() {
+        return List.of(all.holdfast);
+    }
+
+    @Override
+    public Section run(Testbed testbed, List<Contestant> present, boolean quick) throws Exception {
+        var result = home.resolve("../operator/target/operator-growth.tsv");
+        Files.deleteIfExists(result);
+        Executables.shell(
+                home.resolve(".."),
+                "mvn -B -q -pl operator -am test -Dtest=OperatorGrowth -Dmaven.compiler.useIncrementalCompilation=false -Dtest.timeout.seconds=7200 -Dscale.namespaces="
+                        + (quick ? 10 : 500) + " >&2");
+        var lines = Files.readAllLines(result).stream()
+                .map(line -> List.of(line.split("\t", -1)))
+                .toList();
+        return new Section(
+                "The operator with many locks",
+                "Each namespace has 20 locks on the cluster's Redis, and each lock has two pods. The API server and Redis are real, and the pods are only objects."
+                        + " The operator has the options of its image, and 128 MiB of heap for each 1,000 locks. Its start lasts until it has reconciled every lock."
+                        + " The heap is measured after a collection. The delay runs from a pod's condition to the lock's status, for 300 changes in turn.",
+                List.of("locks", "start s", "CPU s of the start", "heap MiB", "RSS MiB", "delay ms, p50", "p99"),
+                List.of(lines.getFirst(), lines.getLast(), ratios(lines.getFirst(), lines.getLast())),
+                List.of());
+    }
+
+    private static List<String> ratios(List<String> few, List<String> many) {
+        return IntStream.range(0, few.size())
+                .mapToObj(column -> Rounds.times(
+                        Optional.of(Double.parseDouble(many.get(column)) / Double.parseDouble(few.get(column)))))
+                .toList();
+    }
+}

@@ -1,0 +1,31 @@
+package dev.holdfast.benchmarks;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.Optional;
+
+/** The Go module redsync with go-redis, in a separate process that measures the times. */
+record Redsync(Path home) implements Contestant {
+    static final String BUILD = "go build -C go -o ../target/go-pairs";
+
+    @Override
+    public String name() {
+        return "redsync";
+    }
+
+    @Override
+    public Optional<String> missing() {
+        return Executables.missing("go");
+    }
+
+    @Override
+    public void prepare(Testbed testbed) throws Exception {
+        Executables.shell(home, BUILD);
+    }
+
+    @Override
+    public PairLoop pairs(Testbed testbed) throws IOException {
+        return ProcessPairs.start(
+                testbed, new ProcessBuilder(home.resolve("target/go-pairs").toString(), "LIBRARY"));
+    }
+}

@@ -1,0 +1,40 @@
+package dev.holdfast.benchmarks;
+
+import java.util.Comparator;
+import java.util.List;
+import java.util.regex.Pattern;
+import java.util.stream.IntStream;
+
+/** What the leaders of one contestant have logged, in the order of time. All pods have this computer's clock. */
+record StepLog(List<Step> steps) {
+    private static final Pattern LINE = Pattern.compile("(\\d+) (\\S+) (\\S+)\n");
+
+    /** @param at in milliseconds */
+    record Step(long at, String election, String pod) {}
+
+    static StepLog parse(String text) {
+        return new StepLog(LINE.matcher(text)
+                .results()
+                .map(line -> new Step(Long.parseLong(line.group(1)), line.group(2), line.group(3)))
+                .sorted(Comparator.comparingLong(Step::at))
+                .toList());
+    }
+
+    long countAfter(long millis) {
+        return steps.stream().filter(step -> step.at > millis).count();
+    }
+
+    long elections() {
+        return steps.stream().map(Step::election).distinct().count();
+    }
+
+    /** In seconds. The longest time between two steps, of which the second is after this moment. */
+    double longestGapAfter(long millis) {
+        return IntStream.range(1, steps.size())
+                        .filter(i -> steps.get(i).at > millis)
+                        .mapToLong(i -> steps.get(i).at - steps.get(i - 1).at)
+                        .max()
+                        .orElseThrow()
+                / 1e3;
+    }
+}
