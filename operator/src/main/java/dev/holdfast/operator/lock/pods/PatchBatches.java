@@ -1,26 +1,28 @@
 package dev.holdfast.operator.lock.pods;
 
-import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.node.ArrayNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.holdfast.operator.api.Json;
+import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Sends one patch of a pod at a time, and merges those that arrive meanwhile. All locks of a pod are reconciled at once. The API server
  * applies a patch again whenever another one was faster, so its work would grow with the square of their number. Thread-safe.
  */
 final class PatchBatches {
-    private static final ObjectMapper JSON = new ObjectMapper();
 
     /** The latest batch for each set of preconditions, until it has its response. Guarded by this. */
     private final Map<String, Batch> latest = new HashMap<>();
 
     private static final class Batch {
-        private final ObjectNode patch = JSON.createObjectNode();
+        private Map<?, ?> patch = Map.of();
         private final CompletableFuture<Void> response = new CompletableFuture<>();
         private boolean isSent;
     }
@@ -30,18 +32,16 @@ final class PatchBatches {
      *
      * @param patch a strategic merge patch with the pod's uid, whose only list is that of the conditions
      */
-    void send(Object patch, Consumer<String> request) {
-        ObjectNode change = JSON.valueToTree(patch);
-        String key = change.at("/metadata/uid").asText()
-                + '/'
-                + change.at("/metadata/resourceVersion").asText();
+    void send(Map<?, ?> patch, Consumer<String> request) {
+        Map<?, ?> metadata = (Map<?, ?>) Objects.requireNonNull(patch.get("metadata"));
+        String key = metadata.get("uid") + "/" + metadata.get("resourceVersion");
         Batch before;
         Batch batch;
         synchronized (this) {
             before = latest.get(key);
             batch = before == null || before.isSent ? new Batch() : before;
             latest.put(key, batch);
-            merge(batch.patch, change);
+            batch.patch = merge(batch.patch, patch);
         }
         if (batch != before) {
             if (before != null) {
@@ -61,7 +61,7 @@ final class PatchBatches {
             batch.isSent = true;
         }
         try {
-            request.accept(batch.patch.toString());
+            request.accept(Json.text(batch.patch));
             batch.response.complete(null);
         } catch (RuntimeException | Error e) {
             batch.response.completeExceptionally(e);
@@ -72,16 +72,25 @@ final class PatchBatches {
     }
 
     /** The later value counts, as it would with two requests. */
-    private static void merge(ObjectNode into, ObjectNode change) {
-        change.forEachEntry((name, value) -> {
-            switch (value) {
-                case ObjectNode fields -> merge(into.withObjectProperty(name), fields);
-                case ArrayNode conditions ->
-                    conditions.forEach(condition -> into.withArrayProperty(name)
-                            .removeIf(other -> other.path("type").equals(condition.path("type")))
-                            .add(condition));
-                default -> into.set(name, value);
+    private static Map<?, ?> merge(Map<?, ?> earlier, Map<?, ?> later) {
+        Map<Object, @Nullable Object> merged = new LinkedHashMap<>(earlier);
+        later.forEach((name, value) -> {
+            if (merged.get(name) instanceof Map<?, ?> before && value instanceof Map<?, ?> fields) {
+                merged.put(name, merge(before, fields));
+            } else if (merged.get(name) instanceof List<?> before && value instanceof List<?> conditions) {
+                List<Object> all = new ArrayList<>(before);
+                all.removeIf(
+                        old -> conditions.stream().anyMatch(now -> type(now).equals(type(old))));
+                all.addAll(conditions);
+                merged.put(name, all);
+            } else {
+                merged.put(name, value);
             }
         });
+        return merged;
+    }
+
+    private static String type(Object condition) {
+        return String.valueOf(((Map<?, ?>) condition).get("type"));
     }
 }

@@ -140,7 +140,7 @@ public final class PodPatches {
      * also accepts labels and annotations, and never changes the spec. So the operator needs no right to patch the pods
      * themselves.
      */
-    private boolean patch(Pod pod, Object patch) {
+    private boolean patch(Pod pod, Map<String, @Nullable Object> patch) {
         try {
             // By name instead of by pod, the client would read the pod first.
             batches.send(
