@@ -14,7 +14,7 @@ final class Contestants {
     final Contestant holdfast = new HoldfastLibrary();
     final Contestant overHttp = new OverHttp();
     final SidecarImage image;
-    final Cluster cluster;
+    final BenchmarkCluster cluster;
     final Contestant redsync;
     final Contestant nodeRedlock;
     final Contestant nodeRedlockPipelining;
@@ -23,7 +23,7 @@ final class Contestants {
 
     Contestants(Path home) {
         this.home = home;
-        cluster = new Cluster(home);
+        cluster = new BenchmarkCluster(home);
         redsync = new Redsync(home);
         image = SidecarImage.builtBeside(home);
         var sources = home.resolve("node-redlock");
@@ -50,7 +50,7 @@ final class Contestants {
                 new ManyLocks(this, home),
                 new PodCost(this),
                 new Failover(cluster),
-                new Elections(cluster));
+                new ManyElections(cluster));
     }
 
     /** The contestant with this name, for {@link HolderMain}. */

@@ -8,13 +8,14 @@ import java.util.List;
 import java.util.stream.Collectors;
 
 /** The namespace of one contestant, with Deployments of two candidates each. These run on the machines 2 and 3. */
-record ElectorPods(Elector elector, Kubectl kubectl, Cluster cluster) {
+record ElectorPods(Elector elector, Kubectl kubectl, BenchmarkCluster cluster) {
     private static final String LOCK = """
             ---
             {apiVersion: holdfast.dev/v1alpha1, kind: DistributedLock, metadata: {name: NAME}, spec: {}}
             """;
 
-    static ElectorPods create(Cluster cluster, Elector elector, String row) throws IOException, InterruptedException {
+    static ElectorPods create(BenchmarkCluster cluster, Elector elector, String row)
+            throws IOException, InterruptedException {
         Executables.shell(cluster.home, "CGO_ENABLED=0 go build -C elector -trimpath -o ../target/elector");
         var kubectl = cluster.kubectl(elector.namespace() + "-" + row);
         kubectl.run("create", "namespace", kubectl.namespace());
@@ -80,8 +81,8 @@ record ElectorPods(Elector elector, Kubectl kubectl, Cluster cluster) {
 
     List<ProcessHandle> programs() {
         return cluster.processes().stream()
-                .filter(process ->
-                        Cluster.commandLine(process).matches("\\S*/elector -namespace=" + kubectl.namespace() + " .*"))
+                .filter(process -> BenchmarkCluster.commandLine(process)
+                        .matches("\\S*/elector -namespace=" + kubectl.namespace() + " .*"))
                 .toList();
     }
 
@@ -100,7 +101,7 @@ record ElectorPods(Elector elector, Kubectl kubectl, Cluster cluster) {
     /** Waits until a pod has taken ten new steps, and returns its name. */
     String awaitLeader() throws Exception {
         var now = System.currentTimeMillis();
-        Cluster.await("a leader of " + elector.name(), () -> log().countAfter(now) >= 10);
+        BenchmarkCluster.await("a leader of " + elector.name(), () -> log().countAfter(now) >= 10);
         return log().steps().getLast().pod();
     }
 

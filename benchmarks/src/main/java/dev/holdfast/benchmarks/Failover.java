@@ -11,7 +11,7 @@ import java.util.Random;
 import java.util.stream.Stream;
 
 /** Measures on real pods for how long no leader works after an event, with Holdfast and with client-go. */
-record Failover(Cluster cluster) implements Row {
+record Failover(BenchmarkCluster cluster) implements Row {
     private static final Duration STEP = Duration.ofMillis(20);
     private static final Duration OUTAGE = Duration.ofMinutes(1);
 
@@ -135,7 +135,7 @@ record Failover(Cluster cluster) implements Row {
 
     /** The status of a pod is out of date just after a fault, so this also counts the processes. */
     private static void awaitStandby(ElectorPods pods) throws Exception {
-        Cluster.await(
+        BenchmarkCluster.await(
                 "two candidates of " + pods.elector().name(),
                 () -> pods.programs().size() == 2);
         pods.awaitRollouts();
@@ -169,7 +169,7 @@ record Failover(Cluster cluster) implements Row {
 
     private void freezeApiServer() throws IOException, InterruptedException {
         var server = cluster.processes().stream()
-                .filter(process -> Cluster.commandLine(process).contains("kube-apiserver "))
+                .filter(process -> BenchmarkCluster.commandLine(process).contains("kube-apiserver "))
                 .findAny()
                 .orElseThrow();
         Executables.shell(

@@ -7,14 +7,14 @@ import java.util.List;
 import java.util.concurrent.Callable;
 
 /** The three machines of {@code e2e/cluster}, with Holdfast. They start at their first use, because they would slow the other rows. */
-final class Cluster implements AutoCloseable {
+final class BenchmarkCluster implements AutoCloseable {
     private static final Duration TIMEOUT = Duration.ofMinutes(5);
 
     final Path home;
     private String kubeconfig = System.getenv().getOrDefault("HOLDFAST_E2E_KUBECONFIG", "");
     private boolean isOwn;
 
-    Cluster(Path home) {
+    BenchmarkCluster(Path home) {
         this.home = home.toAbsolutePath().normalize();
     }
 

@@ -14,7 +14,7 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /** Measures on real pods what many elections cost while nothing happens, with Holdfast and with client-go. */
-record Elections(Cluster cluster) implements Row {
+record ManyElections(BenchmarkCluster cluster) implements Row {
     private static final int DEPLOYMENTS = 20;
     private static final int EACH = 50;
     private static final Duration SETTLE = Duration.ofSeconds(30);
@@ -99,7 +99,7 @@ record Elections(Cluster cluster) implements Row {
 
     private void awaitNoPods() throws Exception {
         var kubectl = cluster.kubectl("default");
-        Cluster.await(
+        BenchmarkCluster.await(
                 "the end of earlier pods",
                 () -> !kubectl.run("get", "namespaces").contains("Terminating"));
     }
@@ -142,7 +142,7 @@ record Elections(Cluster cluster) implements Row {
     private Map<Long, Usage> usage() {
         var all = new HashMap<Long, Usage>();
         for (var process : cluster.processes()) {
-            var command = Cluster.commandLine(process);
+            var command = BenchmarkCluster.commandLine(process);
             for (var part : Part.values()) {
                 if (part.command.matcher(command).find()) {
                     var figures = new ProcessFigures(process.pid());
