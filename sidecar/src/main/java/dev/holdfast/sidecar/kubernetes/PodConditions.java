@@ -18,6 +18,7 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
@@ -135,16 +136,16 @@ public final class PodConditions implements OwnPod {
      */
     public void keep(Election election) {
         keep(election.lock(), () -> PodCondition.of(election));
-        election.observe(_ -> next());
+        election.observe(_ -> onChange(election.lock()));
     }
 
     /** Maintains one condition for all shards of a lock. Call it before {@link #start}, and before the shards start. */
     public void keep(Shards shards) {
         keep(shards.lock(), () -> PodCondition.of(shards).readyFor(nextShards.getOrDefault(shards.lock(), 0)));
-        shards.observe(this::next);
+        shards.observe(() -> onChange(shards.lock()));
         shards.forEachElection((election, _) -> election.observe(event -> {
             if (!(event instanceof ElectionEvent.HolderChanged)) {
-                next();
+                onChange(shards.lock());
             }
         }));
     }
@@ -221,13 +222,22 @@ public final class PodConditions implements OwnPod {
         return environment.now().mostSince(created);
     }
 
+    /** Reads only this lock. A lost quorum changes all locks, so their cost would otherwise grow with the square of their number. */
+    synchronized void onChange(String lock) {
+        next(Set.of(lock));
+    }
+
     /** Sends what is due, or sets a timer for it. */
     synchronized void next() {
+        next(sources.keySet());
+    }
+
+    private void next(Set<String> changed) {
         timer.cancel();
         if (!isStarted || readers.isGone() || (stopped.isDone() && !mustSend)) {
             return;
         }
-        readElections();
+        changed.forEach(this::readLock);
         if (sent != null) {
             // A lost lock must not wait for an answer that may never come.
             if (sent.conditions.stream().anyMatch(this::isHeldNoMore)) {
@@ -247,15 +257,14 @@ public final class PodConditions implements OwnPod {
         }
     }
 
-    private void readElections() {
-        sources.forEach((lock, source) -> {
-            PodCondition now = isStopping ? source.get().atStop() : source.get();
-            PodCondition before = wanted.put(lock, now);
-            if (before == null || before.held() != now.held()) {
-                since.put(lock, wallClock.instant());
-                retryAt = 0; // A change of the holder skips the backoff.
-            }
-        });
+    private void readLock(String lock) {
+        Supplier<PodCondition> source = Objects.requireNonNull(sources.get(lock));
+        PodCondition now = isStopping ? source.get().atStop() : source.get();
+        PodCondition before = wanted.put(lock, now);
+        if (before == null || before.held() != now.held()) {
+            since.put(lock, wallClock.instant());
+            retryAt = 0; // A change of the holder skips the backoff.
+        }
     }
 
     private boolean isHeldNoMore(PodCondition condition) {
@@ -308,6 +317,7 @@ public final class PodConditions implements OwnPod {
     }
 
     private void send() {
+        sources.keySet().forEach(this::readLock);
         List<PodCondition> changes = changes();
         JsonArray json = new JsonArray();
         JsonObject annotations = new JsonObject();

@@ -16,6 +16,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
@@ -58,7 +59,7 @@ class PodConditionsTest {
 
     private void become(PodCondition next) {
         condition = next;
-        conditions.next();
+        conditions.onChange("payments");
     }
 
     @Test
@@ -71,6 +72,28 @@ class PodConditionsTest {
                         .put("reason", "Campaigning")
                         .put("message", "no pod holds it")
                         .put("lastTransitionTime", "2026-11-23T12:00:00Z"));
+    }
+
+    @Test
+    void changeOfAllLocksReadsEachTwiceAndSendsOneRequest() {
+        List<String> locks = IntStream.range(0, 50).mapToObj(i -> "lock-" + i).toList();
+        AtomicInteger token = new AtomicInteger(1);
+        AtomicInteger reads = new AtomicInteger();
+        for (String lock : locks) {
+            conditions.keep(lock, () -> {
+                reads.incrementAndGet();
+                return PodCondition.held(lock, 0, token.get());
+            });
+        }
+        conditions.start();
+        pod.answer(PATCHED);
+        reads.set(0);
+
+        token.set(2);
+        locks.forEach(conditions::onChange);
+
+        assertThat(reads).hasValue(2 * locks.size());
+        assertThat(pod.onlyPatch().json()).hasSameSizeAs(locks);
     }
 
     @Test
