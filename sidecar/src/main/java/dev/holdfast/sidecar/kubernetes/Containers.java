@@ -22,6 +22,9 @@ public enum Containers {
     /** How long a container must run to count as working. */
     public static final Duration PROOF = Duration.ofSeconds(10);
 
+    /** The kubelet delays the next restart of a restarted container that has run for less. Its status may show that much later. */
+    private static final Duration BACK_OFF_ENDS = Duration.ofMinutes(10);
+
     /** @param now the API server's time; empty if it is unknown */
     static Containers of(JsonObject pod, Optional<Instant> now) {
         List<JsonObject> statuses = JsonFields.list(pod, "status", "containerStatuses");
@@ -39,8 +42,8 @@ public enum Containers {
             return WAITING;
         }
         boolean isNew = running.stream()
-                .anyMatch(status ->
-                        isBrief(JsonFields.time(JsonFields.at(status, "state", "running"), "startedAt"), now));
+                .anyMatch(status -> isShorterThan(
+                        PROOF, JsonFields.time(JsonFields.at(status, "state", "running"), "startedAt"), now));
         return isNew ? NEW : STEADY;
     }
 
@@ -50,7 +53,8 @@ public enum Containers {
         return last.isEmpty()
                 ? Application.isDown(JsonFields.at(status, "state"))
                 : status.getInteger("restartCount", 0) > 0
-                        && isBrief(JsonFields.time(last, "startedAt"), JsonFields.time(last, "finishedAt"));
+                        && isShorterThan(
+                                BACK_OFF_ENDS, JsonFields.time(last, "startedAt"), JsonFields.time(last, "finishedAt"));
     }
 
     private static boolean staysDown(JsonObject status, String restartPolicy) {
@@ -65,9 +69,9 @@ public enum Containers {
         return JsonFields.at(status, "state", "terminated").getInteger("exitCode", 1) == 0;
     }
 
-    private static boolean isBrief(Optional<Instant> from, Optional<Instant> until) {
+    private static boolean isShorterThan(Duration limit, Optional<Instant> from, Optional<Instant> until) {
         return from.isPresent()
                 && until.isPresent()
-                && until.get().isBefore(from.get().plus(PROOF));
+                && until.get().isBefore(from.get().plus(limit));
     }
 }

@@ -20,17 +20,26 @@ class PodViewTest {
 
     private static final String ENDED = "'startedAt':'2026-12-17T08:00:50Z','finishedAt':'2026-12-17T08:00:51Z'";
     private static final Map<String, String> STATUSES = Map.of(
-            "waits", "{'state':{'waiting':{'reason':'PodInitializing'}}}",
-            "noImage", "{'state':{'waiting':{'reason':'ErrImageNeverPull'}}}",
-            "delayed", "{'containerID':'c','state':{'waiting':{'reason':'CrashLoopBackOff'}}}",
-            "new", "{'state':{'running':{'startedAt':'2026-12-17T08:00:51Z'}}}",
-            "steady", "{'state':{'running':{'startedAt':'2026-12-17T08:00:50Z'}}}",
-            "finished", "{'state':{'terminated':{'exitCode':0," + ENDED + "}}}",
-            "crashed", "{'restartCount':0,'state':{'terminated':{'exitCode':1," + ENDED + "}}}",
-            "crashedAgain", "{'restartCount':1,'state':{'terminated':{'exitCode':1," + ENDED + "}}}",
+            "waits",
+            "{'state':{'waiting':{'reason':'PodInitializing'}}}",
+            "noImage",
+            "{'state':{'waiting':{'reason':'ErrImageNeverPull'}}}",
+            "delayed",
+            "{'containerID':'c','state':{'waiting':{'reason':'CrashLoopBackOff'}}}",
+            "new",
+            "{'state':{'running':{'startedAt':'2026-12-17T08:00:51Z'}}}",
+            "steady",
+            "{'state':{'running':{'startedAt':'2026-12-17T08:00:50Z'}}}",
+            "finished",
+            "{'state':{'terminated':{'exitCode':0," + ENDED + "}}}",
+            "crashed",
+            "{'restartCount':0,'state':{'terminated':{'exitCode':1," + ENDED + "}}}",
+            "crashedAgain",
+            "{'restartCount':1,'state':{'terminated':{'exitCode':1," + ENDED + "}}}",
+            "crashedAfterMinutes",
+            "{'restartCount':1,'state':{'terminated':{'exitCode':1," + ENDED.replace("08:00:50", "07:51:00") + "}}}",
             "crashedAfterLong",
-                    "{'restartCount':4,'state':{'terminated':{'exitCode':1," + ENDED.replace("08:00:50", "07:00:00")
-                            + "}}}");
+            "{'restartCount':4,'state':{'terminated':{'exitCode':1," + ENDED.replace("08:00:50", "07:00:00") + "}}}");
 
     private static PodView view(String pod) {
         return PodView.of(new JsonObject(pod.replace('\'', '"')), Optional.of("Thu, 17 Dec 2026 08:01:00 GMT"));
@@ -48,6 +57,7 @@ class PodViewTest {
         "steady finished, STEADY, true",
         "crashed, WAITING, true",
         "crashedAgain, FAILING, true",
+        "crashedAfterMinutes, FAILING, true",
         "crashedAfterLong, WAITING, true",
     })
     void containers(String names, Containers expected, boolean isCreated) {
