@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.redlock.redis.Handshake.Marker;
+import java.time.Duration;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -35,6 +36,9 @@ public final class SharedNodes {
 
     /** No marker is longer. A set's own user can write a larger one than a reply may have, so only so much is read. */
     private static final String END_OF_MARKER = "1023";
+
+    /** A process connects again within this time. Nine nodes take turns within the timeout of a call. */
+    private static final Duration RECONNECT = Duration.ofMillis(1500);
 
     private final NodeSet nodes;
 
@@ -103,6 +107,7 @@ public final class SharedNodes {
     /**
      * Configures the functions, the users and the maximum number of connections of the nodes. Never removes functions.
      * Removes all users that are not given. Ends the connections of removed users, and of users that lose a password.
+     * The nodes remove a password 1.5 s after each other, so that its user keeps a quorum.
      *
      * @param functions of {@link Functions#file}; empty for none
      * @param users all users, 3,000 at most, including the one that this object logs in as. The user {@code default} is
@@ -116,9 +121,9 @@ public final class SharedNodes {
                 throw new IllegalArgumentException("the users lack " + own.user() + ", which configures the nodes");
             }
         });
-        return NodeCalls.onEach(nodes, (_, connection) -> {
+        return NodeCalls.onEach(nodes, (node, connection) -> {
             connection.call(command(Command.CONFIG, "SET", "maxclients", Integer.toString(maxClients)));
-            int removed = configure(users, connection);
+            int removed = configure(users, node, connection);
             Functions.load(connection, libraries); // Last, because a full node loads no new ones.
             return removed;
         });
@@ -128,8 +133,11 @@ public final class SharedNodes {
      * Sets every user, even if nothing has changed. For 3,000 users that keeps Redis 7.0 busy for up to a second, in
      * short pieces. One command that lists them all would block it for as long.
      */
-    private static int configure(Collection<NodeUser> wanted, NodeConnection connection) {
+    private static int configure(Collection<NodeUser> wanted, int node, NodeConnection connection) {
         Set<String> losing = losingPassword(wanted, connection);
+        if (!losing.isEmpty()) {
+            awaitTurn(node);
+        }
         Set<String> unwanted = new HashSet<>();
         for (Object name : (List<?>) connection.call(command(Command.ACL, "USERS"))) {
             unwanted.add(new String((byte[]) name, UTF_8));
@@ -149,6 +157,15 @@ public final class SharedNodes {
         unwanted.forEach(name -> connection.write(command(Command.ACL, "DELUSER", name)));
         connection.expect(wanted.size() + losing.size() + 1 + unwanted.size());
         return unwanted.size();
+    }
+
+    private static void awaitTurn(int node) {
+        try {
+            Thread.sleep(RECONNECT.multipliedBy(node));
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new IllegalStateException("interrupted before a password was removed", e);
+        }
     }
 
     /** The users of which the node accepts a password that it should refuse. */

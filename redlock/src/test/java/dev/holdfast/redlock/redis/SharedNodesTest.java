@@ -22,6 +22,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
@@ -161,6 +162,29 @@ class SharedNodesTest {
                 assertThatThrownBy(() -> redis.connect("ns:a", "old")).hasMessageContaining("WRONGPASS");
                 Thread.sleep(2 * SharedRedis.LEASE.toMillis());
                 assertThat(lease.isHeld()).isTrue();
+            }
+        }
+    }
+
+    @ParameterizedTest
+    @MethodSource("servers")
+    void userKeepsAQuorumWhileTheNodesRemoveItsOldPassword(Path executable) throws Exception {
+        NodeUser both = new NodeUser("ns:a", Rights.FUNCTIONS, "a", List.of(NodeUser.hash("old"), NodeUser.hash("a")));
+        try (SharedRedis redis = new SharedRedis(executable, 3, List.of(OPERATOR, both))) {
+            redis.admin().admit(Set.of("a"));
+            try (Redlock client = redis.set("a").open("pod")) {
+                List<Long> votes = new CopyOnWriteArrayList<>();
+                client.observeNodes(nodes -> votes.add(nodes.stream()
+                        .filter(node -> node.state() == State.VOTING)
+                        .count()));
+                await().atMost(PATIENCE).until(() -> votes.contains(3L));
+                votes.clear();
+
+                assertThat(redis.admin().configure(NO_FUNCTIONS, List.of(OPERATOR, user("a")), 500))
+                        .containsOnly(new Outcome.Done<>(0));
+
+                await().atMost(PATIENCE).until(() -> votes.contains(3L));
+                assertThat(List.copyOf(votes)).containsOnly(2L, 3L);
             }
         }
     }
