@@ -86,6 +86,15 @@ final class PolledConnection {
         }
     }
 
+    /** Whether bytes have arrived that the reader has not read yet. Any thread may call this. */
+    boolean hasUnread() {
+        try {
+            return socket.getChannel().socket().getInputStream().available() > 0;
+        } catch (IOException _) {
+            return false;
+        }
+    }
+
     /** Ends the connection, from any thread. */
     void abort() {
         try {

@@ -44,6 +44,9 @@ final class RedisLockNode implements LockNode {
     /** In nanoseconds. How often unanswered requests are checked. A timeout may be noticed this much later. */
     private static final long CHECK_EVERY = 50_000_000;
 
+    /** In nanoseconds. A reader that is later than this may have failed, and a new connection starts another. */
+    private static final long LONGEST_READ_DELAY = 3_000_000_000L;
+
     /** In nanoseconds. Pauses between reconnects grow, and are random, because many processes lose a node at once. */
     private static final long FIRST_PAUSE = 20_000_000;
 
@@ -426,7 +429,7 @@ final class RedisLockNode implements LockNode {
         // A late check means that this process was frozen, or had no CPU. The reader then first gets time to read the
         // answers that arrived meanwhile.
         gaveReaderTime = !gaveReaderTime && now.mostSince(setAt) > 3 * CHECK_EVERY;
-        if (!gaveReaderTime) {
+        if (!gaveReaderTime && !isReaderBehind(now)) {
             String reason = connection == null ? "no connection in time" : "no answer in time";
             inFlight.forEach(call -> answerLate(call.requests, reason, now));
             answerLate(queued, reason, now);
@@ -438,6 +441,12 @@ final class RedisLockNode implements LockNode {
         if (!inFlight.isEmpty() || !queued.isEmpty()) {
             checkLater();
         }
+    }
+
+    /** On a busy machine, the reader may get no CPU while the timers do. A node whose reply waits to be read is not silent. */
+    private boolean isReaderBehind(Tick now) {
+        long silence = now.mostSince(silentSince);
+        return connection != null && silence > CHECK_EVERY && silence < LONGEST_READ_DELAY && connection.hasUnread();
     }
 
     private void answerLate(Iterable<Pending> requests, String reason, Tick now) {

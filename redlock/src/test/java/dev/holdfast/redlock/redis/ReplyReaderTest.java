@@ -1,7 +1,11 @@
 package dev.holdfast.redlock.redis;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.redlock.Reply;
+import dev.holdfast.redlock.Request;
+import dev.holdfast.redlock.SystemEnvironment;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
@@ -33,5 +37,39 @@ class ReplyReaderTest {
                 assertThat(thread.get().join(Duration.ofSeconds(20))).isTrue();
             }
         }
+    }
+
+    @Test
+    void requestDoesNotTimeOutWhileItsReplyWaitsForTheReader() throws Exception {
+        ReplyReader reader = new ReplyReader();
+        try (RedisCluster redis = new RedisCluster(1, Duration.ofSeconds(4));
+                RedisLockNode node = new RedisLockNode(redis.set(), 0, new SystemEnvironment(), reader);
+                ServerSocket server = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
+                SocketChannel other = SocketChannel.open(server.getLocalSocketAddress());
+                Socket otherNode = server.accept()) {
+            await().until(() -> status(node).get() instanceof Reply.Admitted);
+            CompletableFuture<Boolean> stopped = new CompletableFuture<>();
+            CompletableFuture<Boolean> resumed = new CompletableFuture<>();
+            other.configureBlocking(false);
+            reader.watch(other, () -> {
+                stopped.complete(true);
+                resumed.join();
+            });
+            otherNode.getOutputStream().write('+');
+            stopped.get();
+
+            CompletableFuture<Reply> reply = status(node);
+            Thread.sleep(1000); // This is twice the timeout.
+            resumed.complete(true);
+
+            assertThat(reply.get()).isInstanceOf(Reply.Admitted.class);
+        }
+    }
+
+    private static CompletableFuture<Reply> status(RedisLockNode node) {
+        CompletableFuture<Reply> reply = new CompletableFuture<>();
+        node.send(new Request.Status("nonce"), reply::complete);
+        node.flush();
+        return reply;
     }
 }
