@@ -33,7 +33,7 @@ record Callers(Contestants all) implements Row {
     @Override
     public Section run(Testbed testbed, List<Contestant> present, boolean quick) throws Exception {
         var time = Duration.ofSeconds(1);
-        var rounds = quick ? new Rounds(2, 4) : new Rounds(6, 10);
+        var rounds = quick ? new Rounds(2, 4) : new Rounds(12, 10);
         var results = rounds.alternate(
                 present, contestant -> contestant.pairs(testbed), session -> session.throughput(CALLERS, time));
 

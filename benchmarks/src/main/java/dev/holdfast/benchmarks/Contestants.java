@@ -35,6 +35,7 @@ final class Contestants {
     /** The rows on a cluster come last. */
     List<Row> rows() {
         return List.of(
+                new ManyLocks(this, home),
                 new Pair(this),
                 new Callers(this),
                 new Http(this),
@@ -47,7 +48,6 @@ final class Contestants {
                 new ApplicationDies(this),
                 new Footprint(this, image),
                 new Tuning(this, image),
-                new ManyLocks(this, home),
                 new PodCost(this),
                 new Failover(cluster),
                 new ManyElections(cluster));

@@ -98,6 +98,15 @@ record ElectorPods(Elector elector, Kubectl kubectl, BenchmarkCluster cluster) {
         return StepLog.parse(Files.readString(logFile()));
     }
 
+    /** One step for each holder in the status of Holdfast's locks. Its fencing token stands for the time. */
+    StepLog holders() throws IOException, InterruptedException {
+        return StepLog.parse(kubectl.run(
+                        "get",
+                        "distributedlocks",
+                        "--output=jsonpath={range .items[*]}{.status.holder.fencingToken} {.metadata.name} {.status.holder.pod}{\"\\n\"}{end}")
+                + "\n");
+    }
+
     /** Waits until a pod has taken ten new steps, and returns its name. */
     String awaitLeader() throws Exception {
         var now = System.currentTimeMillis();

@@ -5,8 +5,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.EnumMap;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Random;
 import java.util.stream.Stream;
 
@@ -18,9 +20,11 @@ record Failover(BenchmarkCluster cluster) implements Row {
     /** After this time, the status of the node set shows a fault, even if that has hit the operator too. */
     private static final Duration STATUS_DELAY = Duration.ofSeconds(30);
 
+    /** In the order of a round. The rollout brings new pods, whose first restart the kubelet does not delay. */
     private enum Event {
         ROLLOUT("a rollout"),
         CRASH("the application crashes"),
+        SECOND_CRASH("it crashes again"),
         DRAIN("its Kubernetes node is drained"),
         LOSS("its Kubernetes node is lost"),
         NO_API_SERVER("a minute without the API server");
@@ -57,12 +61,9 @@ record Failover(BenchmarkCluster cluster) implements Row {
                 all.getLast().start();
                 all.getLast().deploy("worker", List.of("leader"), STEP);
             }
-            for (var event : Event.values()) {
-                var runs = new ArrayList<List<Double>>();
-                while (runs.size() < (quick || event == Event.NO_API_SERVER ? 1 : 3)) {
-                    runs.add(gaps(event, all));
-                    System.err.println(event.text + ": " + runs.getLast());
-                }
+            for (var result : runRounds(quick ? 1 : 3, all).entrySet()) {
+                var event = result.getKey();
+                var runs = result.getValue();
                 var line = new ArrayList<>(List.of(event.text, Integer.toString(runs.size())));
                 for (var contestant : present) {
                     var gaps = runs.stream()
@@ -95,6 +96,20 @@ record Failover(BenchmarkCluster cluster) implements Row {
                 bars);
     }
 
+    private Map<Event, List<List<Double>>> runRounds(int rounds, List<ElectorPods> all) throws Exception {
+        var runs = new EnumMap<Event, List<List<Double>>>(Event.class);
+        for (var round = 1; round <= rounds; round++) {
+            for (var event : Event.values()) {
+                if (event != Event.NO_API_SERVER || round == rounds) {
+                    var gaps = gaps(event, all);
+                    System.err.println(event.text + ": " + gaps);
+                    runs.computeIfAbsent(event, _ -> new ArrayList<>()).add(gaps);
+                }
+            }
+        }
+        return runs;
+    }
+
     /** In seconds, for each contestant. */
     private List<Double> gaps(Event event, List<ElectorPods> all) throws Exception {
         var machine = all.getLast().machineOf(all.getLast().awaitLeader());
@@ -112,7 +127,7 @@ record Failover(BenchmarkCluster cluster) implements Row {
         var begin = System.currentTimeMillis();
         switch (event) {
             case ROLLOUT -> rollOut(all);
-            case CRASH -> crash(all);
+            case CRASH, SECOND_CRASH -> crash(all);
             case DRAIN -> system.run("drain", machine, "--ignore-daemonsets", "--delete-emptydir-data", "--timeout=5m");
             case LOSS -> cluster.machine("lose", machine);
             case NO_API_SERVER -> freezeApiServer();

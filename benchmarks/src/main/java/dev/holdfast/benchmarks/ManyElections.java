@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.NoSuchElementException;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
@@ -23,7 +24,8 @@ record ManyElections(BenchmarkCluster cluster) implements Row {
     private enum Part {
         CONTROL_PLANE("API server and etcd", "(kube-apiserver|etcd) --"),
         PODS("applications and sidecars", "/shared/elector|SidecarMain"),
-        SERVERS("Redis and operators", "redis-server|OperatorMain");
+        // Debian's redis-server is a link to redis-check-rdb, and Java shows the target.
+        SERVERS("Redis and operators", "redis-(server|check-rdb)|OperatorMain");
 
         private final String title;
         private final Pattern command;
@@ -54,7 +56,7 @@ record ManyElections(BenchmarkCluster cluster) implements Row {
         lines.add(measure("none", 0, () -> StepLog.parse("")));
         for (var deployments : quick ? List.of(DEPLOYMENTS / 10) : List.of(DEPLOYMENTS / 10, DEPLOYMENTS)) {
             for (var contestant : present) {
-                lines.add(elect((Elector) contestant, deployments));
+                lines.addAll(elect((Elector) contestant, deployments));
             }
         }
         var columns = new ArrayList<>(
@@ -68,13 +70,14 @@ record ManyElections(BenchmarkCluster cluster) implements Row {
                         + MEASURE.toSeconds()
                         + " s, from " + SETTLE.toSeconds()
                         + " s after all pods run. A new term in that time means that an election lacked a leader. Requests are those of the whole cluster, from the API server's metrics."
+                        + " With no client, the applications make no calls, as behind a Service or a readiness gate, and the terms are those in the locks' status."
                         + " The last columns have the CPU in percent of a core, and the anonymous memory. Redis and the operators also run beside client-go, which does not need them.",
                 columns,
                 lines,
                 List.of());
     }
 
-    private List<String> elect(Elector elector, int deployments) throws Exception {
+    private List<List<String>> elect(Elector elector, int deployments) throws Exception {
         awaitNoPods();
         var pods = ElectorPods.create(cluster, elector, name());
         try {
@@ -89,9 +92,15 @@ record ManyElections(BenchmarkCluster cluster) implements Row {
                         Duration.ofDays(1));
                 pods.kubectl().run("rollout", "status", "deployment/" + name, "--timeout=5m");
             }
+            var lines = new ArrayList<List<String>>();
+            if (elector.equals(Elector.HOLDFAST)) {
+                Thread.sleep(SETTLE);
+                lines.add(measure("Holdfast, no client", deployments * EACH, pods::holders));
+            }
             pods.start();
             Thread.sleep(SETTLE);
-            return measure(elector.name(), deployments * EACH, pods::log);
+            lines.add(measure(elector.name(), deployments * EACH, pods::log));
+            return lines;
         } finally {
             pods.delete();
         }
@@ -106,7 +115,7 @@ record ManyElections(BenchmarkCluster cluster) implements Row {
 
     private List<String> measure(String name, int elections, Callable<StepLog> terms) throws Exception {
         var kubectl = cluster.kubectl("default");
-        var termsBefore = terms.call().steps().size();
+        var termsBefore = Set.copyOf(terms.call().steps());
         var metricsBefore = kubectl.run("get", "--raw=/metrics");
         var begin = System.nanoTime();
         var before = usage();
@@ -115,13 +124,15 @@ record ManyElections(BenchmarkCluster cluster) implements Row {
         var after = usage();
         var metrics = kubectl.run("get", "--raw=/metrics");
         var seconds = (System.nanoTime() - begin) / 1e9;
-        var line = new ArrayList<>(List.of(
-                name, Integer.toString(elections), Long.toString(terms.call().elections())));
+        var termsAfter = terms.call();
+        var line = new ArrayList<>(List.of(name, Integer.toString(elections), Long.toString(termsAfter.elections())));
         for (var verbs : List.of("POST|PUT|PATCH|APPLY|DELETE", "GET|LIST")) {
             line.add(String.format(
                     Locale.ROOT, "%.1f", (requests(metrics, verbs) - requests(metricsBefore, verbs)) / seconds));
         }
-        line.add(Integer.toString(terms.call().steps().size() - termsBefore));
+        line.add(Long.toString(termsAfter.steps().stream()
+                .filter(term -> !termsBefore.contains(term))
+                .count()));
         for (var part : Part.values()) {
             var used = 0L;
             var kibibytes = 0L;

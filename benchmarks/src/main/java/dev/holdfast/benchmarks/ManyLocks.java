@@ -30,20 +30,29 @@ record ManyLocks(Contestants all, Path home) implements Row {
         var lines = Files.readAllLines(result).stream()
                 .map(line -> List.of(line.split("\t", -1)))
                 .toList();
+        var columns = List.of("locks", "start s", "CPU s of the start", "heap MiB", "RSS MiB", "delay ms, p50", "p99");
+        var ratios = ratios(lines.getFirst(), lines.getLast());
         return new Section(
                 "The operator with many locks",
                 "Each namespace has 20 locks on the cluster's Redis, and each lock has two pods. The API server and Redis are real, and the pods are only objects."
                         + " The operator has the options of its image, and 128 MiB of heap for each 1,000 locks. Its start lasts until it has reconciled every lock."
                         + " The heap is measured after a collection. The delay runs from a pod's condition to the lock's status, for 300 changes in turn.",
-                List.of("locks", "start s", "CPU s of the start", "heap MiB", "RSS MiB", "delay ms, p50", "p99"),
-                List.of(lines.getFirst(), lines.getLast(), ratios(lines.getFirst(), lines.getLast())),
-                List.of());
+                columns,
+                List.of(
+                        lines.getFirst(),
+                        lines.getLast(),
+                        ratios.stream().map(Optional::of).map(Rounds::times).toList()),
+                quick
+                        ? List.of()
+                        : List.of(
+                                Target.OPERATOR_START.judge(ratios.get(columns.indexOf("start s"))),
+                                Target.OPERATOR_HEAP.judge(ratios.get(columns.indexOf("heap MiB"))),
+                                Target.OPERATOR_DELAY.judge(ratios.get(columns.indexOf("delay ms, p50")))));
     }
 
-    private static List<String> ratios(List<String> few, List<String> many) {
+    private static List<Double> ratios(List<String> few, List<String> many) {
         return IntStream.range(0, few.size())
-                .mapToObj(column -> Rounds.times(
-                        Optional.of(Double.parseDouble(many.get(column)) / Double.parseDouble(few.get(column)))))
+                .mapToObj(column -> Double.parseDouble(many.get(column)) / Double.parseDouble(few.get(column)))
                 .toList();
     }
 }

@@ -6,6 +6,9 @@ import java.util.Locale;
 
 /** All figures that Holdfast aims at, in the order of the report. */
 enum Target {
+    OPERATOR_START("the operator with 10,000 locks, start", Bound.AT_MOST, 10, "× a tenth"),
+    OPERATOR_HEAP("the operator with 10,000 locks, heap", Bound.AT_MOST, 10, "× a tenth"),
+    OPERATOR_DELAY("the operator with 10,000 locks, delay of one change", Bound.AT_MOST, 1, "× a tenth"),
     ONE_CALLER("one caller, p50", Bound.AT_MOST, 1.2, "× node-redlock"),
     MANY_CALLERS("64 callers, pairs/s", Bound.AT_LEAST, 3.5, "× node-redlock"),
     MANY_CALLERS_IN_GO("64 callers, pairs/s", Bound.AT_LEAST, 1, "× redsync"),
