@@ -209,11 +209,12 @@ class FaultsTest {
         b.kill();
         Duration length = Duration.ofSeconds(15);
         try (SidecarProcess c = sidecar("pod-c", length, Map.of("HOLDFAST_STATE", state.toString()));
-                Holdfast third = Holdfast.connect(URI.create(c.base()));
-                Lease key = third.acquire("orders", "order-12", LONG).orElseThrow()) {
+                Holdfast third = Holdfast.connect(URI.create(c.base()))) {
             AtomicInteger terms = new AtomicInteger();
             third.leader("reports").run(leadership -> {
                 assertThat(terms.incrementAndGet()).isOne();
+                // Not earlier, because a request that waits for the first start uses up a part of its validity.
+                Lease key = third.acquire("orders", "order-12", LONG).orElseThrow();
                 assertThat(third.once("orders", "migrate", LONG, lease -> {
                             c.kill();
                             c.startAgain(); // It does not listen yet when the client releases the key.
@@ -224,7 +225,10 @@ class FaultsTest {
                 // Only an answer of the new process moves these deadlines.
                 for (Lease lease : List.of(leadership, key)) {
                     long later = deadline(lease) + Duration.ofMillis(100).toNanos();
-                    await().atMost(LONG).until(() -> lease.isHeld() && deadline(lease) - later > 0);
+                    await().atMost(LONG).until(() -> !lease.isHeld() || deadline(lease) - later > 0);
+                    assertThat(lease.isHeld())
+                            .as("%s; log:%n%s", lease, c.log())
+                            .isTrue();
                 }
             });
         }
