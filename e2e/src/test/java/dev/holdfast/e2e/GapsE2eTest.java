@@ -2,15 +2,15 @@ package dev.holdfast.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestInstance.Lifecycle;
 
-/** Four events of the campaign, once each. Busy cores keep these bounds, and a lease that runs out does not. */
+/** Four events of the campaign, once each. Slow cores keep these bounds, and a lease that runs out does not. */
 @OnCluster
 @TestInstance(Lifecycle.PER_CLASS)
 @Tag("slice-4")
@@ -33,12 +33,14 @@ class GapsE2eTest {
     @Test
     void workGoesOnAfterABadReleaseADeafApplicationAndAKilledSidecar() {
         Campaign campaign = new Campaign(site);
-        List<Outcome> outcomes = new ArrayList<>(campaign.run(List.of(
-                Incidents.MISSING_IMAGE.within(Figure.GAP.atMost(HALF_A_LEASE)),
-                Incidents.DEAF.within(Figure.BEYOND.atMost(HALF_A_LEASE)),
-                Incidents.deafWithGrace(2).within(Figure.BEYOND.atMost(HALF_A_LEASE)))));
-        // Alone, because a sidecar requests little CPU. On two cores, other new pods would starve its start.
-        outcomes.addAll(campaign.run(List.of(Incidents.SIDECAR_KILLED.within(Figure.GAP.atMost(HALF_A_LEASE)))));
+        // One at a time, because these gaps wait for the kubelet. The pods of three events starve it on two cores.
+        List<Outcome> outcomes = Stream.of(
+                        Incidents.MISSING_IMAGE.within(Figure.GAP.atMost(HALF_A_LEASE)),
+                        Incidents.DEAF.within(Figure.BEYOND.atMost(HALF_A_LEASE)),
+                        Incidents.deafWithGrace(2).within(Figure.BEYOND.atMost(HALF_A_LEASE)),
+                        Incidents.SIDECAR_KILLED.within(Figure.GAP.atMost(HALF_A_LEASE)))
+                .flatMap(incident -> campaign.run(List.of(incident)).stream())
+                .toList();
 
         CampaignReport report = new CampaignReport("Four events, with " + site.describe());
         report.add(outcomes);
