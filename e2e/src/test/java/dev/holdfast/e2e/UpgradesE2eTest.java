@@ -313,6 +313,7 @@ class UpgradesE2eTest {
     /** The holders run in pods of the release, which resume from their volume with both images. */
     private void replaceSidecarsThatResume(Plugin plugin) {
         List<Leader> holders = workloads.stream().map(Workers::holder).toList();
+        List<List<Leader>> owners = workloads.stream().map(Workers::owners).toList();
         // A worker cannot release its key while its sidecar is away. The next sidecar keeps it until its lease ends.
         Duration gapOfKeys = Workers.LEASE.plus(SHORT_GAP);
 
@@ -324,6 +325,7 @@ class UpgradesE2eTest {
                         .contains("6 pods upgraded"));
         assertThat(workloads).flatMap(Workers::pods).allMatch(newer.runsIn());
         assertThat(workloads).map(Workers::holder).isEqualTo(holders);
+        assertThat(workloads).map(Workers::owners).isEqualTo(owners);
 
         // A pod of this build may lose its key, because the released image resumes only from a volume.
         assertWorkGoesOn(
