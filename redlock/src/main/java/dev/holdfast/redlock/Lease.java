@@ -107,6 +107,22 @@ public final class Lease implements AutoCloseable {
         return promisesKept.copy();
     }
 
+    /**
+     * Extends the last promise although a hand-over has begun, unless it has run out. {@link #promise} returns the result.
+     *
+     * @param atMost the longest time to promise, from this instant
+     */
+    public void prolong(Duration atMost) {
+        state.prolong(atMost);
+    }
+
+    /** About how long it takes until the next automatic renewal; zero if that is late. */
+    public Duration untilRenewal() {
+        LeaseTiming timing = state.timing;
+        long age = timing.validity() - state.acknowledgedFor(engine.now());
+        return Duration.ofNanos(Math.max(0, timing.renewEvery() - age));
+    }
+
     /** How long an application may still rely on earlier promises; zero if they have run out. */
     public Duration promisedFor() {
         return Duration.ofNanos(Math.max(0, state.promiseLeft(engine.now())));

@@ -144,8 +144,8 @@ final class LeaseState {
         return promises.open();
     }
 
-    /** Nanoseconds until the last promise has run out. */
-    long promiseLeft(Tick now) {
+    /** Nanoseconds until the last promise has run out. Once this has returned 0 or less, {@link #prolong} has no effect. */
+    synchronized long promiseLeft(Tick now) {
         return engine.rules.promiseLeft(promises.until(), now);
     }
 
@@ -157,12 +157,25 @@ final class LeaseState {
 
     synchronized Duration promise(Duration atMost) {
         Tick now = engine.now();
-        long left = isOver() ? 0 : Math.min(remaining(now), untilMaxHold(now));
-        left = engine.horizon.bound(now, Math.min(left, NANOSECONDS.convert(atMost)));
+        long left = certainFor(now, atMost);
         if (!engine.rules.mayPromiseMore(promises.open())) {
             return Duration.ofNanos(Math.max(Math.min(left, -now.mostSince(promises.until())), 0));
         }
         return left > 0 && promiseUntil(now.plus(left)) ? Duration.ofNanos(left) : Duration.ZERO;
+    }
+
+    /** After the last promise the release may have begun, so only a promise that still runs can be extended. */
+    synchronized void prolong(Duration atMost) {
+        Tick now = engine.now();
+        long left = certainFor(now, atMost);
+        if (left > 0 && promiseLeft(now) > 0) {
+            promiseUntil(now.plus(left));
+        }
+    }
+
+    private long certainFor(Tick now, Duration atMost) {
+        long left = isOver() ? 0 : Math.min(remaining(now), untilMaxHold(now));
+        return engine.horizon.bound(now, Math.min(left, NANOSECONDS.convert(atMost)));
     }
 
     synchronized boolean promiseAll(Tick until) {

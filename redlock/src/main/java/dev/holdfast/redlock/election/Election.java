@@ -37,9 +37,6 @@ import java.util.function.Supplier;
  */
 public final class Election implements AutoCloseable {
 
-    /** No answer promises more than this, so a hand-over takes no longer, even with long leases. */
-    private static final Duration LONGEST_PROMISE = Duration.ofSeconds(10);
-
     private final Redlock redlock;
     private final ElectionState state;
     private final ElectionDriver driver;
@@ -101,6 +98,11 @@ public final class Election implements AutoCloseable {
         return state.lock().name();
     }
 
+    /** The lock's settings. Calls of {@link #change} that the election has not processed yet do not count. */
+    public Lock settings() {
+        return state.lock();
+    }
+
     /** How many processes may lead at once. */
     public int holders() {
         return state.lock().holders();
@@ -147,12 +149,17 @@ public final class Election implements AutoCloseable {
      * {@link #close closed}.
      */
     public Leadership promise() {
-        return state.leadership(lease -> lease.promise(LONGEST_PROMISE));
+        return state.leadership(lease -> lease.promise(Term.LONGEST_PROMISE));
     }
 
     /** Like {@link #promise()}, with another bound. A hand-over may then take that long. */
     public Leadership promise(Duration atMost) {
         return state.leadership(lease -> lease.promise(atMost));
+    }
+
+    /** The present term; empty if this process does not lead. */
+    public Optional<ActiveTerm> term() {
+        return Optional.ofNullable(state.phase().term()).map(term -> new TermView(state, term));
     }
 
     /**
@@ -282,6 +289,11 @@ public final class Election implements AutoCloseable {
     /** For a shard: releases a new lease, before any listener learns of it, unless the test passes at that moment. */
     void beginOnlyIf(Predicate<Lease> test) {
         state.beginOnlyIf(test);
+    }
+
+    /** For a shard: {@link ActiveTerm#prolong} extends a hand-over only while the test passes. */
+    void prolongOnlyIf(Predicate<Lease> test) {
+        state.prolongOnlyIf(test);
     }
 
     /** Later terms are saved with this number of shards. A term with another number was for other work, and is not resumed. */

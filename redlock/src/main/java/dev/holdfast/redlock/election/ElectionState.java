@@ -70,6 +70,7 @@ class ElectionState {
     private volatile Optional<CompletableFuture<Boolean>> resumption = Optional.empty();
     private volatile CompletionStage<?> mayRelease = CompletableFuture.completedFuture(null);
     private volatile Predicate<Lease> mayBegin = _ -> true;
+    private volatile Predicate<Lease> mayProlong = _ -> true;
     private volatile boolean isStopping;
     private volatile int shards;
     private volatile long stoppedToken;
@@ -157,6 +158,15 @@ class ElectionState {
 
     void beginOnlyIf(Predicate<Lease> test) {
         mayBegin = test;
+    }
+
+    void prolongOnlyIf(Predicate<Lease> test) {
+        mayProlong = test;
+    }
+
+    /** Whether the hand-over of this term waits for a worker that is still stopping. */
+    boolean mayProlong(Term term) {
+        return term.mayBeProlonged() && !isStopping && !isSupervised && mayCampaign() && mayProlong.test(term.lease);
     }
 
     void countShards(int count) {
@@ -314,7 +324,7 @@ class ElectionState {
     /** Begins a hand-over, or adds a reason to the one that has begun. Returns whether this process leads. */
     boolean handOver(Reason reason, String successor, Duration standDownFor) {
         Term term = phase.term();
-        if (term != null && term.leave(reason, successor, standDownFor)) {
+        if (term != null && term.leave(reason, successor, standDownFor, redlock.now())) {
             awaitPromises(term, reason);
         }
         return term != null;
@@ -418,6 +428,10 @@ class ElectionState {
                 .thenCompose(_ -> mayRelease)
                 .thenRun(() -> driver.submit(() -> {
                     if (phase.term() == term) { // Otherwise it was lost or released meanwhile.
+                        if (!term.worker().isEmpty() && mayProlong(term)) {
+                            // A worker resigns when it has stopped, so this one may still work.
+                            handOver(Reason.UNHEALTHY, "", Duration.ZERO);
+                        }
                         onPromisesEnded(term);
                     }
                 }));
@@ -428,7 +442,7 @@ class ElectionState {
     private void releaseNow(Reason reason, Duration standDownFor) {
         Term term = phase.term();
         if (term != null) {
-            term.leave(reason, "", standDownFor);
+            term.leave(reason, "", standDownFor, redlock.now());
             onPromisesEnded(term);
         }
     }

@@ -74,6 +74,10 @@ final class ShardKeeper {
     private long coveredLeaseMillis;
 
     private @Nullable Tick enlistedAt;
+
+    /** When this pod last wrote an entry that keeps other numbers of shards out, as a member or while it leaves. */
+    private @Nullable Tick writtenAt;
+
     private @Nullable Tick lookedAt;
     private boolean isLooking;
     private boolean hasNews;
@@ -223,6 +227,15 @@ final class ShardKeeper {
         return mayBegin;
     }
 
+    /** Whether a leaving shard may get more validity. This pod's entry in the roster must outlast that. */
+    synchronized boolean mayProlong(Lease leaving) {
+        return !isSuspended
+                && resized == null
+                && writtenAt != null
+                && environment.now().mostSince(writtenAt)
+                        < leaving.leaseDuration().toNanos();
+    }
+
     private boolean isEnlisted(Tick now) {
         return enlistedAt != null && now.mostSince(enlistedAt) < MILLISECONDS.toNanos(coveredLeaseMillis);
     }
@@ -365,14 +378,15 @@ final class ShardKeeper {
     private void onEntries(ShardMoves started, List<RosterEntry> entries, Stance written, Tick sent) {
         Tick now = environment.now();
         see(entries, now);
-        if (!isPresent(now)) {
-            holdBack(started, now);
-            return;
-        }
         Optional<RosterEntry> stranger = entries.stream()
                 .filter(entry -> entry.count() != own.count() && entry.mayWork())
                 .findFirst();
-        if (stranger.isPresent() && !isEnlisted(now)) {
+        if (written != Stance.GONE && stranger.isEmpty()) {
+            writtenAt = sent;
+        }
+        if (!isPresent(now)) {
+            holdBack(started, now);
+        } else if (stranger.isPresent() && !isEnlisted(now)) {
             participation = new Participation.OtherCount(
                     stranger.get().pod(), stranger.get().count());
             hasNews |= mayEnlist;

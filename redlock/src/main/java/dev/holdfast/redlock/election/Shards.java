@@ -101,6 +101,7 @@ public final class Shards implements AutoCloseable {
                 () -> settings.leaseDuration(),
                 this::notifyObservers);
         elections.forEach(election -> election.countShards(count));
+        forEachElection((election, _) -> election.prolongOnlyIf(keeper::mayProlong));
     }
 
     private void notifyObservers() {

@@ -2,6 +2,7 @@ package dev.holdfast.redlock.election;
 
 import dev.holdfast.redlock.Lease;
 import dev.holdfast.redlock.Lease.Departure;
+import dev.holdfast.redlock.Tick;
 import dev.holdfast.redlock.election.ElectionEvent.Reason;
 import java.time.Duration;
 import java.time.Instant;
@@ -11,14 +12,19 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * One term of leadership, and why it ends. While promises run out, more reasons may follow the first. The lease is saved
- * with all of this, so that the next process can go on with the term.
+ * with all of this, so that the next process can go on with the term. Thread-safe.
  */
 final class Term {
+
+    /** No response promises more than this, so a hand-over need not take longer, even with long leases. */
+    static final Duration LONGEST_PROMISE = Duration.ofSeconds(10);
 
     /** Begins each note. Another form of the note needs another word. */
     private static final String FORM = "term1";
 
     private static final String OF = " shards=";
+    private static final String WORKER = " worker=";
+    private static final String LEAVING = " leaving=";
 
     /** Holders have no longer names. */
     private static final int LONGEST_SUCCESSOR = 317;
@@ -27,11 +33,13 @@ final class Term {
     final Instant since;
     private final int shards;
 
-    // Only the election's inputs use these fields.
     private @Nullable Reason reason;
     private Departure departure = Departure.IN_ORDER;
     private String successor = "";
     private Duration standDown = Duration.ZERO;
+    private String worker = "";
+    private @Nullable Tick leavingSince;
+    private boolean mayBeProlonged = true;
 
     private Term(Lease lease, Instant since, int shards) {
         this.shards = shards;
@@ -52,14 +60,17 @@ final class Term {
         term.departure = note.departure;
         term.successor = note.successor;
         term.standDown = note.standDown;
+        term.worker = note.worker;
+        term.leavingSince = note.leavingSince.orElse(null);
         return term;
     }
 
     /** Adds a reason to end. Returns whether it is the first. */
-    boolean leave(Reason why, String to, Duration standDownFor) {
+    synchronized boolean leave(Reason why, String to, Duration standDownFor, Tick now) {
         boolean isFirst = reason == null;
         if (isFirst) {
             reason = why;
+            leavingSince = now;
         }
         if (why == Reason.UNHEALTHY) {
             departure = Departure.VANISHED; // The application may still be working.
@@ -70,38 +81,70 @@ final class Term {
         return isFirst;
     }
 
-    void nameSuccessor(String to) {
+    synchronized void nameSuccessor(String to) {
         successor = to;
         save();
     }
 
+    synchronized void assign(String to) {
+        if (!worker.equals(to)) {
+            worker = to;
+            save();
+        }
+    }
+
+    synchronized String worker() {
+        return worker;
+    }
+
+    /** If an older version has begun the hand-over, it counts from the first call. */
+    synchronized Duration handingOverFor(Tick now) {
+        if (leavingSince == null) {
+            leavingSince = now;
+            save();
+        }
+        return Duration.ofNanos(now.mostSince(leavingSince));
+    }
+
+    synchronized void stopProlonging() {
+        mayBeProlonged = false;
+    }
+
+    synchronized boolean mayBeProlonged() {
+        return mayBeProlonged
+                && departure == Departure.IN_ORDER
+                && (reason == Reason.RESIGNED || reason == Reason.HANDED_OVER || reason == Reason.FEWER_HOLDERS);
+    }
+
     private void save() {
         String to = successor.length() > LONGEST_SUCCESSOR ? "" : successor;
-        lease.save(new Note(since, reason(), departure, standDown, to, shards).toText());
+        Optional<Tick> leaving = Optional.ofNullable(leavingSince).filter(_ -> !worker.isEmpty());
+        lease.save(new Note(since, reason(), departure, standDown, to, worker, leaving, shards).toText());
     }
 
     /** The first reason to end; empty if there is none yet. */
-    Optional<Reason> reason() {
+    synchronized Optional<Reason> reason() {
         return Optional.ofNullable(reason);
     }
 
-    Departure departure() {
+    synchronized Departure departure() {
         return departure;
     }
 
     /** Empty for none. */
-    String successor() {
+    synchronized String successor() {
         return successor;
     }
 
-    Duration standDown() {
+    synchronized Duration standDown() {
         return standDown;
     }
 
     /**
-     * A term without its lease.
+     * A term without its lease. Older versions read the fields after the successor as part of it, which then matches no waiter.
      *
-     * @param shards how many the lock had; 0 for none or unknown. Older versions read it as part of the successor, which then matches no waiter
+     * @param worker empty for none or unknown
+     * @param shards how many the lock had; 0 for none or unknown
      */
     record Note(
             Instant since,
@@ -109,6 +152,8 @@ final class Term {
             Departure departure,
             Duration standDown,
             String successor,
+            String worker,
+            Optional<Tick> leavingSince,
             int shards) {
         String toText() {
             return String.join(
@@ -118,7 +163,10 @@ final class Term {
                     reason.map(Reason::name).orElse(""),
                     departure.name(),
                     standDown.toString(),
-                    shards == 0 ? successor : successor + OF + shards);
+                    successor
+                            + (worker.isEmpty() ? "" : WORKER + worker)
+                            + leavingSince.map(tick -> LEAVING + tick.toText()).orElse("")
+                            + (shards == 0 ? "" : OF + shards));
         }
 
         /** Empty if the text has another form, or a reason that this version does not know. */
@@ -128,13 +176,17 @@ final class Term {
                 return Optional.empty();
             }
             String[] last = parts[5].split(OF, 2);
+            String[] leaving = last[0].split(LEAVING, 2);
+            String[] names = leaving[0].split(WORKER, 2);
             try {
                 return Optional.of(new Note(
                         Instant.parse(parts[1]),
                         parts[2].isEmpty() ? Optional.empty() : Optional.of(Reason.valueOf(parts[2])),
                         Departure.valueOf(parts[3]),
                         Duration.parse(parts[4]),
-                        last[0],
+                        names[0],
+                        names.length == 1 ? "" : names[1],
+                        leaving.length == 1 ? Optional.empty() : Tick.parse(leaving[1]),
                         last.length == 1 ? 0 : Integer.parseInt(last[1])));
             } catch (IllegalArgumentException | DateTimeParseException _) {
                 return Optional.empty();

@@ -198,6 +198,8 @@ class RestartTest {
                 Departure.VANISHED,
                 Duration.ofSeconds(7),
                 "pod b",
+                "",
+                Optional.empty(),
                 0);
         String released = "term1 2026-01-02T03:04:05.000006Z UNHEALTHY VANISHED PT7S pod b";
 

@@ -1,0 +1,51 @@
+package dev.holdfast.redlock.election;
+
+import java.time.Duration;
+
+/**
+ * One term of an {@link Election}, for a process that leads on behalf of workers in other processes. No call affects a
+ * later term, and two objects for the same term are equal. Thread-safe, and never blocks. Later versions may add methods.
+ */
+public interface ActiveTerm {
+
+    long fencingToken();
+
+    /** Whether a hand-over has begun, or the term is over. */
+    boolean isHandingOver();
+
+    /** The last worker that this or an earlier process has {@linkplain #assign assigned}; empty for none. */
+    String worker();
+
+    /**
+     * Saves the worker with the lease. If a hand-over that could be {@linkplain #prolong prolonged} then ends without a
+     * resignation, the next holder waits for {@code lockDelay}.
+     *
+     * @param worker up to 64 letters, digits, hyphens and underscores
+     */
+    void assign(String worker);
+
+    /** The validity for a response, as in {@link Election#promise()}. Zero if the term is over. */
+    Duration promise();
+
+    /** How long all validity that was given out still lasts. */
+    Duration promisedFor();
+
+    /**
+     * Like {@link #promise}, for a worker that is still stopping. It also extends the validity during the first 30 seconds
+     * of a hand-over, unless the lock is paused, or the application is unhealthy, supervised or ending.
+     */
+    Duration prolong();
+
+    /** From now on, {@link #prolong} extends nothing during a hand-over. */
+    void stopProlonging();
+
+    /** How long it takes until a renewal is due; zero if it is late. */
+    Duration untilRenewal();
+
+    /**
+     * Begins a hand-over, unless one has begun. This process campaigns again right after it.
+     *
+     * @param mayStillWork whether the next holder waits for {@code lockDelay}
+     */
+    void handOver(boolean mayStillWork);
+}

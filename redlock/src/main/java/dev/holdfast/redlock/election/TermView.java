@@ -1,0 +1,73 @@
+package dev.holdfast.redlock.election;
+
+import dev.holdfast.redlock.election.ElectionEvent.Reason;
+import java.time.Duration;
+
+/** Gives other threads access to a term. */
+record TermView(ElectionState state, Term term) implements ActiveTerm {
+
+    /** As long as Kubernetes gives a pod by default. */
+    private static final Duration LONGEST_HAND_OVER = Duration.ofSeconds(30);
+
+    @Override
+    public long fencingToken() {
+        return term.lease.fencingToken();
+    }
+
+    @Override
+    public boolean isHandingOver() {
+        return !isCurrent() || !term.lease.isPromising();
+    }
+
+    @Override
+    public String worker() {
+        return term.worker();
+    }
+
+    @Override
+    public void assign(String worker) {
+        term.assign(worker);
+    }
+
+    @Override
+    public Duration promise() {
+        return isCurrent() ? term.lease.promise(Term.LONGEST_PROMISE) : Duration.ZERO;
+    }
+
+    @Override
+    public Duration promisedFor() {
+        return term.lease.promisedFor();
+    }
+
+    @Override
+    public Duration prolong() {
+        if (term.reason().isPresent() && state.mayProlong(term)) {
+            Duration left = LONGEST_HAND_OVER.minus(term.handingOverFor(state.redlock.now()));
+            term.lease.prolong(left.compareTo(Term.LONGEST_PROMISE) < 0 ? left : Term.LONGEST_PROMISE);
+        }
+        return promise();
+    }
+
+    @Override
+    public void stopProlonging() {
+        term.stopProlonging();
+    }
+
+    @Override
+    public Duration untilRenewal() {
+        return term.lease.untilRenewal();
+    }
+
+    @Override
+    public void handOver(boolean mayStillWork) {
+        state.driver.submit(() -> {
+            if (!isHandingOver()) {
+                state.handOver(mayStillWork ? Reason.UNHEALTHY : Reason.RESIGNED, "", Duration.ZERO);
+            }
+        });
+    }
+
+    private boolean isCurrent() {
+        return state.phase().term() == term;
+    }
+}
