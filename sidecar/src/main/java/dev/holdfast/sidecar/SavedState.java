@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Function;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -42,8 +43,17 @@ final class SavedState {
 
     /** The file of {@link UnstartedHolder}; empty if leases are not saved. */
     Optional<Path> unstartedNote() {
-        return volume.map(directory -> directory.resolve("unstarted"))
-                .or(() -> shared.map(SharedMemory::unstartedNote))
+        return file("unstarted", SharedMemory::unstartedNote);
+    }
+
+    /** The file of {@link SeenWorkers}; empty if leases are not saved. */
+    Optional<Path> seenWorkers() {
+        return file("workers", SharedMemory::seenWorkers);
+    }
+
+    private Optional<Path> file(String inVolume, Function<SharedMemory, Path> inSharedMemory) {
+        return volume.map(directory -> directory.resolve(inVolume))
+                .or(() -> shared.map(inSharedMemory))
                 .filter(_ -> saved.isPresent());
     }
 

@@ -1,7 +1,10 @@
 package dev.holdfast.sidecar;
 
 import dev.holdfast.contract.LockFile.AppHealth;
+import dev.holdfast.contract.PodContract;
 import dev.holdfast.contract.ResignRequest;
+import dev.holdfast.redlock.Standing;
+import dev.holdfast.redlock.election.ActiveTerm;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Election.Condition;
 import dev.holdfast.sidecar.config.LockConfig;
@@ -24,6 +27,7 @@ final class ServedLeader implements ServedLock {
     private volatile LockConfig config;
     private @Nullable ApplicationProbe probe;
     private volatile boolean isResumed;
+    private final Priority priority = new Priority();
 
     /** @param onHealthy runs after each health check that succeeds */
     ServedLeader(Election election, LockConfig config, boolean startsWhenHeld, Runnable onHealthy) {
@@ -113,6 +117,16 @@ final class ServedLeader implements ServedLock {
         rank.onLabels(labels);
     }
 
+    /** Sets the priority that this pod has for all its locks. Never blocks. */
+    void stand(Standing ofPod) {
+        priority.onPod(ofPod);
+    }
+
+    /** Lowers the priority for this lock while all its workers have gone. Never blocks. */
+    void onWorkers(boolean haveGone) {
+        priority.onWorkers(haveGone);
+    }
+
     /** Does nothing if this pod does not lead with the token of the request. */
     void handOver(ResignRequest request) {
         String successor = successor(request);
@@ -121,6 +135,12 @@ final class ServedLeader implements ServedLock {
                 .addKeyValue("fencingToken", request.token())
                 .addKeyValue("successor", successor)
                 .log("hand-over requested");
+        if (request.successor().equals(PodContract.SUSPENDING_SUCCESSOR)) {
+            // The nodes soon refuse renewals, and this request may arrive long before the new settings.
+            election.term()
+                    .filter(term -> term.fencingToken() == request.token())
+                    .ifPresent(ActiveTerm::stopProlonging);
+        }
         election.handOver(request.token(), successor);
     }
 
@@ -133,5 +153,27 @@ final class ServedLeader implements ServedLock {
         return config.sharing()
                 .map(sharing -> sharing.successor(request.successor()))
                 .orElse(request.successor());
+    }
+
+    /** It has a monitor of its own, because the event loop must not wait for a change of the health check. */
+    private final class Priority {
+        private Standing ofPod = Standing.WORKS;
+        private boolean lacksWorker;
+
+        synchronized void onPod(Standing now) {
+            ofPod = now;
+            election.stand(lacksWorker && !startsWhenHeld && now != Standing.LEAVING ? Standing.FAILING : now);
+        }
+
+        synchronized void onWorkers(boolean haveGone) {
+            if (lacksWorker != haveGone) {
+                lacksWorker = haveGone;
+                LoggerFactory.getLogger("application")
+                        .atInfo()
+                        .addKeyValue("lock", name())
+                        .log(haveGone ? "all workers have ended or are silent" : "a worker polls again");
+                onPod(ofPod);
+            }
+        }
     }
 }

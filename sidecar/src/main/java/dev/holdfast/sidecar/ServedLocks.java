@@ -122,6 +122,10 @@ record ServedLocks(List<ServedLock> all, Map<String, Redlock> engines) {
         only(ServedLeader.class).forEach(lock -> lock.onLabels(labels));
     }
 
+    void onWorkers(String name, boolean haveGone) {
+        only(ServedLeader.class).filter(lock -> lock.name().equals(name)).forEach(lock -> lock.onWorkers(haveGone));
+    }
+
     void handOver(String name, ResignRequest request) {
         only(ServedLeader.class).filter(lock -> lock.name().equals(name)).forEach(lock -> lock.handOver(request));
     }

@@ -48,6 +48,11 @@ record SharedMemory(Path directory, String podUid) {
         return directory.resolve(PREFIX + podUid + ".unstarted");
     }
 
+    /** See {@link SeenWorkers}. */
+    Path seenWorkers() {
+        return directory.resolve(PREFIX + podUid + ".workers");
+    }
+
     /** The bytes to reserve for these locks. The space is the application's, so a pod gets no more than it can use. */
     static int sizeFor(List<LockConfig> locks) {
         int keys = locks.stream().anyMatch(lock -> lock.mode() == LockMode.Mutex) ? Leases.MOST : 0;
@@ -61,6 +66,7 @@ record SharedMemory(Path directory, String podUid) {
     void deleteOwnFiles() {
         leases().toFile().delete();
         unstartedNote().toFile().delete();
+        seenWorkers().toFile().delete();
     }
 
     /** Deletes the files of pods whose sidecars were killed before they could do so. */
@@ -76,6 +82,7 @@ record SharedMemory(Path directory, String podUid) {
         return file.getFileName().toString().startsWith(PREFIX)
                 && !file.equals(leases())
                 && !file.equals(unstartedNote())
+                && !file.equals(seenWorkers())
                 && Files.isRegularFile(file, NOFOLLOW_LINKS);
     }
 

@@ -26,6 +26,7 @@ import dev.holdfast.sidecar.kubernetes.PodConditions;
 import dev.holdfast.sidecar.metrics.SidecarMetrics;
 import dev.holdfast.sidecar.mutex.Leases;
 import dev.holdfast.sidecar.mutex.Mutex;
+import dev.holdfast.sidecar.workers.Workers;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.VertxBuilder;
@@ -208,7 +209,7 @@ public final class SidecarMain {
         Candidacy candidacy = new Candidacy(
                 environment,
                 pod,
-                standing -> elections.forEach(election -> election.stand(standing)),
+                standing -> locks.only(ServedLeader.class).forEach(lock -> lock.stand(standing)),
                 () -> elections.forEach(Election::giveWay));
         elections.forEach(election -> election.observe(event -> {
             if (event instanceof ElectionEvent.Acquired || event instanceof ElectionEvent.Lost) {
@@ -288,7 +289,17 @@ public final class SidecarMain {
                         locks.leaders(),
                         locks.only(ServedMutex.class).map(ServedMutex::mutex).toList(),
                         locks.only(ServedShards.class).map(ServedShards::shards).toList(),
-                        leases);
+                        leases,
+                        workerSettings());
+    }
+
+    private ApiServer.WorkerSettings workerSettings() {
+        SeenWorkers seen = new SeenWorkers(state.seenWorkers());
+        return new ApiServer.WorkerSettings(startsWhenHeld(), seen.locks(), (lock, status) -> {
+            seen.add(lock);
+            locks.onWorkers(lock, status != Workers.Status.PRESENT);
+            conditions.ifPresent(kept -> kept.reportWorkers(lock, status == Workers.Status.ABSENT));
+        });
     }
 
     private HealthServer healthServer() {

@@ -29,6 +29,10 @@ class ArchitectureTest {
             .definedBy("..config..")
             .layer("mutex")
             .definedBy("..mutex..")
+            .layer("workers")
+            .definedBy("..workers..")
+            .whereLayer("workers")
+            .mayOnlyBeAccessedByLayers("main", "http")
             .whereLayer("main")
             .mayNotBeAccessedByAnyLayer()
             .whereLayer("http")
@@ -63,9 +67,9 @@ class ArchitectureTest {
             noClasses().should().dependOnClassesThat().resideInAPackage("dev.holdfast.logging..");
 
     @ArchTest
-    static final ArchRule MUTEX_AND_METRICS_DO_NOT_USE_VERTX = noClasses()
+    static final ArchRule MUTEX_WORKERS_AND_METRICS_DO_NOT_USE_VERTX = noClasses()
             .that()
-            .resideInAnyPackage("..mutex..", "..metrics..")
+            .resideInAnyPackage("..mutex..", "..workers..", "..metrics..")
             .should()
             .dependOnClassesThat()
             .resideInAPackage("io.vertx..");

@@ -4,6 +4,7 @@ import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.sidecar.mutex.Leases;
 import dev.holdfast.sidecar.mutex.Mutex;
+import dev.holdfast.sidecar.workers.Workers;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
@@ -17,6 +18,7 @@ import java.net.InetAddress;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.BiConsumer;
 import java.util.function.Function;
 
 /** The API for the application, in a pod on loopback only. */
@@ -42,12 +44,41 @@ public final class ApiServer {
     private volatile HostCheck hosts = HostCheck.POD;
 
     /**
+     * What the workers of Leader locks need from the rest of the sidecar.
+     *
+     * @param locksWithWorkers those for which an earlier sidecar of this pod has seen a worker
+     * @param onStatus receives the name of a lock and each change, on the event loop
+     */
+    public record WorkerSettings(
+            boolean startsWhenHeld, Set<String> locksWithWorkers, BiConsumer<String, Workers.Status> onStatus) {
+        static final WorkerSettings DEFAULT = new WorkerSettings(false, Set.of(), (_, _) -> {});
+    }
+
+    /**
      * Creates a server that does not listen yet. Call it before the elections start, or the server misses events.
-     * Call it after the keys are resumed, or it does not recognize their callers.
+     * Call it after the leases are resumed, or it does not recognize their callers. Call {@link #listen} on the same thread.
      *
      * @param pod this pod's name
      */
     public ApiServer(
+            Vertx vertx,
+            String pod,
+            List<Election> elections,
+            List<Mutex> mutexes,
+            List<Shards> sharded,
+            Leases leases,
+            WorkerSettings workers) {
+        this(
+                vertx,
+                pod,
+                Locks.of(vertx, elections, mutexes, sharded, workers),
+                elections,
+                leases,
+                MOST_WAITING,
+                _ -> Optional.empty());
+    }
+
+    ApiServer(
             Vertx vertx,
             String pod,
             List<Election> elections,
@@ -65,7 +96,14 @@ public final class ApiServer {
             List<Shards> sharded,
             Leases leases,
             int mostWaiting) {
-        this(vertx, pod, Locks.of(elections, mutexes, sharded), elections, leases, mostWaiting, _ -> Optional.empty());
+        this(
+                vertx,
+                pod,
+                Locks.of(vertx, elections, mutexes, sharded, WorkerSettings.DEFAULT),
+                elections,
+                leases,
+                mostWaiting,
+                _ -> Optional.empty());
     }
 
     private ApiServer(
@@ -110,7 +148,7 @@ public final class ApiServer {
         return new ApiServer(
                 vertx,
                 pod,
-                Locks.of(List.of(), List.of(), List.of()),
+                Locks.of(vertx, List.of(), List.of(), List.of(), WorkerSettings.DEFAULT),
                 List.of(),
                 leases,
                 MOST_WAITING,
@@ -137,7 +175,8 @@ public final class ApiServer {
      * at its next request about the lock. A later action replaces one that still waits. It runs on any thread, and must not block.
      */
     public void whenObserved(String lock, Runnable action) {
-        Optional.ofNullable(locks.leaders().get(lock)).ifPresent(events -> events.whenObserved(action));
+        Optional.ofNullable(locks.leaders().get(lock))
+                .ifPresent(leader -> leader.events().whenObserved(action));
     }
 
     /** How many calls wait or stream now. Thread-safe. */

@@ -13,6 +13,7 @@ import io.vertx.core.json.JsonObject;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
@@ -48,6 +49,7 @@ final class Call {
     private final boolean isFromSupervisor;
     private final boolean reportsKill;
     private final List<Runnable> atEnd = new ArrayList<>(4);
+    private Optional<WorkerHeaders> worker = Optional.empty();
     private @Nullable Buffer body;
     private boolean awaitsBody;
     private boolean over;
@@ -94,6 +96,21 @@ final class Call {
     /** Whether holdfast-run's program has ended with SIGKILL, so that its requests may still be running. */
     boolean reportsKill() {
         return reportsKill;
+    }
+
+    /** Reads the worker's headers, which are dropped before a body arrives. Throws as {@link WorkerHeaders#of}. */
+    void identify() {
+        worker = WorkerHeaders.of(request);
+    }
+
+    /** Empty for a request without an id. */
+    Optional<WorkerHeaders> worker() {
+        return worker;
+    }
+
+    /** For whom the request speaks, in a message. */
+    String sender() {
+        return worker.isPresent() ? "this worker" : "this pod";
     }
 
     HttpServerResponse response() {

@@ -18,41 +18,42 @@ import org.jspecify.annotations.Nullable;
  */
 final class ElectorRoutes {
 
-    private final Optional<LockEvents> first;
+    private final Optional<LeaderLock> first;
     private final Clock clock = Clock.systemUTC();
     private String name = "";
     private Instant lastUpdate = clock.instant();
 
     /** @param first this pod's first lock of mode Leader; empty if it has none */
-    ElectorRoutes(Optional<LockEvents> first) {
+    ElectorRoutes(Optional<LeaderLock> first) {
         this.first = first;
     }
 
     void addTo(Routes routes) {
-        routes.get("/", onLock((call, lock) -> call.answer(200, json(lock.election(), true))))
+        routes.get("/", onLock((call, lock) -> call.answer(200, json(lock, true))))
                 .get("/sse", onLock(this::stream));
     }
 
-    private Consumer<Call> onLock(BiConsumer<Call, LockEvents> action) {
+    private Consumer<Call> onLock(BiConsumer<Call, LeaderLock> action) {
         return call -> {
             Input.ofQuery(call);
-            first.ifPresent(LockEvents::onRequest);
+            first.ifPresent(lock -> lock.events().onRequest());
             first.ifPresentOrElse(
                     lock -> action.accept(call, lock),
                     () -> call.refuse(Problem.notFound("this pod has no lock of mode Leader; see /v1/locks")));
         };
     }
 
-    private void stream(Call call, LockEvents lock) {
+    private void stream(Call call, LeaderLock lock) {
         if (call.mayWait()) {
-            EventStream stream = new EventStream(call, new NameEvents(lock.election()));
-            lock.listen(call, stream::poke);
+            EventStream stream = new EventStream(call, new NameEvents(lock));
+            lock.events().listen(call, stream::poke);
             stream.start();
         }
     }
 
-    private JsonObject json(Election election, boolean isSent) {
-        JsonObject holder = LockState.of(election, isSent ? election.promise() : election.leadership())
+    private JsonObject json(LeaderLock lock, boolean isSent) {
+        Election election = lock.election();
+        JsonObject holder = LockState.of(election, isSent ? lock.promise() : election.leadership())
                 .getJsonObject("holder");
         String current = holder == null ? "" : nameOf(holder, election);
         if (!current.equals(name)) {
@@ -73,15 +74,15 @@ final class ElectorRoutes {
 
     /** Sends events without a name, one at the beginning and one for each change of the holder. */
     private final class NameEvents implements EventStream.Source {
-        private final Election election;
+        private final LeaderLock lock;
 
-        NameEvents(Election election) {
-            this.election = election;
+        NameEvents(LeaderLock lock) {
+            this.lock = lock;
         }
 
         @Override
         public State state(boolean isSent) {
-            return new State(json(election, isSent), false);
+            return new State(json(lock, isSent), false);
         }
 
         @Override

@@ -5,6 +5,7 @@ import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Leadership;
 import dev.holdfast.sidecar.http.EventStream.State;
 import dev.holdfast.sidecar.mutex.Mutex;
+import dev.holdfast.sidecar.workers.Workers;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.time.Duration;
@@ -12,6 +13,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.ToIntFunction;
 import org.jspecify.annotations.Nullable;
 
 /** The state of every lock, and the calls on locks of mode Leader. */
@@ -40,11 +42,11 @@ final class LeaderRoutes {
         Input.ofQuery(call);
         JsonArray states = new JsonArray();
         for (String name : locks.names()) {
-            LockEvents leader = locks.leaders().get(name);
+            LeaderLock leader = locks.leaders().get(name);
             Mutex mutex = locks.mutexes().get(name);
             if (leader != null) {
-                leader.onRequest();
-                states.add(LockState.promise(leader.election()));
+                leader.events().onRequest();
+                states.add(LockState.promise(leader));
             } else if (mutex != null) {
                 states.add(LockState.of(mutex));
             } else {
@@ -66,59 +68,66 @@ final class LeaderRoutes {
 
     /**
      * Answers with the current state. With {@code ?until=held}, waits until this pod holds the lock or the timeout
-     * passes.
+     * passes. A worker never waits, because it might be frozen by then.
      */
-    private static void state(Call call, LockEvents lock) {
+    private static void state(Call call, LeaderLock lock) {
         Election election = electionOf(call, lock);
         Input query = Input.ofQuery(call, "until", "timeout");
         Optional<String> until = query.text("until");
         Optional<Duration> timeout = query.duration("timeout", Input.SHORTEST, Input.LONGEST_WAIT);
-        if (until.isEmpty()) {
-            if (timeout.isPresent()) {
-                throw new IllegalArgumentException("timeout is for ?until=held only");
-            }
-            lock.onRequest();
-            call.answer(200, LockState.promise(election));
-            return;
+        if (until.isEmpty() && timeout.isPresent()) {
+            throw new IllegalArgumentException("timeout is for ?until=held only");
         }
-        if (!until.get().equals("held")) {
+        if (until.isPresent() && !until.get().equals("held")) {
             throw new IllegalArgumentException("until is \"" + until.get() + "\"; allowed: held");
         }
-        if (call.mayWait()) {
+        if (until.isEmpty() || call.worker().isPresent()) {
+            poll(call, lock, _ -> 200);
+        } else if (call.mayWait()) {
             Tick asked = election.now();
             LockEvents.await(
                     call,
-                    List.of(lock),
+                    List.of(lock.events()),
                     () -> election.leadership() instanceof Leadership.Leading,
                     timeout.orElse(DEFAULT_TIMEOUT),
                     () -> {
                         // Read before the promise. The caller adds both, so a freeze between them must not count.
                         long waited = election.now().leastSince(asked);
-                        call.answer(200, LockState.promise(election).put("waitedMs", waited / 1_000_000));
+                        call.answer(200, LockState.promise(lock).put("waitedMs", waited / 1_000_000));
                     });
         }
     }
 
-    private static Election electionOf(Call call, LockEvents lock) {
+    private static Election electionOf(Call call, LeaderLock lock) {
         if (call.isFromSupervisor()) {
             lock.election().supervise();
         }
         return lock.election();
     }
 
-    private static void held(Call call, LockEvents lock) {
+    private static void held(Call call, LeaderLock lock) {
         Input.ofQuery(call);
-        lock.onRequest();
-        Leadership leadership = lock.election().promise();
-        int status = switch (leadership) {
+        poll(call, lock, leadership -> switch (leadership) {
             case Leadership.Leading _ -> 200;
             case Leadership.Following _, Leadership.Stopping _ -> 423;
             case Leadership.NoQuorum _, Leadership.Starting _ -> 503;
-        };
-        call.answer(status, LockState.of(lock.election(), leadership));
+        });
     }
 
-    private static void resign(Call call, LockEvents lock) {
+    private static void poll(Call call, LeaderLock lock, ToIntFunction<Leadership> status) {
+        lock.events().onRequest();
+        Optional<Workers.Response> polled = call.worker()
+                .map(worker -> new Workers.Poll(
+                        worker.id(), worker.tokens(), worker.tokens().isEmpty()))
+                .map(lock.workers().state()::poll);
+        Leadership leadership = polled.map(it -> LockWorkers.view(lock.election(), it.validity()))
+                .orElseGet(lock::promise);
+        JsonObject json = LockState.of(lock.election(), leadership);
+        polled.ifPresent(it -> json.put("pollAfterMs", it.pollAfter().toMillis()));
+        call.answer(status.applyAsInt(leadership), json);
+    }
+
+    private static void resign(Call call, LeaderLock lock) {
         Election election = electionOf(call, lock);
         Input.ofQuery(call);
         Input body = Input.ofBody(
@@ -128,27 +137,42 @@ final class LeaderRoutes {
                 "standDown");
         Optional<Long> token = body.number("fencingToken");
         Optional<Duration> standDown = body.duration("standDown", Input.SHORTEST, LONGEST_STAND_DOWN);
+        Problem conflict = new Problem(
+                409,
+                "Conflict",
+                call.sender() + " does not hold " + election.lock()
+                        + token.map(its -> " with fencing token " + its).orElse(""));
+        LockWorkers workers = lock.workers();
+        if (!token.map(its -> workers.resign(call, election, its))
+                .orElseGet(() -> workers.mayHandOver(call, election))) {
+            call.refuse(conflict);
+            return;
+        }
         token.filter(_ -> !call.reportsKill()).ifPresent(election::confirmStop);
         CompletableFuture<Boolean> leaving =
                 token.map(its -> election.resign(its, standDown)).orElseGet(() -> election.handOver(standDown));
         call.when(leaving, wasLeading -> {
             if (wasLeading) {
-                call.answer(token.isPresent() ? 200 : 202, LockState.promise(election));
+                call.answer(
+                        token.isPresent() ? 200 : 202,
+                        LockState.of(election, workers.afterResignation(call).apply(election)));
             } else {
-                call.refuse(new Problem(
-                        409,
-                        "Conflict",
-                        "this pod does not hold " + election.lock()
-                                + token.map(its -> " with fencing token " + its).orElse("")));
+                call.refuse(conflict);
             }
         });
     }
 
-    private static void events(Call call, LockEvents lock) {
+    private static void events(Call call, LeaderLock lock) {
         Input.ofQuery(call);
-        if (call.mayWait()) {
+        if (call.worker().isPresent()) {
+            lock.events()
+                    .listen(
+                            call,
+                            () -> {}); // A hand-over with WhenHeld begins at once if the application follows the lock.
+            lock.workers().stream(call, call.worker().get().id());
+        } else if (call.mayWait()) {
             EventStream stream = new EventStream(call, new StateEvents(lock));
-            lock.listen(call, stream::poke);
+            lock.events().listen(call, stream::poke);
             stream.start();
         }
     }
@@ -158,13 +182,13 @@ final class LeaderRoutes {
      * After an event with {@code held}, only a slow reader can miss the event {@code lost}, because the election waits
      * until it is written.
      */
-    private record StateEvents(LockEvents lock) implements EventStream.Source {
+    private record StateEvents(LeaderLock lock) implements EventStream.Source {
 
         @Override
         public State state(boolean isSent) {
             Election election = lock.election();
-            JsonObject json = LockState.of(election, isSent ? election.promise() : election.leadership());
-            return new State(json, lock.isAtRisk() && json.getBoolean("held"));
+            JsonObject json = LockState.of(election, isSent ? lock.promise() : election.leadership());
+            return new State(json, lock.events().isAtRisk() && json.getBoolean("held"));
         }
 
         @Override

@@ -26,8 +26,8 @@ final class LockState {
     private LockState() {}
 
     /** The state for an answer. A hand-over waits until {@code validForMs} has passed. */
-    static JsonObject promise(Election election) {
-        return of(election, election.promise());
+    static JsonObject promise(LeaderLock lock) {
+        return of(lock.election(), lock.promise());
     }
 
     /**

@@ -3,6 +3,9 @@ package dev.holdfast.sidecar.http;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.sidecar.mutex.Mutex;
+import dev.holdfast.sidecar.workers.Workers;
+import io.vertx.core.Context;
+import io.vertx.core.Vertx;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -19,14 +22,30 @@ import java.util.function.UnaryOperator;
  * @param mutexes of mode Mutex
  * @param sharded of mode Shards
  */
-record Locks(Map<String, LockEvents> leaders, Map<String, Mutex> mutexes, Map<String, ShardState> sharded) {
+record Locks(Map<String, LeaderLock> leaders, Map<String, Mutex> mutexes, Map<String, ShardState> sharded) {
 
     /** Create it before the elections start, or it misses events. */
-    static Locks of(List<Election> elections, List<Mutex> mutexes, List<Shards> sharded) {
+    static Locks of(
+            Vertx vertx,
+            List<Election> elections,
+            List<Mutex> mutexes,
+            List<Shards> sharded,
+            ApiServer.WorkerSettings settings) {
+        Context context = vertx.getOrCreateContext();
         Locks locks = new Locks(new TreeMap<>(), new TreeMap<>(), new TreeMap<>());
-        elections.forEach(election -> locks.leaders.put(election.lock(), new LockEvents(election)));
+        for (Election election : elections) {
+            String name = election.lock();
+            LockWorkers workers = new LockWorkers(
+                    context,
+                    settings.startsWhenHeld() ? Workers.Kind.WHEN_HELD : Workers.Kind.LEADER,
+                    () -> List.of(election),
+                    settings.locksWithWorkers().contains(name),
+                    status -> settings.onStatus().accept(name, status));
+            workers.follow(election);
+            locks.leaders.put(name, new LeaderLock(election, new LockEvents(election), workers));
+        }
         mutexes.forEach(mutex -> locks.mutexes.put(mutex.lock(), mutex));
-        sharded.forEach(shards -> locks.sharded.put(shards.lock(), new ShardState(shards)));
+        sharded.forEach(shards -> locks.sharded.put(shards.lock(), new ShardState(context, shards)));
         return locks;
     }
 
@@ -38,10 +57,14 @@ record Locks(Map<String, LockEvents> leaders, Map<String, Mutex> mutexes, Map<St
     }
 
     /** Runs an action on the lock of mode Leader that the path names. */
-    Consumer<Call> leader(BiConsumer<Call, LockEvents> action) {
+    Consumer<Call> leader(BiConsumer<Call, LeaderLock> action) {
         return onLock(
                 leaders,
-                action,
+                (call, lock) -> {
+                    if (lock.workers().admits(call)) {
+                        action.accept(call, lock);
+                    }
+                },
                 name -> "lock \"" + name + "\" has mode Mutex; acquire a key with POST /v1/locks/" + name
                         + "/keys/KEY/acquire or GET …/hold");
     }
@@ -60,7 +83,7 @@ record Locks(Map<String, LockEvents> leaders, Map<String, Mutex> mutexes, Map<St
             ShardState lock = sharded.get(call.parameter("lock"));
             if (lock == null) {
                 otherwise.accept(call);
-            } else {
+            } else if (lock.workers().admits(call)) {
                 action.accept(call, lock);
             }
         };

@@ -150,7 +150,10 @@ final class Routes {
         }
         for (Route route : matching) {
             if (route.method().equals(request.method())) {
-                call.run(route.action());
+                call.run(_ -> {
+                    call.identify();
+                    route.action().accept(call);
+                });
                 return;
             }
         }

@@ -28,13 +28,16 @@ final class ShardRoutes {
         }
         Input query = Input.ofQuery(call, "finished", "more");
         boolean isFinished = query.truth("finished").orElse(false);
-        Runnable answer = () -> call.answer(200, isFinished ? lock.finishAndPromise() : lock.promise());
         boolean wantsMore = query.truth("more").orElse(true);
+        Runnable answer = () -> call.answer(200, lock.poll(call, wantsMore, isFinished));
+        boolean othersWantMore = call.worker()
+                .filter(worker -> lock.workers().state().isWantedByOthers(worker.id()))
+                .isPresent();
         lock.pace().onPoll(lock.shards().elections().getFirst().now());
-        if (isFinished) {
+        if (isFinished || call.worker().isPresent()) {
             lock.pace().onEarlyRelease();
         }
-        if (lock.shards().asked(wantsMore)) {
+        if (lock.shards().asked(wantsMore || othersWantMore)) {
             call.when(lock.whenJoined(), _ -> answer.run());
         } else {
             answer.run();
@@ -43,7 +46,9 @@ final class ShardRoutes {
 
     static void events(Call call, ShardState lock) {
         Input.ofQuery(call);
-        if (call.mayWait()) {
+        if (call.worker().isPresent()) {
+            lock.workers().stream(call, call.worker().get().id());
+        } else if (call.mayWait()) {
             lock.pace().onEarlyRelease();
             EventStream stream = new EventStream(call, new ShardStream(lock));
             lock.events().listen(call, stream::poke);
@@ -74,25 +79,37 @@ final class ShardRoutes {
         if (shard < 0 || shard >= elections.size()) {
             throw new IllegalArgumentException("shard is " + shard + "; allowed: 0 to " + (elections.size() - 1));
         }
-        call.when(elections.get((int) shard).resign(token, standDown), wasHeld -> {
+        Election election = elections.get((int) shard);
+        CompletableFuture<Boolean> released = lock.workers().resign(call, election, token)
+                ? election.resign(token, standDown)
+                : CompletableFuture.completedFuture(false);
+        call.when(released, wasHeld -> {
             if (wasHeld) {
-                call.answer(200, lock.promise());
+                call.answer(200, lock.afterResignation(call));
             } else {
                 call.refuse(new Problem(
                         409,
                         "Conflict",
-                        "this pod does not hold shard " + shard + " of "
+                        call.sender() + " does not hold shard " + shard + " of "
                                 + lock.shards().lock() + " with fencing token " + token));
             }
         });
     }
 
     private static void handOver(Call call, ShardState lock, Optional<Duration> standDown) {
-        lock.shards().handOver(standDown);
+        boolean isWholePod = call.worker()
+                .map(worker -> lock.workers().state().leave(worker.id()))
+                .orElse(true);
+        if (isWholePod) {
+            lock.shards().handOver(standDown);
+        }
         // Waits until each election has begun. Otherwise this answer would promise its shard for another lease.
         CompletableFuture<?>[] begun = lock.shards().elections().stream()
+                .filter(election -> isWholePod || lock.workers().mayHandOver(call, election))
                 .map(election -> election.handOver(Optional.of(Duration.ZERO)))
                 .toArray(CompletableFuture[]::new);
-        call.when(CompletableFuture.allOf(begun).thenApply(_ -> lock), left -> call.answer(202, left.promise()));
+        call.when(
+                CompletableFuture.allOf(begun).thenApply(_ -> lock),
+                left -> call.answer(202, left.afterResignation(call)));
     }
 }

@@ -6,6 +6,8 @@ import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Leadership;
 import dev.holdfast.redlock.election.Participation;
 import dev.holdfast.redlock.election.Shards;
+import dev.holdfast.sidecar.workers.Workers;
+import io.vertx.core.Context;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.time.Duration;
@@ -13,6 +15,8 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BiPredicate;
+import java.util.function.Function;
 
 /** The state of a lock of mode Shards as JSON, computed at the time of the call. Use it on the event loop only. */
 final class ShardState {
@@ -22,6 +26,7 @@ final class ShardState {
 
     private final Shards shards;
     private final ShardEvents events;
+    private final LockWorkers workers;
     private final PollingPace pace = new PollingPace();
     private List<String> selectors = List.of();
 
@@ -31,10 +36,23 @@ final class ShardState {
     private volatile CompletableFuture<Boolean> joined = new CompletableFuture<>();
 
     /** Create it before the shards start, or it misses events. */
-    ShardState(Shards shards) {
+    ShardState(Context context, Shards shards) {
         this.shards = shards;
         this.events = new ShardEvents(shards);
+        this.workers = new LockWorkers(context, Workers.Kind.SHARDS, shards::elections, false, this::onWorkers);
+        shards.forEachElection((election, _) -> workers.follow(election));
         shards.observe(this::checkJoined);
+    }
+
+    /** Without this, shards would still come to this pod for ten seconds after its last poll. */
+    private void onWorkers(Workers.Status status) {
+        if (status == Workers.Status.ABSENT && !shards.obstacle().equals(Optional.of(Shards.Obstacle.RESIGNED))) {
+            shards.handOver(Optional.of(Duration.ZERO));
+        }
+    }
+
+    LockWorkers workers() {
+        return workers;
     }
 
     Shards shards() {
@@ -69,20 +87,36 @@ final class ShardState {
 
     /** The state for an answer. A hand-over of a shard waits until its {@code validForMs} has passed. */
     JsonObject promise() {
-        return json(true, false);
+        return json(workers::promise, true, (_, _) -> false);
     }
 
-    /** Like {@link #promise}, for an application that works on no shard now. Releases those that must go. */
-    JsonObject finishAndPromise() {
-        return json(true, true);
+    /**
+     * The response to a poll.
+     *
+     * @param isFinished whether the caller works on no shard now. Then this releases those that must go
+     */
+    JsonObject poll(Call call, boolean wantsMore, boolean isFinished) {
+        BiPredicate<Election, Long> finishes = (election, token) -> isFinished && workers.resign(call, election, token);
+        if (call.worker().isEmpty()) {
+            return json(workers::promise, true, finishes);
+        }
+        WorkerHeaders worker = call.worker().get();
+        Workers.Response polled = workers.state().poll(new Workers.Poll(worker.id(), worker.tokens(), wantsMore));
+        return json(election -> LockWorkers.view(election, polled.validity()), true, finishes)
+                .put("pollAfterMs", polled.pollAfter().toMillis());
+    }
+
+    JsonObject afterResignation(Call call) {
+        return json(workers.afterResignation(call), true, (_, _) -> false);
     }
 
     /** The state without a promise, so each {@code validForMs} is 0. */
     JsonObject look() {
-        return json(false, false);
+        return json(Election::leadership, false, (_, _) -> false);
     }
 
-    private JsonObject json(boolean promises, boolean finishes) {
+    private JsonObject json(
+            Function<Election, Leadership> view, boolean promises, BiPredicate<Election, Long> finishes) {
         List<Election> elections = shards.elections();
         if (selectors.size() != elections.size()) {
             selectors = ShardSelectors.of(elections.size());
@@ -93,12 +127,12 @@ final class ShardState {
         boolean isStopping = events.isStopping();
         for (int shard = 0; shard < elections.size(); shard++) {
             Election election = elections.get(shard);
-            Leadership now = promises ? election.promise() : election.leadership();
+            Leadership now = view.apply(election);
             isStopping |= now instanceof Leadership.Stopping;
             if (!(now instanceof Leadership.Leading leading) || leading.fencingToken() == finished[shard]) {
                 continue;
             }
-            if (finishes && leading.handingOver()) {
+            if (leading.handingOver() && finishes.test(election, leading.fencingToken())) {
                 finished[shard] = leading.fencingToken();
                 election.resign(leading.fencingToken(), Optional.of(Duration.ZERO));
                 continue;
@@ -116,7 +150,7 @@ final class ShardState {
                     .put("shardSelector", selectors.get(shard)));
         }
         if (elections.size() != shards.elections().size()) {
-            return json(promises, finishes); // These leases may belong to the new number already.
+            return json(view, promises, finishes); // These leases may belong to the new number already.
         }
         Election any = elections.getFirst();
         List<NodeStatus> nodes = any.nodes();
@@ -169,6 +203,11 @@ final class ShardState {
                                 + CandidateReport.notAsking(shards.lock()).message();
                     case Participation.Joining _ ->
                         "this pod has not joined yet; if that lasts, the Redis nodes are full or its sidecar lacks CPU";
+                    case Participation.Enlisted _
+                    when workers.terms().stream()
+                            .anyMatch(term ->
+                                    !term.isHandingOver() && !term.worker().isEmpty()) ->
+                        "another worker of this pod has its shards; keep polling";
                     default ->
                         "this pod has joined, and waits for shards that other pods hand over or whose leases expire; keep asking";
                 };

@@ -3,6 +3,7 @@ package dev.holdfast.sidecar.kubernetes;
 import dev.holdfast.contract.CandidateReport;
 import dev.holdfast.contract.ConditionReasons;
 import dev.holdfast.contract.HoldReport;
+import dev.holdfast.contract.NoWorkerMark;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.contract.ShardReport;
 import dev.holdfast.contract.ShardReport.OwnedShard;
@@ -42,18 +43,14 @@ record PodCondition(
         this(lock, held, reason, message, fencingToken, slot, null);
     }
 
-    static PodCondition of(Election election) {
+    static PodCondition of(Election election, boolean lacksWorker) {
         PodCondition plain = ofLeadership(election);
-        boolean isMarked = election.isSupervised() && (plain.held || plain.reason.equals(ConditionReasons.CAMPAIGNING));
-        return isMarked
-                ? new PodCondition(
-                        plain.lock,
-                        plain.held,
-                        plain.reason,
-                        SupervisorMark.addTo(plain.message),
-                        plain.fencingToken,
-                        plain.slot)
-                : plain;
+        if (!plain.held && !plain.reason.equals(ConditionReasons.CAMPAIGNING)) {
+            return plain;
+        }
+        String message = lacksWorker ? NoWorkerMark.addTo(plain.message) : plain.message;
+        message = election.isSupervised() ? SupervisorMark.addTo(message) : message;
+        return new PodCondition(plain.lock, plain.held, plain.reason, message, plain.fencingToken, plain.slot);
     }
 
     private static PodCondition ofLeadership(Election election) {

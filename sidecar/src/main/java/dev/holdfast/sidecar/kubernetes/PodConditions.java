@@ -83,6 +83,7 @@ public final class PodConditions implements OwnPod {
     private final Map<String, PodCondition> wanted = new TreeMap<>();
     private final Map<String, Instant> since = new HashMap<>();
     private final Map<String, Integer> nextShards = new HashMap<>();
+    private final Set<String> withoutWorker = new HashSet<>();
 
     /** The conditions in the API server, as far as this process knows. */
     private final Map<String, PodCondition> patched = new HashMap<>();
@@ -135,7 +136,7 @@ public final class PodConditions implements OwnPod {
      * Maintains a condition for this election's lock. Call it before {@link #start}, and before the election starts.
      */
     public void keep(Election election) {
-        keep(election.lock(), () -> PodCondition.of(election));
+        keep(election.lock(), () -> PodCondition.of(election, withoutWorker.contains(election.lock())));
         election.observe(_ -> onChange(election.lock()));
     }
 
@@ -154,6 +155,13 @@ public final class PodConditions implements OwnPod {
     public synchronized void confirmResize(String lock, int shards) {
         nextShards.put(lock, shards);
         next();
+    }
+
+    /** Tells the operator whether all workers of a Leader lock have gone. */
+    public synchronized void reportWorkers(String lock, boolean haveGone) {
+        if (haveGone ? withoutWorker.add(lock) : withoutWorker.remove(lock)) {
+            onChange(lock);
+        }
     }
 
     synchronized void keep(String lock, Supplier<PodCondition> source) {

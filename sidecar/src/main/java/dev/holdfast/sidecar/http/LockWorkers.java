@@ -1,0 +1,215 @@
+package dev.holdfast.sidecar.http;
+
+import dev.holdfast.redlock.Acquisition.Holder;
+import dev.holdfast.redlock.Standing;
+import dev.holdfast.redlock.election.ActiveTerm;
+import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.election.ElectionEvent;
+import dev.holdfast.redlock.election.Leadership;
+import dev.holdfast.sidecar.http.EventStream.State;
+import dev.holdfast.sidecar.workers.Workers;
+import io.vertx.core.Context;
+import io.vertx.core.json.JsonObject;
+import java.time.Duration;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/** Connects the {@link Workers} of one lock to its elections, to requests and to a timer. Use it on the event loop only. */
+final class LockWorkers implements Workers.Host {
+
+    private final Context context;
+    private final Supplier<List<Election>> elections;
+    private final Consumer<Workers.Status> onStatus;
+    private final Election first;
+    private final long origin;
+    private final Workers workers;
+    private final Set<EventStream> streams = new HashSet<>();
+    private long wakeUps;
+    private long timer = -1;
+    private long timerAt = Long.MAX_VALUE;
+
+    /** Create it after the terms are resumed, on the thread that starts the server. */
+    LockWorkers(
+            Context context,
+            Workers.Kind kind,
+            Supplier<List<Election>> elections,
+            boolean hadWorkers,
+            Consumer<Workers.Status> onStatus) {
+        this.context = context;
+        this.elections = elections;
+        this.onStatus = onStatus;
+        this.first = elections.get().getFirst();
+        this.origin = first.now().monotonic();
+        this.workers = new Workers(kind, this, hadWorkers);
+        later(workers::update);
+    }
+
+    /** Call it for each election before that starts. Thread-safe. */
+    void follow(Election election) {
+        election.observe(event -> {
+            switch (event) {
+                case ElectionEvent.Acquired _, ElectionEvent.HandingOver _, ElectionEvent.Lost _ ->
+                    later(workers::update);
+                default -> {}
+            }
+        });
+    }
+
+    Workers state() {
+        assert Context.isOnEventLoopThread();
+        return workers;
+    }
+
+    /** Refuses the request and returns false if its worker is one too many. */
+    boolean admits(Call call) {
+        boolean admits =
+                call.worker().map(worker -> workers.admits(worker.id())).orElse(true);
+        if (!admits) {
+            call.refuse(new Problem(
+                    429,
+                    "Too Many Requests",
+                    "a lock has at most " + Workers.MOST + " workers; send the same id with each request of a worker"));
+        }
+        return admits;
+    }
+
+    /** The state for a response to a request without an id. */
+    Leadership promise(Election election) {
+        return election.term()
+                .flatMap(workers::limitWithoutId)
+                .map(election::promise)
+                .orElseGet(election::promise);
+    }
+
+    /** The state for a worker with this validity. It follows its own pod if the term is not among them. */
+    static Leadership view(Election election, Map<ActiveTerm, Duration> validity) {
+        Leadership now = election.leadership();
+        if (!(now instanceof Leadership.Leading it)) {
+            return now;
+        }
+        return term(election, it.fencingToken())
+                .map(validity::get)
+                .filter(Duration::isPositive)
+                .<Leadership>map(validFor ->
+                        new Leadership.Leading(it.fencingToken(), it.slot(), validFor, it.since(), it.handingOver()))
+                .orElseGet(
+                        () -> new Leadership.Following(Optional.of(new Holder(election.holder(), it.fencingToken()))));
+    }
+
+    /** The state for the response to a resignation, which gives a worker no further term. */
+    Function<Election, Leadership> afterResignation(Call call) {
+        var own = call.worker().map(worker -> workers.validityOf(worker.id()));
+        return election -> own.isPresent() ? view(election, own.get()) : promise(election);
+    }
+
+    /** False if the caller is a worker that does not have the present term. */
+    boolean mayHandOver(Call call, Election election) {
+        return call.worker().isEmpty()
+                || call.worker().map(WorkerHeaders::id).equals(election.term().map(ActiveTerm::worker));
+    }
+
+    /** Takes the term with this token from the caller. Returns false if the caller is a worker that does not have it. */
+    boolean resign(Call call, Election election, long token) {
+        return call.worker()
+                .map(worker -> workers.resign(worker.id(), term(election, token)))
+                .orElse(true);
+    }
+
+    private static Optional<ActiveTerm> term(Election election, long token) {
+        return election.term().filter(term -> term.fencingToken() == token);
+    }
+
+    /** Serves a worker's dedicated connection. */
+    void stream(Call call, String worker) {
+        if (!call.mayWait()) {
+            return;
+        }
+        EventStream stream = new EventStream(call, new WakeUps());
+        streams.add(stream);
+        workers.onConnected(worker);
+        call.atEnd(() -> {
+            streams.remove(stream);
+            workers.onDisconnected(worker, !stream.hasGivenUp());
+        });
+        stream.start();
+    }
+
+    @Override
+    public long now() {
+        return first.now().monotonic() - origin;
+    }
+
+    @Override
+    public List<ActiveTerm> terms() {
+        return elections.get().stream().flatMap(each -> each.term().stream()).toList();
+    }
+
+    @Override
+    public Duration leaseDuration() {
+        return first.settings().leaseDuration();
+    }
+
+    @Override
+    public Duration lockDelay() {
+        return first.settings().lockDelay();
+    }
+
+    @Override
+    public void updateWithin(long nanos) {
+        if (now() + nanos < timerAt) {
+            timerAt = now() + nanos;
+            context.owner().cancelTimer(timer);
+            timer = context.owner().setTimer(Math.max(nanos, 0) / 1_000_000 + 1, _ -> {
+                timerAt = Long.MAX_VALUE;
+                workers.update();
+            });
+        }
+    }
+
+    /** Shards change in bursts, which cause only one event in this way. */
+    @Override
+    public void wakeWorkers() {
+        wakeUps++;
+        if (!streams.isEmpty()) {
+            later(() -> List.copyOf(streams).forEach(EventStream::poke));
+        }
+    }
+
+    @Override
+    public void checkForStandby(Consumer<Boolean> result) {
+        first.isBetterWaiting(Standing.FAILING).thenAccept(isWaiting -> later(() -> result.accept(isWaiting)));
+    }
+
+    @Override
+    public void onStatus(Workers.Status status) {
+        onStatus.accept(status);
+    }
+
+    private void later(Runnable task) {
+        try {
+            context.runOnContext(_ -> task.run());
+        } catch (RejectedExecutionException _) {
+            // The process ends.
+        }
+    }
+
+    private final class WakeUps implements EventStream.Source {
+        @Override
+        public State state(boolean isSent) {
+            return new State(new JsonObject().put("sequence", wakeUps), false);
+        }
+
+        @Override
+        public Optional<String> event(@Nullable State before, State now) {
+            return now.equals(before) ? Optional.empty() : Optional.of("poll");
+        }
+    }
+}

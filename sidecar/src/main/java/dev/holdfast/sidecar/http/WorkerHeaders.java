@@ -1,0 +1,51 @@
+package dev.holdfast.sidecar.http;
+
+import io.vertx.core.http.HttpServerRequest;
+import java.util.Optional;
+import java.util.Set;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * What a worker says about itself. It uses headers, because released sidecars refuse unknown parameters and fields.
+ *
+ * @param tokens of the terms under which it still works
+ */
+record WorkerHeaders(String id, Set<Long> tokens) {
+
+    private static final String WORKER = "Holdfast-Worker";
+    private static final String TOKENS = "Holdfast-Tokens";
+    private static final Pattern ID = Pattern.compile("[\\w-]{1,64}");
+    private static final Pattern TOKEN = Pattern.compile("\\d{1,16}");
+
+    /** The work of each shard, and as much again that has outlasted its term. */
+    private static final int MOST_TOKENS = 128;
+
+    /**
+     * Empty for a request without an id.
+     *
+     * @throws IllegalArgumentException if a header is invalid; the message says what to send
+     */
+    static Optional<WorkerHeaders> of(HttpServerRequest request) {
+        return Optional.ofNullable(request.getHeader(WORKER))
+                .map(id -> parse(id, String.join(",", request.headers().getAll(TOKENS))));
+    }
+
+    static WorkerHeaders parse(String id, String tokens) {
+        if (!ID.matcher(id).matches()) {
+            throw new IllegalArgumentException(
+                    WORKER + " is invalid; send a random id of 1 to 64 letters, digits, hyphens and underscores");
+        }
+        Stream<String> each = tokens.isBlank() ? Stream.empty() : Stream.of(tokens.split(",", MOST_TOKENS));
+        return new WorkerHeaders(id, each.map(WorkerHeaders::token).collect(Collectors.toUnmodifiableSet()));
+    }
+
+    private static long token(String text) {
+        if (!TOKEN.matcher(text.strip()).matches()) {
+            throw new IllegalArgumentException(
+                    TOKENS + " is invalid; send up to " + MOST_TOKENS + " fencing tokens, separated by commas");
+        }
+        return Long.parseLong(text.strip());
+    }
+}

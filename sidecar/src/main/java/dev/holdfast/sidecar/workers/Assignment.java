@@ -1,0 +1,58 @@
+package dev.holdfast.sidecar.workers;
+
+import dev.holdfast.redlock.election.ActiveTerm;
+
+/**
+ * Who works under one term. Only {@link Workers} changes it, and all times are readings of its clock.
+ *
+ * <pre>
+ * VACANT or UNKNOWN → ASSIGNED → EXPIRED → ENDED
+ * </pre>
+ */
+final class Assignment {
+
+    static final long NEVER = Long.MAX_VALUE;
+
+    enum Phase {
+        /** No worker has had the term. */
+        VACANT,
+        /** An earlier sidecar has given out validity, and has saved no worker. */
+        UNKNOWN,
+        ASSIGNED,
+        /** The worker's validity has ended. The term lasts until another worker or pod wants the lock. */
+        EXPIRED,
+        /** The release is under way. */
+        ENDED
+    }
+
+    final ActiveTerm term;
+    Phase phase = Phase.VACANT;
+    long validUntil;
+
+    /** From then on, the worker is overdue. */
+    long dueAt = NEVER;
+
+    /** How many workers had appeared when this one closed its connection. */
+    long closedAfter = NEVER;
+
+    /** When the hand-over would end if it did not wait for the worker. */
+    long handOverEnd = NEVER;
+
+    long nextStandbyCheck;
+
+    /** Whether nobody works, and no other pod could take over at the last check. */
+    boolean hasNoStandby;
+
+    Assignment(ActiveTerm term) {
+        this.term = term;
+    }
+
+    boolean belongsTo(String worker) {
+        return term.worker().equals(worker);
+    }
+
+    /** Whether a worker may rely on it. */
+    boolean isValid() {
+        return phase == Phase.ASSIGNED || phase == Phase.UNKNOWN;
+    }
+}

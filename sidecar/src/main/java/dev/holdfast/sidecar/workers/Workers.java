@@ -1,0 +1,398 @@
+package dev.holdfast.sidecar.workers;
+
+import static dev.holdfast.sidecar.workers.Assignment.NEVER;
+
+import dev.holdfast.redlock.election.ActiveTerm;
+import dev.holdfast.sidecar.workers.Assignment.Phase;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+
+/**
+ * Gives each term of one lock to one worker, and gives up the terms under which nobody works. It is a state machine without
+ * a thread, so use it on only one. Exclusion between pods does not depend on it, because it ends terms only by a hand-over,
+ * which waits for all validity.
+ *
+ * <p>The class is not final, because its test overrides single rules to show that it would notice their faults.
+ */
+public class Workers {
+
+    /** This many workers may be known at once. It bounds the memory for callers that send a new id each time. */
+    public static final int MOST = 1000;
+
+    /** In nanoseconds, like all times here. A little more than the time between two renewals of a default lease. */
+    private static final long LONGEST_POLL = Duration.ofMillis(3400).toNanos();
+
+    /** A worker that is this late is silent. */
+    private static final long GRACE = Duration.ofSeconds(2).toNanos();
+
+    private static final long STANDBY_CHECK_PERIOD = Duration.ofSeconds(1).toNanos();
+
+    private final Kind kind;
+    private final Host host;
+    private final Map<String, Worker> workers = new HashMap<>();
+    private final Map<ActiveTerm, Assignment> assignments = new LinkedHashMap<>();
+    private long appeared;
+    private Status status;
+
+    /** What becomes of a term whose worker has gone. */
+    public enum Kind {
+        /** It ends as soon as another worker or pod wants the lock. */
+        LEADER,
+        /** Another worker of this pod continues it, because the pod's containers would run on without the lock. */
+        WHEN_HELD,
+        /** It ends at once. */
+        SHARDS
+    }
+
+    /** Whether this pod has a worker for the lock. */
+    public enum Status {
+        /** None has ever appeared, so the sidecar leads for the whole pod. */
+        UNUSED,
+        PRESENT,
+        /** All have gone, and this pod looks for a standby that can take its term. */
+        LEAVING,
+        /** All have gone. If this pod holds the lock, no other one can take over. */
+        ABSENT
+    }
+
+    /** The lock and the sidecar around the state machine. No method calls back before it returns. */
+    public interface Host {
+        /** A monotonic clock in nanoseconds, which is never negative. */
+        long now();
+
+        List<ActiveTerm> terms();
+
+        Duration leaseDuration();
+
+        Duration lockDelay();
+
+        /** Calls {@link #update} after this many nanoseconds at the latest. */
+        void updateWithin(long nanos);
+
+        /** Tells all connected workers to poll. */
+        void wakeWorkers();
+
+        /** Finds out whether a pod waits that could work. */
+        void checkForStandby(Consumer<Boolean> result);
+
+        void onStatus(Status status);
+    }
+
+    /**
+     * One poll.
+     *
+     * @param tokens of the terms under which the worker still works, even if it is stopping
+     * @param wantsMore whether it would begin another term
+     */
+    public record Poll(String worker, Set<Long> tokens, boolean wantsMore) {}
+
+    /** The validity of each term of the worker, and when it polls again. */
+    public record Response(Map<ActiveTerm, Duration> validity, Duration pollAfter) {}
+
+    private static final class Worker {
+        final long number;
+        int connections;
+        long presentUntil;
+        boolean wantsMore;
+        boolean hasLeft;
+
+        Worker(long number) {
+            this.number = number;
+        }
+    }
+
+    /**
+     * Takes over the terms that the sidecar has resumed. Call {@link #update} next.
+     *
+     * @param hadWorkers whether an earlier sidecar of this pod has seen a worker
+     */
+    public Workers(Kind kind, Host host, boolean hadWorkers) {
+        this.kind = kind;
+        this.host = host;
+        this.status = hadWorkers ? Status.PRESENT : Status.UNUSED;
+        for (ActiveTerm term : host.terms()) {
+            Assignment resumed = new Assignment(term);
+            resumed.validUntil = after(term.promisedFor());
+            resumed.phase = Phase.UNKNOWN;
+            if (!term.worker().isEmpty()) {
+                resumed.phase = Phase.ASSIGNED;
+                resumed.dueAt = host.now();
+                status = Status.PRESENT;
+            }
+            assignments.put(term, resumed);
+        }
+    }
+
+    /** Whether a request of this worker stays within {@link #MOST}. */
+    public boolean admits(String id) {
+        return workers.size() < MOST
+                || workers.containsKey(id)
+                || assignments.values().stream().anyMatch(each -> each.belongsTo(id));
+    }
+
+    /** Only a poll gives validity, so a frozen worker gets no term. */
+    public Response poll(Poll poll) {
+        followTerms();
+        Worker worker = worker(poll.worker());
+        worker.wantsMore = poll.wantsMore();
+        worker.hasLeft &= !poll.wantsMore();
+        long lease = host.leaseDuration().toNanos();
+        long pollAfter = LONGEST_POLL;
+        Map<ActiveTerm, Duration> validity = new HashMap<>();
+        for (Assignment each : assignments.values()) {
+            Duration validFor = mayHave(each, poll, worker.number) ? grant(each, poll) : Duration.ZERO;
+            if (validFor.isPositive()) {
+                validity.put(each.term, validFor);
+                // The margin lets the renewal finish. The lower bound is for late renewals, and for many shards.
+                pollAfter = Math.min(pollAfter, Math.max(each.dueAt - host.now() + lease / 50, lease / 10));
+            } else if (each.phase == Phase.EXPIRED && kind == Kind.LEADER && poll.wantsMore()) {
+                end(each);
+            }
+        }
+        worker.presentUntil = host.now() + pollAfter + GRACE;
+        if (status == Status.UNUSED) {
+            report(Status.PRESENT);
+        }
+        update();
+        return new Response(validity, Duration.ofNanos(pollAfter));
+    }
+
+    boolean mayHave(Assignment it, Poll poll, long workerNumber) {
+        // A shard that no worker wants must still go to one, which works on it or releases it.
+        boolean takes = poll.wantsMore() || (kind == Kind.SHARDS && !isWantedByOthers(poll.worker()));
+        boolean isOwn = it.belongsTo(poll.worker());
+        boolean replacesCrashed = takes && workerNumber > it.closedAfter;
+        return switch (it.phase) {
+            case VACANT -> takes;
+            case UNKNOWN -> poll.tokens().contains(it.term.fencingToken());
+            case ASSIGNED -> isOwn || replacesCrashed;
+            case EXPIRED -> replacesCrashed || (kind == Kind.WHEN_HELD && (isOwn || (takes && isDelayOver(it))));
+            case ENDED -> false;
+        };
+    }
+
+    private boolean isDelayOver(Assignment it) {
+        return host.now() - it.validUntil >= host.lockDelay().toNanos();
+    }
+
+    Duration grant(Assignment it, Poll poll) {
+        boolean isStopping = it.handOverEnd != NEVER && poll.tokens().contains(it.term.fencingToken());
+        Duration validFor = isStopping ? it.term.prolong() : it.term.promise();
+        if (validFor.isPositive()) {
+            it.term.assign(poll.worker());
+            it.phase = Phase.ASSIGNED;
+            it.validUntil = Math.max(it.validUntil, after(validFor));
+            it.dueAt = host.now() + Math.min(it.term.untilRenewal().toNanos(), LONGEST_POLL);
+            it.closedAfter = NEVER;
+            it.hasNoStandby = false;
+        }
+        return validFor;
+    }
+
+    /** What is left of a worker's validity for each of its terms. */
+    public Map<ActiveTerm, Duration> validityOf(String id) {
+        Map<ActiveTerm, Duration> validity = new HashMap<>();
+        for (Assignment each : assignments.values()) {
+            if (each.isValid() && each.belongsTo(id)) {
+                Duration own = until(each.validUntil);
+                Duration saved = each.term.promisedFor();
+                validity.put(each.term, own.compareTo(saved) < 0 ? own : saved);
+            }
+        }
+        return validity;
+    }
+
+    /**
+     * The most validity for a request without an id; empty for no limit. Otherwise a health check could keep the lock for a
+     * frozen worker.
+     */
+    public Optional<Duration> limitWithoutId(ActiveTerm term) {
+        Assignment it = assignments.get(term);
+        if (it == null || term.worker().isEmpty()) {
+            return Optional.empty();
+        }
+        boolean isOverdue = host.now() >= it.dueAt && kind != Kind.WHEN_HELD && !it.hasNoStandby;
+        long limit = Math.min(it.handOverEnd, isOverdue ? it.validUntil : NEVER);
+        return limit == NEVER ? Optional.empty() : Optional.of(until(limit));
+    }
+
+    /**
+     * A worker has stopped its work under a term.
+     *
+     * @param term empty if this pod does not have it any more
+     * @return whether the term was the worker's. Then the caller must release it
+     */
+    public boolean resign(String id, Optional<ActiveTerm> term) {
+        followTerms();
+        worker(id).wantsMore |= kind != Kind.SHARDS;
+        // The token alone is not enough, because an older sidecar has given it to all workers of the pod.
+        Optional<Assignment> own = term.map(assignments::get).filter(it -> it.belongsTo(id));
+        own.ifPresent(it -> it.phase = Phase.ENDED);
+        update();
+        return own.isPresent();
+    }
+
+    /** A worker wants no shards any more. Returns whether it was the last one of this pod. */
+    public boolean leave(String id) {
+        Worker worker = worker(id);
+        worker.wantsMore = false;
+        worker.hasLeft = true;
+        update();
+        return !isAnyPresent(other -> !other.hasLeft);
+    }
+
+    /** Whether another worker of this pod would begin a term. */
+    public boolean isWantedByOthers(String id) {
+        Worker own = workers.get(id);
+        return isAnyPresent(other -> other != own && other.wantsMore);
+    }
+
+    /** A worker has opened its dedicated connection. That is no presence, because it stays open when the worker freezes. */
+    public void onConnected(String id) {
+        worker(id).connections++;
+        markClosed(id, NEVER);
+    }
+
+    /** @param isByWorker whether the worker's side has closed the connection, which proves that its work has ended */
+    public void onDisconnected(String id, boolean isByWorker) {
+        if (--worker(id).connections == 0 && isByWorker) {
+            workers.remove(id);
+            markClosed(id, appeared);
+        }
+        update();
+    }
+
+    private void markClosed(String id, long after) {
+        assignments.values().stream().filter(each -> each.belongsTo(id)).forEach(each -> each.closedAfter = after);
+    }
+
+    /** Call it when a term has begun, is handed over or has ended, and when {@link Host#updateWithin} asks for it. */
+    public void update() {
+        long now = host.now();
+        followTerms();
+        workers.values().removeIf(each -> each.connections == 0 && each.presentUntil <= now);
+        boolean isAbsent = isAbsent();
+        long next = NEVER;
+        for (Assignment each : assignments.values()) {
+            if (each.isValid()) {
+                next = Math.min(next, each.validUntil);
+            } else if (kind == Kind.LEADER && isIdle(each)) {
+                offer(each);
+                next = Math.min(next, each.nextStandbyCheck);
+            }
+        }
+        for (Worker each : workers.values()) {
+            next = Math.min(next, each.presentUntil > now ? each.presentUntil : NEVER);
+        }
+        if (next != NEVER) {
+            host.updateWithin(next - now);
+        }
+        if (status != Status.UNUSED) {
+            boolean mayMove =
+                    kind == Kind.LEADER && assignments.values().stream().anyMatch(it -> !it.hasNoStandby);
+            report(!isAbsent ? Status.PRESENT : mayMove ? Status.LEAVING : Status.ABSENT);
+        }
+    }
+
+    private void followTerms() {
+        List<ActiveTerm> terms = host.terms();
+        if (assignments.keySet().retainAll(Set.copyOf(terms))) {
+            host.wakeWorkers();
+        }
+        for (ActiveTerm term : terms) {
+            Assignment it = assignments.get(term);
+            if (it == null) {
+                it = new Assignment(term);
+                assignments.put(term, it);
+                requestPolls();
+            }
+            if (it.handOverEnd == NEVER && term.isHandingOver()) {
+                it.handOverEnd = after(term.promisedFor());
+                host.wakeWorkers();
+            }
+            if (it.isValid() && host.now() >= it.validUntil) {
+                expire(it);
+            }
+        }
+    }
+
+    void expire(Assignment it) {
+        it.phase = status == Status.UNUSED ? Phase.VACANT : Phase.EXPIRED;
+        if (it.phase == Phase.EXPIRED && kind == Kind.SHARDS) {
+            end(it);
+        }
+        requestPolls();
+    }
+
+    /** A term waits for a worker, so those that do not respond are silent before their next poll is due. */
+    private void requestPolls() {
+        for (Worker each : workers.values()) {
+            each.presentUntil = Math.min(each.presentUntil, each.connections > 0 ? host.now() + GRACE : NEVER);
+        }
+        host.wakeWorkers();
+    }
+
+    private void offer(Assignment it) {
+        if (host.now() >= it.nextStandbyCheck) {
+            it.nextStandbyCheck = host.now() + STANDBY_CHECK_PERIOD;
+            host.checkForStandby(isWaiting -> onStandbyCheck(it, isWaiting));
+        }
+    }
+
+    void onStandbyCheck(Assignment it, boolean isWaiting) {
+        if (isIdle(it)) {
+            it.hasNoStandby = !isWaiting;
+            if (isWaiting) {
+                end(it);
+            }
+            update();
+        }
+    }
+
+    void end(Assignment it) {
+        it.term.handOver(it.phase == Phase.EXPIRED);
+        it.phase = Phase.ENDED;
+    }
+
+    private boolean isIdle(Assignment it) {
+        return it.phase == Phase.EXPIRED || (it.phase == Phase.VACANT && isAbsent());
+    }
+
+    /** A leader whose work outlasts its term cannot begin another one, so it does not count. */
+    boolean isAbsent() {
+        return status != Status.UNUSED
+                && assignments.values().stream().noneMatch(Assignment::isValid)
+                && !isAnyPresent(each -> each.wantsMore || kind == Kind.SHARDS);
+    }
+
+    private boolean isAnyPresent(Predicate<Worker> test) {
+        long now = host.now();
+        return workers.values().stream().anyMatch(each -> each.presentUntil > now && test.test(each));
+    }
+
+    private void report(Status now) {
+        if (status != now) {
+            status = now;
+            host.onStatus(now);
+        }
+    }
+
+    private Worker worker(String id) {
+        return workers.computeIfAbsent(id, _ -> new Worker(++appeared));
+    }
+
+    private long after(Duration time) {
+        return host.now() + time.toNanos();
+    }
+
+    private Duration until(long time) {
+        return Duration.ofNanos(Math.max(0, time - host.now()));
+    }
+}
