@@ -260,7 +260,11 @@ public class Workers {
         markClosed(id, NEVER);
     }
 
-    /** @param isByWorker whether the worker's side has closed the connection, which proves that its work has ended */
+    /**
+     * A dedicated connection has ended.
+     *
+     * @param isByWorker whether the worker's side has closed it, which proves that its work has ended
+     */
     public void onDisconnected(String id, boolean isByWorker) {
         if (--worker(id).connections == 0 && isByWorker) {
             workers.remove(id);
