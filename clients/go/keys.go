@@ -78,8 +78,8 @@ func (c *Client) hold(ctx context.Context, lock string, names []string, k keyReq
 		return err
 	}
 	defer c.release(t, r.deletion())
-	renewal := request{http.MethodPost, "/v1/leases/" + r.LeaseID + "/renew", nil}
-	defer time.AfterFunc(t.interval(renewalsPerLease), func() { c.renew(t, renewal, renewalsPerLease, nil) }).Stop()
+	renewal := request{method: http.MethodPost, path: "/v1/leases/" + r.LeaseID + "/renew"}
+	defer time.AfterFunc(t.interval(renewalsPerLease, 0), func() { c.renew(t, renewal) }).Stop()
 	ctx = t.ctx
 	if r.Slot == noSlot {
 		for _, name := range names {
@@ -90,7 +90,7 @@ func (c *Client) hold(ctx context.Context, lock string, names []string, k keyReq
 }
 
 func (r response) deletion() request {
-	return request{http.MethodDelete, "/v1/leases/" + r.LeaseID, nil}
+	return request{method: http.MethodDelete, path: "/v1/leases/" + r.LeaseID}
 }
 
 // isKnownRequest reports that the sidecar knows the request's id with another wait, or that its lease has ended.
@@ -174,10 +174,10 @@ func (c *Client) sendWhileAlive(ctx context.Context, wait time.Duration, k keyRe
 	defer cancel(nil)
 	defer time.AfterFunc(wait+pingTimeout, func() {
 		for ; ctx.Err() == nil; sleep(ctx, pingTimeout, nil) {
-			if r, _ := c.sendWithin(ctx, pingTimeout, request{http.MethodGet, "/v1.0/healthz/outbound", nil}); r.status == 0 {
+			if r, _ := c.sendWithin(ctx, pingTimeout, request{method: http.MethodGet, path: "/v1.0/healthz/outbound"}); r.status == 0 {
 				cancel(errors.New("timeout"))
 			}
 		}
 	}).Stop()
-	return c.send(ctx, request{http.MethodPost, k.path, k})
+	return c.send(ctx, request{method: http.MethodPost, path: k.path, body: k})
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"sync"
 	"time"
 
@@ -49,6 +48,7 @@ type term struct {
 	longest  time.Duration // of all validForMs, because the first one may be short
 	timer    *time.Timer
 	lost     error
+	isOver   bool // after the release
 }
 
 var errReleased = fmt.Errorf("%w: its work has ended", ErrLost)
@@ -105,7 +105,7 @@ func (t *term) update(g grant, sentAt time.Duration, detail string) {
 	if g.FencingToken != t.token || g.ValidForMs == 0 {
 		t.loseLocked(cmp.Or(detail, "this pod no longer holds the lock"))
 		t.deadline = 0
-	} else if t.lost == nil {
+	} else if !t.isOver {
 		t.extendLocked(g, sentAt)
 		t.timer.Reset(t.timeToWorkLocked())
 	}
@@ -119,17 +119,22 @@ func (t *term) validFor() time.Duration {
 
 const (
 	renewalsPerLease = 3
-	pollsPerLease    = 10 // The sidecar renews leaders and shards itself, so a poll costs no call to Redis.
+	pollsPerLease    = 10 // for an older sidecar, which does not say when to poll
 )
 
-// interval is shorter after a slow response, which has used up a part of its validity.
-func (t *term) interval(perLease time.Duration) time.Duration {
+// interval is pollAfter, or a part of the lease if that is 0. It is shorter after a slow response, which has used up a
+// part of its validity.
+func (t *term) interval(perLease, pollAfter time.Duration) time.Duration {
 	if supervision.Of(t.ctx) != nil {
-		perLease *= 4 // A supervisor stops its program seconds before the deadline, so it needs a fresher one.
+		perLease, pollAfter = 4*perLease, 0 // A supervisor stops its program seconds before the deadline, so it needs a fresher one.
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return max(min(t.longest/perLease, t.timeToWorkLocked()/2), 10*time.Millisecond)
+	interval := cmp.Or(pollAfter, t.longest/perLease)
+	if left := t.timeToWorkLocked(); left > 0 {
+		interval = min(interval, left/2)
+	}
+	return max(interval, 10*time.Millisecond)
 }
 
 // result is the error of work that has ended. Success counts only if the lease has lasted.
@@ -141,15 +146,15 @@ func (t *term) result(err error) error {
 }
 
 // renew goes on after the caller's context has ended, because the work may need time to stop.
-func (c *Client) renew(t *term, renewal request, perLease time.Duration, events wakeup) {
+func (c *Client) renew(t *term, renewal request) {
 	for t.check() == nil {
 		r, err := c.sendWithin(context.WithoutCancel(t.ctx), requestTimeout, renewal)
-		delay := min(retryDelay, t.interval(perLease))
+		delay := min(retryDelay, t.interval(renewalsPerLease, 0))
 		if !errors.Is(err, ErrUnavailable) {
 			t.update(r.grant, r.sentAt, r.Detail)
-			delay = t.interval(perLease)
+			delay = t.interval(renewalsPerLease, 0)
 		}
-		sleep(context.Background(), delay, events)
+		time.Sleep(delay)
 	}
 }
 
@@ -158,7 +163,7 @@ func (c *Client) release(t *term, r request) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.ctx), min(max(t.validFor(), time.Second), requestTimeout))
 	defer cancel()
 	t.mu.Lock()
-	t.lost, t.deadline = cmp.Or(t.lost, errReleased), 0
+	t.lost, t.deadline, t.isOver = cmp.Or(t.lost, errReleased), 0, true
 	t.timer.Stop()
 	t.mu.Unlock()
 	t.cancel(errReleased)
@@ -167,8 +172,4 @@ func (c *Client) release(t *term, r request) {
 			return
 		}
 	}
-}
-
-func resignation(lock string, body map[string]any) request {
-	return request{http.MethodPost, lockPath(lock) + "/resign", body}
 }

@@ -1,6 +1,7 @@
 package holdfast
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"net/http"
@@ -35,32 +36,36 @@ func (s Shard) OwnsID(id int64) bool { return floorMod(id, s.of) == s.slot }
 // JoinShards returns when the other pods know this one. Call it before the application reports Ready, so that a rollout
 // moves each shard only once. Then call [Client.RunShards] at once. It returns the cause of ctx, or [ErrRefused].
 func (c *Client) JoinShards(ctx context.Context, lock string) error {
-	_, err := c.state(ctx, lock, "Shards", "", requestTimeout)
+	_, err := c.state(ctx, lock, "Shards", request{method: http.MethodGet, path: lockPath(lock)}, requestTimeout)
 	return err
 }
 
-// RunShards runs work in one goroutine for each shard that this pod owns of a lock of mode Shards.
+// RunShards runs work in one goroutine for each shard that this call owns of a lock of mode Shards. If several
+// processes of a pod call it, each shard has one of them.
 // Work that returns nil runs again after a second. Work that returns an error gives up its shard, and pauses for 1 to
 // 30 seconds if the shard comes back.
 //
 // When ctx ends, RunShards hands each shard over after its work has ended, and returns the cause of ctx.
-// It can also return [ErrRefused] or [ErrNested]. All processes of a pod own the same shards, so call it in only one.
+// It can also return [ErrRefused] or [ErrNested].
 func (c *Client) RunShards(ctx context.Context, lock string, work func(context.Context, Shard) error) error {
-	self, err := c.campaign(lock)
+	w, err := c.newWorker(lock)
 	if err != nil {
 		return err
 	}
-	defer self.running.Unlock()
+	defer w.end()
+	// This checks the mode first, because a poll with an id would take the term of a Leader lock.
 	if err := c.JoinShards(ctx, lock); err != nil {
 		return err
 	}
+	w.connect(ctx)
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	run := shardRun{c, lock, self, work, c.watch(ctx, lock), map[int]*shardWorker{}}
+	run := shardRun{w, work, map[int]*shardTask{}}
 	for ctx.Err() == nil {
-		if r, err := c.state(ctx, lock, "Shards", "", requestTimeout); err != nil {
+		if r, err := c.state(ctx, lock, "Shards", run.poll(""), requestTimeout); err != nil {
 			cancel(err)
 		} else {
+			w.onPoll(r)
 			run.update(ctx, r)
 			sleep(ctx, run.interval(), run.changes)
 		}
@@ -70,34 +75,39 @@ func (c *Client) RunShards(ctx context.Context, lock string, work func(context.C
 }
 
 type shardRun struct {
-	client  *Client
-	lock    string
-	self    *candidate
-	work    func(context.Context, Shard) error
-	changes wakeup
-	workers map[int]*shardWorker // the last one of each shard
+	*worker
+	work  func(context.Context, Shard) error
+	tasks map[int]*shardTask // the last one of each shard
 }
 
-type shardWorker struct {
+type shardTask struct {
 	shard    Shard
 	backoff  time.Duration
 	failedAt time.Time
 	isDone   atomic.Bool
 }
 
-func (s *shardRun) running() (workers []*shardWorker) {
-	for _, worker := range s.workers {
-		if !worker.isDone.Load() {
-			workers = append(workers, worker)
+func (s *shardRun) running() (tasks []*shardTask) {
+	for _, task := range s.tasks {
+		if !task.isDone.Load() {
+			tasks = append(tasks, task)
 		}
 	}
-	return workers
+	return tasks
+}
+
+func (s *shardRun) poll(query string) request {
+	var terms []*term
+	for _, each := range s.running() {
+		terms = append(terms, each.shard.term)
+	}
+	return s.get(query, terms...)
 }
 
 func (s *shardRun) interval() time.Duration {
-	interval := time.Second
-	for _, worker := range s.running() {
-		interval = min(interval, worker.shard.term.interval(pollsPerLease))
+	interval := cmp.Or(s.pollAfter(), time.Second)
+	for _, task := range s.running() {
+		interval = min(interval, task.shard.term.interval(pollsPerLease, s.pollAfter()))
 	}
 	return interval
 }
@@ -112,38 +122,38 @@ func (s *shardRun) update(ctx context.Context, r response) {
 	if len(running) > 0 && running[0].shard.of != r.Of {
 		clear(grants) // Any old shard may have rows of a new one, so all old work ends first.
 	}
-	for _, worker := range running {
-		worker.shard.term.update(grants[worker.shard.slot], r.sentAt, "")
-		delete(grants, worker.shard.slot)
+	for _, task := range running {
+		task.shard.term.update(grants[task.shard.slot], r.sentAt, "")
+		delete(grants, task.shard.slot)
 	}
 	for number, g := range grants {
 		t := newTerm(ctx, g, r.sentAt)
-		worker := &shardWorker{shard: Shard{t.lease(s.lock, "", number, t.token), r.Of, g.ShardSelector}}
-		if last := s.workers[number]; last != nil {
-			worker.backoff, worker.failedAt = last.backoff, last.failedAt
+		task := &shardTask{shard: Shard{t.lease(s.lock, "", number, t.token), r.Of, g.ShardSelector}}
+		if last := s.tasks[number]; last != nil {
+			task.backoff, task.failedAt = last.backoff, last.failedAt
 		}
-		s.workers[number] = worker
-		mayStart := s.self.mayStart(number, t)
+		s.tasks[number] = task
+		mayStart := s.mayStart(number, t)
 		go func() {
 			if mayStart {
-				s.repeat(worker)
+				s.repeat(task)
 			}
-			s.client.release(t, resignation(s.lock, map[string]any{"shard": number, "fencingToken": t.token}))
-			worker.isDone.Store(true)
+			s.client.release(t, s.resignation(map[string]any{"shard": number, "fencingToken": t.token}))
+			task.isDone.Store(true)
 			s.changes.wake()
 		}()
 	}
 }
 
-func (s *shardRun) repeat(w *shardWorker) {
-	t := w.shard.term
-	for sleep(t.ctx, w.backoff-time.Since(w.failedAt), nil); t.check() == nil && t.ctx.Err() == nil; sleep(t.ctx, time.Second, nil) {
-		if err := s.work(t.ctx, w.shard); err != nil && t.ctx.Err() == nil {
-			w.backoff, w.failedAt = min(max(2*w.backoff, time.Second), longestBackoff), time.Now()
-			slog.Error("the work has failed, so this pod gives up its shard", "lock", s.lock, "shard", w.shard.slot, "error", err)
+func (s *shardRun) repeat(task *shardTask) {
+	t := task.shard.term
+	for sleep(t.ctx, task.backoff-time.Since(task.failedAt), nil); t.check() == nil && t.ctx.Err() == nil; sleep(t.ctx, time.Second, nil) {
+		if err := s.work(t.ctx, task.shard); err != nil && t.ctx.Err() == nil {
+			task.backoff, task.failedAt = min(max(2*task.backoff, time.Second), longestBackoff), time.Now()
+			slog.Error("the work has failed, so this pod gives up its shard", "lock", s.lock, "shard", task.shard.slot, "error", err)
 			return
 		}
-		w.backoff = 0
+		task.backoff = 0
 	}
 }
 
@@ -155,9 +165,9 @@ func (s *shardRun) drain(ended context.Context) {
 		}
 	}
 	for ; len(s.running()) > 0; sleep(context.Background(), retryDelay, s.changes) {
-		send(request{http.MethodGet, lockPath(s.lock) + "?more=false", nil})
+		send(s.poll("?more=false"))
 	}
-	send(resignation(s.lock, map[string]any{}))
+	send(s.resignation(map[string]any{}))
 	for len(s.running()) > 0 {
 		<-s.changes
 	}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"net/http"
 	"net/url"
 	"strings"
@@ -28,6 +29,7 @@ var transport = &http.Transport{MaxIdleConnsPerHost: 128, IdleConnTimeout: time.
 type request struct {
 	method, path string
 	body         any
+	header       http.Header
 }
 
 // A grant is what a response says about one key, leadership or shard.
@@ -49,6 +51,7 @@ type response struct {
 	LeaseID       string           `json:"leaseId"`
 	FencingTokens map[string]int64 `json:"fencingTokens"`
 	Mode          string           `json:"mode"`
+	PollAfterMs   int64            `json:"pollAfterMs"`
 	Of            int              `json:"of"`
 	Shards        []grant          `json:"shards"`
 	Leaving       []grant          `json:"leaving"`
@@ -72,6 +75,7 @@ func (c *Client) open(ctx context.Context, r request) (*http.Response, error) {
 	if err != nil || sent.URL.Scheme != "http" {
 		return nil, fmt.Errorf("%w: the sidecar's URL is %q; write it as http://127.0.0.1:4040", ErrRefused, c.url)
 	}
+	maps.Copy(sent.Header, r.header)
 	if report := supervision.Of(ctx); report != nil {
 		sent.Header.Set(supervision.Header, report.Value())
 	}
@@ -116,9 +120,9 @@ func (c *Client) sendWithin(ctx context.Context, timeout time.Duration, r reques
 }
 
 // state reads a lock of this mode, and retries until the sidecar responds or ctx ends.
-func (c *Client) state(ctx context.Context, lock, mode, query string, timeout time.Duration) (response, error) {
+func (c *Client) state(ctx context.Context, lock, mode string, poll request, timeout time.Duration) (response, error) {
 	for loggedAt := time.Now(); ctx.Err() == nil; sleep(ctx, retryDelay, nil) {
-		r, err := c.sendWithin(ctx, timeout, request{http.MethodGet, lockPath(lock) + query, nil})
+		r, err := c.sendWithin(ctx, timeout, poll)
 		if r.status == http.StatusBadRequest || (err == nil && r.Mode != mode) {
 			return r, fmt.Errorf("%w: %s must be a DistributedLock with mode: %s", ErrRefused, lock, mode)
 		}
@@ -131,35 +135,6 @@ func (c *Client) state(ctx context.Context, lock, mode, query string, timeout ti
 		}
 	}
 	return response{}, context.Cause(ctx)
-}
-
-// A wakeup ends a sleep early. Writing to it does so too.
-type wakeup chan struct{}
-
-func (w wakeup) wake() {
-	select {
-	case w <- struct{}{}:
-	default:
-	}
-}
-
-func (w wakeup) Write(data []byte) (int, error) {
-	w.wake()
-	return len(data), nil
-}
-
-// watch wakes its result after each event of a lock, until ctx ends. It ignores the data, which may be old.
-func (c *Client) watch(ctx context.Context, lock string) wakeup {
-	events := make(wakeup, 1)
-	go func() {
-		for ; ctx.Err() == nil; sleep(ctx, time.Second, nil) {
-			if stream, err := c.open(ctx, request{http.MethodGet, lockPath(lock) + "/events", nil}); err == nil {
-				_, _ = io.Copy(events, stream.Body)
-				stream.Body.Close()
-			}
-		}
-	}()
-	return events
 }
 
 func sleep(ctx context.Context, duration time.Duration, early wakeup) {
