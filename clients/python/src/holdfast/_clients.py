@@ -12,6 +12,7 @@ from ._lease import Lease, Shard, Term
 from ._runtime import TASKS, THREADS, run_blocking
 from ._shards import ShardRun
 from ._sidecar import Sidecar, log
+from ._worker import new_worker
 
 T = TypeVar("T")
 
@@ -51,26 +52,23 @@ class Client:
 
     @contextmanager
     def leader(self, lock: str) -> Iterator[Lease]:
-        """Waits until this pod leads a lock of mode Leader, also while the sidecar is unavailable, for one term.
+        """Waits until this call leads a lock of mode Leader, also while the sidecar is unavailable, for one term.
 
-        The sidecar campaigns as long as the pod lives, so end the process afterwards, or call this again.
-        All processes of a pod lead together, so call it in only one.
+        Of all processes in all pods that call it, one leads.
         """
-        with (
-            campaign(self._sidecar, lock) as candidate,
-            _hold(run_blocking(await_leadership(self._sidecar, lock, candidate))) as term,
-        ):
+        with campaign(self._sidecar, lock) as worker, _hold(run_blocking(await_leadership(worker))) as term:
             yield term.lease(lock)
 
     def lead(self, lock: str, work: Callable[[Lease], T]) -> T:
         """Runs work in a ``leader`` block, and again after each ``LeaseLostError``, until it ends in another way."""
         _require_blocking(work)
-        while True:
-            try:
-                with self.leader(lock) as lease:
-                    return work(lease)
-            except LeaseLostError as lost:
-                log.info("this pod has stopped leading %s: %s", lock, lost)
+        with campaign(self._sidecar, lock) as worker:
+            while True:
+                try:
+                    with _hold(run_blocking(await_leadership(worker))) as term:
+                        return work(term.lease(lock))
+                except LeaseLostError as lost:
+                    log.info("this pod has stopped leading %s: %s", lock, lost)
 
     def join_shards(self, lock: str) -> None:
         """Returns when the other pods know this one. Call ``run_shards`` next.
@@ -80,11 +78,12 @@ class Client:
         run_blocking(self._sidecar.state(lock, "Shards"))
 
     def run_shards(self, lock: str, work: Callable[[Shard], object]) -> NoReturn:
-        """Runs work on one thread for each shard that this pod owns of a lock of mode Shards.
+        """Runs work on one thread for each shard that this call owns of a lock of mode Shards.
 
         Work that returns runs again after a second. Work that raises is logged and gives up its shard, and pauses for
         1 to 30 seconds if the shard comes back. After ``close``, ``KeyboardInterrupt`` or ``SystemExit``, this hands
-        each shard over when its work has ended, and raises. Call it in only one process of a pod.
+        each shard over when its work has ended, and raises.
+        If several processes of a pod call it, each shard has one of them.
         """
         _require_blocking(work)
 
@@ -92,8 +91,8 @@ class Client:
             shard.sleep(delay)
             work(shard)
 
-        with campaign(self._sidecar, lock) as candidate:
-            run_blocking(ShardRun(self._sidecar, lock, candidate, run_round).run())
+        with new_worker(self._sidecar, lock) as worker:
+            run_blocking(ShardRun(worker, run_round).run())
 
     def close(self) -> None:
         """Ends all waits and tells all work to stop, with ``ClosedError``. It does not block, and is optional."""
@@ -130,18 +129,19 @@ class AsyncClient:
     @asynccontextmanager
     async def leader(self, lock: str) -> AsyncIterator[Lease]:
         """Leads for one term, as ``Client.leader`` does."""
-        with campaign(self._sidecar, lock) as candidate:
-            async with _hold_async(await await_leadership(self._sidecar, lock, candidate)) as term:
+        with campaign(self._sidecar, lock) as worker:
+            async with _hold_async(await await_leadership(worker)) as term:
                 yield term.lease(lock)
 
     async def lead(self, lock: str, work: Callable[[Lease], Awaitable[T]]) -> T:
         """Runs work whenever this pod leads, as ``Client.lead`` does."""
-        while True:
-            try:
-                async with self.leader(lock) as lease:
-                    return await work(lease)
-            except LeaseLostError as lost:
-                log.info("this pod has stopped leading %s: %s", lock, lost)
+        with campaign(self._sidecar, lock) as worker:
+            while True:
+                try:
+                    async with _hold_async(await await_leadership(worker)) as term:
+                        return await work(term.lease(lock))
+                except LeaseLostError as lost:
+                    log.info("this pod has stopped leading %s: %s", lock, lost)
 
     async def join_shards(self, lock: str) -> None:
         """Returns when the other pods know this one, as ``Client.join_shards`` does."""
@@ -156,8 +156,8 @@ class AsyncClient:
                 shard.check()
                 await work(shard)
 
-        with campaign(self._sidecar, lock) as candidate:
-            await ShardRun(self._sidecar, lock, candidate, run_round).run()
+        with new_worker(self._sidecar, lock) as worker:
+            await ShardRun(worker, run_round).run()
 
 
 def _names(keys: Iterable[str]) -> dict[str, str]:

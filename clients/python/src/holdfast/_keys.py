@@ -43,7 +43,7 @@ class KeyCall:
             raise
         renewal = Request("POST", f"/v1/leases/{term.grant['leaseId']}/renew")
         term.cancel_renewal = self._sidecar.runtime.start_after(
-            term.interval(RENEWALS_PER_LEASE), lambda: term.renew(renewal, RENEWALS_PER_LEASE)
+            term.interval(RENEWALS_PER_LEASE), lambda: term.renew(renewal)
         )
         if "slot" not in term.grant:
             _outer.set((*outer, *((key, term) for key in self._ids)))

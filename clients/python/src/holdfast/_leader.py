@@ -1,49 +1,52 @@
 import contextlib
-import threading
 from collections.abc import Iterator
 
-from ._errors import NestedError
 from ._lease import POLLS_PER_LEASE, Term
-from ._sidecar import RETRY_DELAY, Request, Sidecar, lock_path
-
-
-class Candidate:
-    """This process's part in a lock of mode Leader or Shards."""
-
-    def __init__(self) -> None:
-        self.running = threading.Lock()
-        self._tokens: dict[int, int] = {}  # The last one of each shard.
-
-    def may_start(self, shard: int, term: Term) -> bool:
-        """Allows each token once. Its resignation may be on its way, and would release the lock under new work."""
-        is_new = self._tokens.get(shard) != term.token
-        self._tokens[shard] = term.token
-        return is_new and not term.error()
-
-
-# The sidecar cannot tell two clients of a pod apart, so they share their candidates.
-_candidates: dict[str, Candidate] = {}
+from ._runtime import Event, pause
+from ._sidecar import RETRY_DELAY, Sidecar
+from ._worker import Worker, new_worker
 
 
 @contextlib.contextmanager
-def campaign(sidecar: Sidecar, lock: str) -> Iterator[Candidate]:
-    candidate = _candidates.setdefault(sidecar.url + lock_path(lock), Candidate())
-    if not candidate.running.acquire(blocking=False):
-        raise NestedError(f"this process already runs work for {lock}; do both in the same call")
-    try:
-        yield candidate
-    finally:
-        candidate.running.release()
+def campaign(sidecar: Sidecar, lock: str) -> Iterator[Worker]:
+    with new_worker(sidecar, lock) as worker:
+        worker.connect()
+        yield worker
 
 
-async def await_leadership(sidecar: Sidecar, lock: str, candidate: Candidate) -> Term:
+async def await_leadership(worker: Worker) -> Term:
+    sidecar = worker.sidecar
+    worker.changed = sidecar.runtime.event()  # The polls of the last term may still clear the old one.
     while True:
-        _, grant, sent_at = await sidecar.state(lock, "Leader")
-        if token := grant.get("fencingToken"):
-            term = Term(sidecar, grant, sent_at, Request("POST", lock_path(lock) + "/resign", {"fencingToken": token}))
-            if candidate.may_start(0, term):
+        # Only an older sidecar waits with its response.
+        response = await sidecar.state(worker.lock, "Leader", worker.get("?until=held&timeout=30s"), 30)
+        worker.on_poll(response)
+        if token := response.body.get("fencingToken"):
+            term = Term(sidecar, response.body, response.sent_at, worker.resignation({"fencingToken": token}))
+            if worker.may_start(0, term):
                 break
             await term.release()
-        await sidecar.sleep(RETRY_DELAY)
-    sidecar.runtime.start(lambda: term.renew(Request("GET", lock_path(lock)), POLLS_PER_LEASE, events_of=lock))
+            await sidecar.sleep(RETRY_DELAY)
+        else:
+            await pause(worker.poll_after or RETRY_DELAY, worker.changed)
+    changed = worker.changed
+    term.cancel_renewal = changed.set
+    sidecar.runtime.start(lambda: _keep_polling(worker, term, changed))
     return term
+
+
+async def _keep_polling(worker: Worker, term: Term, changed: Event) -> None:
+    """Goes on while the work stops, because a hand-over waits for that. An older sidecar does not wait."""
+    delay = term.interval(POLLS_PER_LEASE, worker.poll_after)
+    while not term.is_over:
+        await pause(delay, changed)
+        if term.is_over or not (worker.poll_after or term.is_held()):
+            return
+        response = await worker.sidecar.send(worker.get(running=[term]))
+        if response.may_retry():
+            delay = min(RETRY_DELAY, term.interval(POLLS_PER_LEASE))
+            continue
+        if response.status == 200:
+            worker.on_poll(response)
+        term.update(response.body, response.sent_at)
+        delay = term.interval(POLLS_PER_LEASE, worker.poll_after)

@@ -7,11 +7,10 @@ from dataclasses import dataclass, field
 
 from ._errors import ClosedError, HoldfastError, LeaseLostError
 from ._formats import fence_name, shard_of
-from ._runtime import pause
 from ._sidecar import RETRY_DELAY, TIMEOUT, Json, Request, Sidecar
 
 RENEWALS_PER_LEASE = 3
-POLLS_PER_LEASE = 10  # The sidecar renews leaders and shards itself, so a poll costs no call to Redis.
+POLLS_PER_LEASE = 10  # For an older sidecar, which does not say when to poll.
 _EXPIRED = "the sidecar or most Redis nodes did not respond in time, or maxHold is over"
 
 
@@ -22,6 +21,7 @@ class Term:
         self.grant = grant
         self.token: int = grant.get("fencingToken", 0)
         self.stopped = threading.Event()
+        self.is_over = False  # After the release.
         self.cancel_renewal: Callable[[], object] = lambda: None
         self._sidecar = sidecar
         self._release = release
@@ -38,9 +38,10 @@ class Term:
     def time_to_work(self) -> float:
         return self.valid_for() - self._longest / 10  # The last tenth is for stopping.
 
-    def interval(self, per_lease: int) -> float:
+    def interval(self, per_lease: int, poll_after: float = 0) -> float:
         """Is shorter after a slow response, which has used up a part of its validity."""
-        return max(min(self._longest / per_lease, self.time_to_work() / 2), 0.01)
+        usual, left = poll_after or self._longest / per_lease, self.time_to_work()
+        return max(min(usual, left / 2) if left > 0 else usual, 0.01)
 
     def is_held(self) -> bool:
         if self.time_to_work() <= 0:
@@ -69,24 +70,21 @@ class Term:
         if grant.get("fencingToken", 0) != self.token or not valid_for:
             self.stop(grant.get("detail", "this pod no longer holds the lock"))
             self._deadline = 0
-        elif not self._lost:
+        elif not self.is_over:
             self._deadline = max(self._deadline, sent_at + grant.get("waitedMs", 0) / 1000 + valid_for)
             self._longest = max(self._longest, valid_for)
-            self._cancel_after(self.time_to_work())
+            self._cancel_after(0 if self._lost else self.time_to_work())
             if grant.get("handingOver"):
                 self.stop("this pod is handing over")
 
-    async def renew(self, renewal: Request, per_lease: int, events_of: str = "") -> None:
-        changed = self._sidecar.runtime.event()
-        if events_of:
-            self._sidecar.runtime.start(lambda: self._sidecar.watch(events_of, changed, self.is_held))
+    async def renew(self, renewal: Request) -> None:
         while self.is_held():
             response = await self._sidecar.send(renewal)
             if response.may_retry():
-                await pause(min(RETRY_DELAY, self.interval(per_lease)), changed)
+                await self._sidecar.sleep(min(RETRY_DELAY, self.interval(RENEWALS_PER_LEASE)))
             else:
                 self.update(response.body, response.sent_at)
-                await pause(self.interval(per_lease), changed)
+                await self._sidecar.sleep(self.interval(RENEWALS_PER_LEASE))
 
     @contextlib.contextmanager
     def guard(self) -> Iterator[None]:
@@ -115,7 +113,7 @@ class Term:
         """Retries, because a sidecar that restarts resumes the lease. If that fails, the lease expires."""
         until = time.monotonic() + min(max(self.valid_for(), 1), TIMEOUT)
         self.stop("its work has ended")
-        self._deadline = 0
+        self.is_over, self._deadline = True, 0
         self.cancel_renewal()
         self._sidecar.on_close.discard(self.stop)
         try:

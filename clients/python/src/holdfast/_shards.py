@@ -6,10 +6,10 @@ from collections.abc import Awaitable, Callable
 from typing import NoReturn
 
 from ._formats import fence_name
-from ._leader import Candidate
 from ._lease import POLLS_PER_LEASE, Shard, Term
 from ._runtime import pause
-from ._sidecar import RETRY_DELAY, Request, Response, Sidecar, lock_path, log
+from ._sidecar import RETRY_DELAY, Response, log
+from ._worker import Worker
 
 _LONGEST_BACKOFF = 30
 
@@ -20,26 +20,31 @@ Round = Callable[[Term, Shard, float], Awaitable[None]]
 class ShardRun:
     """Starts and stops the work of each shard, as the sidecar's responses say."""
 
-    def __init__(self, sidecar: Sidecar, lock: str, candidate: Candidate, run_round: Round) -> None:
-        self._sidecar = sidecar
-        self._lock = lock
-        self._candidate = candidate
+    def __init__(self, worker: Worker, run_round: Round) -> None:
+        self._worker = worker
+        self._sidecar = worker.sidecar
+        self._lock = worker.lock
         self._run_round = run_round
-        self._changed = sidecar.runtime.event()
+        self._changed = worker.changed
         self._running: dict[int, Term] = {}
         self._failures: dict[int, tuple[float, float]] = {}  # The backoff, and the time of the failure.
         self._of = 0
         self._goes_on = True
 
     async def run(self) -> NoReturn:
-        response = await self._sidecar.state(self._lock, "Shards")
-        self._sidecar.runtime.start(lambda: self._sidecar.watch(self._lock, self._changed, lambda: self._goes_on))
+        # This checks the mode first, because a poll with an id would take the term of a Leader lock.
+        await self._sidecar.state(self._lock, "Shards")
+        worker = self._worker
+        worker.connect()
         try:
             while True:
+                poll = worker.get(running=self._running.copy().values())
+                response = await self._sidecar.state(self._lock, "Shards", poll)
+                worker.on_poll(response)
                 self._update(response)
-                intervals = (term.interval(POLLS_PER_LEASE) for term in self._running.copy().values())
-                await pause(min(intervals, default=1), self._changed)
-                response = await self._sidecar.state(self._lock, "Shards")
+                terms = self._running.copy().values()
+                intervals = (term.interval(POLLS_PER_LEASE, worker.poll_after) for term in terms)
+                await pause(min(intervals, default=worker.poll_after or 1), self._changed)
         finally:
             await self._drain()
 
@@ -56,8 +61,7 @@ class ShardRun:
         for number, term in running.items():
             term.update(grants.pop(number, {}), response.sent_at)
         for number, grant in grants.items():
-            body = {"shard": number, "fencingToken": grant["fencingToken"]}
-            resignation = Request("POST", lock_path(self._lock) + "/resign", body)
+            resignation = self._worker.resignation({"shard": number, "fencingToken": grant["fencingToken"]})
             term = self._running[number] = Term(self._sidecar, grant, response.sent_at, resignation)
             fence = fence_name(self._lock, "", number)
             shard = Shard(term, term.token, fence, number, self._of, grant["shardSelector"])
@@ -65,7 +69,7 @@ class ShardRun:
 
     async def _own(self, term: Term, shard: Shard) -> None:
         try:
-            if self._candidate.may_start(shard.number, term) and self._goes_on:
+            if self._worker.may_start(shard.number, term) and self._goes_on:
                 await self._repeat(term, shard)
         finally:
             with contextlib.suppress(asyncio.CancelledError):
@@ -91,8 +95,8 @@ class ShardRun:
         for term in self._running.copy().values():
             term.stop()
         while self._running:
-            self._update(await self._sidecar.send(Request("GET", lock_path(self._lock) + "?more=false"), 1))
+            self._update(await self._sidecar.send(self._worker.get("?more=false", self._running.copy().values()), 1))
             await pause(RETRY_DELAY, self._changed)
-        self._update(await self._sidecar.send(Request("POST", lock_path(self._lock) + "/resign"), 1))
+        self._update(await self._sidecar.send(self._worker.resignation(), 1))
         while self._running:
             await pause(RETRY_DELAY, self._changed)

@@ -13,7 +13,7 @@ from typing import Any, NamedTuple
 from urllib.parse import quote
 
 from ._errors import ClosedError, HoldfastError, UnavailableError
-from ._runtime import Event, Tasks, Threads, pause
+from ._runtime import Tasks, Threads, pause
 
 TIMEOUT = 10.0
 RETRY_DELAY = 0.1
@@ -30,6 +30,7 @@ class Request(NamedTuple):
     method: str
     path: str
     body: Json | None = None
+    headers: str = ""  # Each ends with CRLF.
 
 
 class Response(NamedTuple):
@@ -93,7 +94,7 @@ class Sidecar:
     async def sleep(self, seconds: float) -> None:
         await pause(seconds, self.runtime.event())
 
-    async def _open(self, request: Request, timeout: float) -> socket.socket:
+    async def open(self, request: Request, timeout: float) -> socket.socket:
         if self._pid != os.getpid():  # A forked process must not read its parent's responses.
             _close_all(self._idle)
             self._pid = os.getpid()
@@ -104,7 +105,7 @@ class Sidecar:
         body = json.dumps(request.body) if request.body else ""
         head = f"{request.method} {request.path} HTTP/1.1\r\nHost: {self._address[0]}\r\nContent-Length: {len(body)}"
         try:
-            await self.runtime.send(sock, f"{head}\r\n\r\n{body}".encode(), address, timeout)
+            await self.runtime.send(sock, f"{head}\r\n{request.headers}\r\n{body}".encode(), address, timeout)
         except BaseException:
             sock.close()
             raise
@@ -114,7 +115,7 @@ class Sidecar:
         """A request that waits ends with the client. It outlasts its timeout while the sidecar responds to others."""
         sent_at, data, sock = time.monotonic(), b"", None
         try:
-            sock = await self._open(request, min(timeout, TIMEOUT))
+            sock = await self.open(request, min(timeout, TIMEOUT))
             while not (parsed := parse(data)):
                 try:
                     if not (part := await self.runtime.receive(sock, _POLL)):
@@ -141,13 +142,12 @@ class Sidecar:
     async def _is_alive(self) -> bool:
         return (await self.send(Request("GET", "/v1.0/healthz/outbound"), PING_TIMEOUT)).status > 0
 
-    async def state(self, lock: str, mode: str) -> Response:
+    async def state(self, lock: str, mode: str, poll: Request | None = None, wait: float = 0) -> Response:
         """Reads a lock of this mode, and retries until the sidecar responds."""
-        query, wait = ("?until=held&timeout=30s", 30) if mode == "Leader" else ("", 0)
         logged_at = time.monotonic()
         while True:
             self.require_open()
-            response = await self.send(Request("GET", lock_path(lock) + query), wait + TIMEOUT, waits=True)
+            response = await self.send(poll or Request("GET", lock_path(lock)), wait + TIMEOUT, waits=True)
             if response.body.get("mode") == mode:
                 return response
             if response.status in (200, 400):
@@ -158,14 +158,3 @@ class Sidecar:
                 logged_at = time.monotonic()
                 log.warning("%s: %s", lock, response.error())
             await self.sleep(RETRY_DELAY)
-
-    async def watch(self, lock: str, changed: Event, goes_on: Callable[[], bool]) -> None:
-        """Sets ``changed`` after each event of a lock. It ignores the data, which may be old."""
-        while goes_on():
-            with contextlib.suppress(OSError), await self._open(Request("GET", lock_path(lock) + "/events"), 1) as sock:
-                while goes_on():
-                    with contextlib.suppress(TimeoutError):
-                        if not await self.runtime.receive(sock, _POLL):
-                            break
-                        changed.set()
-            await self.sleep(1)

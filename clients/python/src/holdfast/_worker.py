@@ -1,0 +1,122 @@
+"""One call of ``lead`` or ``run_shards``. The sidecar gives each term to one such worker of its pod."""
+
+import contextlib
+import os
+import socket
+import threading
+from collections.abc import Iterable, Iterator
+
+from ._errors import NestedError
+from ._lease import Term
+from ._sidecar import TIMEOUT, Json, Request, Response, Sidecar, lock_path, log
+
+# A chunk with a comment, which only keeps a stream alive.
+_COMMENT = b"3\r\n:\n\n\r\n"
+
+
+class _Candidate:
+    """This process's part in a lock of mode Leader or Shards."""
+
+    def __init__(self) -> None:
+        self.running = threading.Lock()
+        self.tokens: dict[int, int] = {}  # The last one of each shard.
+        self.has_warned = False
+
+
+# An older sidecar cannot tell two workers of a pod apart, so all clients share their candidates.
+_candidates: dict[str, _Candidate] = {}
+
+
+class Worker:
+    def __init__(self, sidecar: Sidecar, lock: str, candidate: _Candidate) -> None:
+        self.sidecar = sidecar
+        self.lock = lock
+        self.changed = sidecar.runtime.event()
+        self.poll_after = 0.0  # In seconds, from the last response. It is 0 if the sidecar ignores ids.
+        self._candidate = candidate
+        self._id = os.urandom(16).hex()
+        self._pid = os.getpid()
+        self._stream: socket.socket | None = None
+        self._has_ended = False
+
+    def may_start(self, shard: int, term: Term) -> bool:
+        """Allows each token once. Its resignation may be on its way, and would release the lock under new work."""
+        is_new = self._candidate.tokens.get(shard) != term.token
+        self._candidate.tokens[shard] = term.token
+        return is_new and not term.error()
+
+    def get(self, suffix: str = "", running: Iterable[Term] = ()) -> Request:
+        """Names the terms under which work still runs, so that a hand-over waits for that work."""
+        tokens = ",".join(str(term.token) for term in running)
+        headers = f"Holdfast-Worker: {self._id}\r\n" + (f"Holdfast-Tokens: {tokens}\r\n" if tokens else "")
+        return Request("GET", lock_path(self.lock) + suffix, headers=headers)
+
+    def resignation(self, body: Json | None = None) -> Request:
+        return self.get("/resign")._replace(method="POST", body=body)
+
+    def on_poll(self, response: Response) -> None:
+        self.poll_after = response.body.get("pollAfterMs", 0) / 1000
+        if not self.poll_after and not self._candidate.has_warned:
+            self._candidate.has_warned = True
+            log.warning(
+                "%s: the sidecar is too old to tell processes apart, so run this work in only one process of the pod,"
+                " or upgrade the sidecar",
+                self.lock,
+            )
+
+    def wake(self) -> None:
+        self.changed.set()
+
+    def connect(self) -> None:
+        """Keeps the dedicated connection open, and sets ``changed`` after each event."""
+        self.sidecar.runtime.start(self._follow)
+
+    async def _follow(self) -> None:
+        request = self.get("/events")
+        # Without this header, the connection would stay open after a refusal.
+        request = request._replace(headers=request.headers + "Connection: close\r\n")
+        while not self._has_ended:
+            with contextlib.suppress(OSError):
+                await self._read(await self.sidecar.open(request, TIMEOUT))
+            if not self._has_ended:
+                await self.sidecar.sleep(1)
+
+    async def _read(self, stream: socket.socket) -> None:
+        self._stream, is_open = stream, True
+        try:
+            while is_open and not self._has_ended:
+                try:
+                    data = await self.sidecar.runtime.receive(stream, TIMEOUT)
+                except TimeoutError:
+                    continue
+                except OSError:
+                    data = b""
+                is_open = bool(data)
+                if data != _COMMENT:
+                    self.wake()
+        finally:
+            # The sidecar takes a close as proof that the work has ended, so a cancellation of this task is no reason.
+            if self._has_ended or not is_open:
+                stream.close()
+
+    def end(self) -> None:
+        """Must come after all work. A forked process leaves the connection to its parent."""
+        self._has_ended = True
+        if self._stream and self._pid == os.getpid():
+            with contextlib.suppress(OSError):
+                self._stream.shutdown(socket.SHUT_RDWR)
+
+
+@contextlib.contextmanager
+def new_worker(sidecar: Sidecar, lock: str) -> Iterator[Worker]:
+    candidate = _candidates.setdefault(sidecar.url + lock_path(lock), _Candidate())
+    if not candidate.running.acquire(blocking=False):
+        raise NestedError(f"this process already runs work for {lock}; do both in the same call")
+    worker = Worker(sidecar, lock, candidate)
+    sidecar.on_close.add(worker.wake)
+    try:
+        yield worker
+    finally:
+        sidecar.on_close.discard(worker.wake)
+        worker.end()
+        candidate.running.release()
