@@ -1,9 +1,10 @@
 import { keyName } from "./formats.js";
 import { KeyCall } from "./keys.js";
-import { Candidate, lead } from "./leader.js";
+import { lead } from "./leader.js";
 import { ShardRun } from "./shards.js";
 import { Sidecar } from "./sidecar.js";
 import type { KeyOptions, Lease, Options, Shard, Work } from "./types.js";
+import { Worker } from "./worker.js";
 
 export * from "./errors.js";
 export { shardOf } from "./formats.js";
@@ -57,15 +58,14 @@ export class Holdfast {
   }
 
   /**
-   * Runs work whenever this pod leads a lock of mode Leader. After a hand-over or a loss, it waits until the pod leads
-   * again. It also waits for a sidecar that is unavailable.
+   * Runs work whenever this call leads a lock of mode Leader. Of all processes in all pods that call it, one leads.
+   * After a hand-over or a loss, it waits until it leads again. It also waits for a sidecar that is unavailable.
    *
-   * If the work settles while the pod leads, this resigns and settles likewise. The sidecar campaigns as long as the pod
-   * lives, so end the process then, or call this again. All processes of a pod lead together, so call it in only one.
+   * If the work settles while it leads, this resigns and settles likewise.
    */
   lead<T>(lock: string, ...rest: Arguments<Options, Work<Lease, T>>): Promise<T> {
     const [{ signal }, work] = split(rest);
-    return lead(this.#sidecar, lock, work, signal);
+    return Worker.run(this.#sidecar, lock, (worker) => lead(worker, work, signal));
   }
 
   /**
@@ -77,14 +77,14 @@ export class Holdfast {
   }
 
   /**
-   * Runs work for each shard that this pod owns of a lock of mode Shards. Work that resolves runs again after a second.
+   * Runs work for each shard that this call owns of a lock of mode Shards. Work that resolves runs again after a second.
    * Work that rejects is logged and gives up its shard, and pauses for 1 to 30 seconds if the shard comes back.
    *
-   * When the signal aborts, this hands each shard over after its work has ended, and then rejects. All processes of a
-   * pod own the same shards, so call it in only one.
+   * When the signal aborts, this hands each shard over after its work has ended, and then rejects. If several
+   * processes of a pod call it, each shard has one of them.
    */
   runShards(lock: string, ...rest: Arguments<Options, Work<Shard, unknown>>): Promise<never> {
     const [{ signal }, work] = split(rest);
-    return Candidate.campaign(this.#sidecar, lock, (self) => new ShardRun(this.#sidecar, lock, self, work).run(signal));
+    return Worker.run(this.#sidecar, lock, (worker) => new ShardRun(worker, work).run(signal));
   }
 }

@@ -35,7 +35,7 @@ export class KeyCall {
     if (nested) throw new NestedError(`the caller holds ${nested}; pass its lease to the inner work`);
     const [term, response] = await this.#acquire(options);
     const path = `/v1/leases/${response.leaseId}`;
-    const renew = (): void => void term.renew(["POST", `${path}/renew`], RENEWALS_PER_LEASE);
+    const renew = (): void => void term.renew(["POST", `${path}/renew`]);
     const timer = setTimeout(renew, term.intervalMs(RENEWALS_PER_LEASE));
     if (response.slot === undefined) outer.push({ ids: this.#ids, term });
     try {

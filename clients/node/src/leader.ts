@@ -1,56 +1,49 @@
-import { NestedError } from "./errors.js";
-import { lockPath, RETRY_MS, type Sidecar } from "./sidecar.js";
+import { mayRetry, RETRY_MS } from "./sidecar.js";
 import { Sleeper } from "./sleeper.js";
 import { POLLS_PER_LEASE, Term } from "./term.js";
 import type { Lease, Work } from "./types.js";
+import type { Worker } from "./worker.js";
 
-/** This process's part in a lock of mode Leader or Shards. */
-export class Candidate {
-  /** The sidecar cannot tell two clients of a pod apart, so they share their candidates. */
-  static readonly #all = new Map<string, Candidate>();
-
-  /** The last one of each shard. */
-  readonly #tokens = new Map<number, number>();
-  #isRunning = false;
-
-  static async campaign<T>(sidecar: Sidecar, lock: string, run: (self: Candidate) => Promise<T>): Promise<T> {
-    const self = Candidate.#all.get(sidecar.url + lockPath(lock)) ?? new Candidate();
-    Candidate.#all.set(sidecar.url + lockPath(lock), self);
-    if (self.#isRunning) throw new NestedError(`this process already runs work for ${lock}; do both in the same call`);
-    self.#isRunning = true;
-    try {
-      return await run(self);
-    } finally {
-      self.#isRunning = false;
+export async function lead<T>(worker: Worker, work: Work<Lease, T>, signal?: AbortSignal): Promise<T> {
+  const { sidecar, lock } = worker;
+  worker.connect();
+  for (;;) {
+    // Only an older sidecar waits with its response.
+    const response = await sidecar.state(lock, "Leader", signal, worker.get("?until=held&timeout=30s"), 30_000);
+    worker.onPoll(response);
+    if (!response.fencingToken) {
+      await worker.sleeper.sleep(worker.pollAfterMs || RETRY_MS, signal);
+      continue;
     }
-  }
-
-  /** Allows each token once. Its resignation may still be on its way, and would release the lock under new work. */
-  mayStart(shard: number, term: Term): boolean {
-    const isNew = this.#tokens.get(shard) !== term.token;
-    this.#tokens.set(shard, term.token);
-    return isNew && term.mayWork();
+    const term = new Term(sidecar, response, response.sentAt, signal);
+    const polling = new AbortController();
+    try {
+      if (worker.mayStart(0, term)) {
+        void keepPolling(worker, term, polling.signal);
+        return await term.guard(() => work(term.lease(lock, "", response.slot)));
+      }
+    } catch (error) {
+      if (!term.lost()) throw error;
+    } finally {
+      polling.abort();
+      await term.release(worker.resignation({ fencingToken: term.token }));
+    }
+    await new Sleeper().sleep(RETRY_MS, signal);
   }
 }
 
-export function lead<T>(sidecar: Sidecar, lock: string, work: Work<Lease, T>, signal?: AbortSignal): Promise<T> {
-  return Candidate.campaign(sidecar, lock, async (self) => {
-    for (; ; await new Sleeper().sleep(RETRY_MS, signal)) {
-      const response = await sidecar.state(lock, "Leader", signal);
-      if (!response.fencingToken) continue;
-      const term = new Term(sidecar, response, response.sentAt, signal);
-      const events = new AbortController();
-      try {
-        if (!self.mayStart(0, term)) continue;
-        void sidecar.watch(lock, term.sleeper, events.signal);
-        void term.renew(["GET", lockPath(lock)], POLLS_PER_LEASE);
-        return await term.guard(() => work(term.lease(lock, "", response.slot)));
-      } catch (error) {
-        if (!term.lost()) throw error;
-      } finally {
-        events.abort();
-        await term.release(["POST", `${lockPath(lock)}/resign`, { fencingToken: term.token }]);
-      }
+/** Goes on while the work stops, because a hand-over waits for that. An older sidecar does not wait. */
+async function keepPolling(worker: Worker, term: Term, signal: AbortSignal): Promise<void> {
+  for (let delayMs = term.intervalMs(POLLS_PER_LEASE, worker.pollAfterMs); !signal.aborted; ) {
+    await worker.sleeper.sleep(delayMs, signal);
+    if (signal.aborted || (term.lost() && worker.pollAfterMs === 0)) return;
+    const response = await worker.sidecar.send(worker.get("", [term]));
+    if (mayRetry(response)) {
+      delayMs = Math.min(RETRY_MS, term.intervalMs(POLLS_PER_LEASE));
+      continue;
     }
-  });
+    if (response.status === 200) worker.onPoll(response);
+    term.update(response, response.sentAt);
+    delayMs = term.intervalMs(POLLS_PER_LEASE, worker.pollAfterMs);
+  }
 }

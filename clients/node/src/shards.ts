@@ -1,38 +1,38 @@
 import { setMaxListeners } from "node:events";
 import { shardOf } from "./formats.js";
-import type { Candidate } from "./leader.js";
-import { lockPath, type Response, RETRY_MS, type ShardGrant, type Sidecar } from "./sidecar.js";
-import { Sleeper } from "./sleeper.js";
+import { type Response, RETRY_MS, type ShardGrant } from "./sidecar.js";
 import { POLLS_PER_LEASE, Term } from "./term.js";
 import type { Shard, Work } from "./types.js";
+import type { Worker } from "./worker.js";
 
 const LONGEST_BACKOFF_MS = 30_000;
 
 /** Starts and stops the work of each shard, as the sidecar's responses say. */
 export class ShardRun {
   readonly #stop = new AbortController();
-  readonly #sleeper = new Sleeper();
   readonly #running = new Map<number, Term>();
   readonly #failures = new Map<number, { backoffMs: number; at: number }>();
   #of = 0;
 
   constructor(
-    private readonly sidecar: Sidecar,
-    private readonly lock: string,
-    private readonly candidate: Candidate,
+    private readonly worker: Worker,
     private readonly work: Work<Shard, unknown>,
   ) {
     setMaxListeners(Infinity, this.#stop.signal);
   }
 
   async run(signal?: AbortSignal): Promise<never> {
-    let response = await this.sidecar.state(this.lock, "Shards", signal);
-    void this.sidecar.watch(this.lock, this.#sleeper, this.#stop.signal);
+    const { worker } = this;
+    // This checks the mode first, because a poll with an id would take the term of a Leader lock.
+    await worker.sidecar.state(worker.lock, "Shards", signal);
+    worker.connect();
     try {
-      for (; ; response = await this.sidecar.state(this.lock, "Shards", signal)) {
+      for (;;) {
+        const response = await worker.sidecar.state(worker.lock, "Shards", signal, worker.get("", this.#running.values()));
+        worker.onPoll(response);
         this.#update(response);
-        const intervals = [...this.#running.values()].map((term) => term.intervalMs(POLLS_PER_LEASE));
-        await this.#sleeper.sleep(Math.min(1000, ...intervals), signal);
+        const intervals = [...this.#running.values()].map((term) => term.intervalMs(POLLS_PER_LEASE, worker.pollAfterMs));
+        await worker.sleeper.sleep(Math.min(worker.pollAfterMs || 1000, ...intervals), signal);
       }
     } catch (reason) {
       this.#stop.abort(reason);
@@ -54,15 +54,15 @@ export class ShardRun {
 
   async #own(grant: ShardGrant, of: number, sentAt: number): Promise<void> {
     const { shard: number, shardSelector: selector } = grant;
-    const term = new Term(this.sidecar, grant, sentAt, this.#stop.signal);
+    const term = new Term(this.worker.sidecar, grant, sentAt, this.#stop.signal);
     this.#running.set(number, term);
-    if (this.candidate.mayStart(number, term)) {
-      const lease = term.lease(this.lock, "", number);
+    if (this.worker.mayStart(number, term)) {
+      const lease = term.lease(this.worker.lock, "", number);
       await this.#repeat(term, { ...lease, number, of, selector, owns: (key) => shardOf(key, of) === number });
     }
-    await term.release(["POST", `${lockPath(this.lock)}/resign`, { shard: number, fencingToken: term.token }]);
+    await term.release(this.worker.resignation({ shard: number, fencingToken: term.token }));
     this.#running.delete(number);
-    this.#sleeper.wake();
+    this.worker.sleeper.wake();
   }
 
   async #repeat(term: Term, shard: Shard): Promise<void> {
@@ -77,16 +77,16 @@ export class ShardRun {
       if (!term.mayWork()) return;
       const backoffMs = Math.min(2 * (this.#failures.get(shard.number)?.backoffMs ?? 500), LONGEST_BACKOFF_MS);
       this.#failures.set(shard.number, { backoffMs, at: performance.now() });
-      console.error(`holdfast: the work has failed, so this pod gives up shard ${shard.number} of ${this.lock}:`, error);
+      console.error(`holdfast: the work has failed, so this pod gives up shard ${shard.number} of ${this.worker.lock}:`, error);
     }
   }
 
   /** Renews the shards until their work has ended. Only then does the pod leave, because that ends all renewals. */
   async #drain(): Promise<void> {
-    for (; this.#running.size > 0; await this.#sleeper.sleep(RETRY_MS)) {
-      this.#update(await this.sidecar.send(["GET", `${lockPath(this.lock)}?more=false`], 1000));
+    for (; this.#running.size > 0; await this.worker.sleeper.sleep(RETRY_MS)) {
+      this.#update(await this.worker.sidecar.send(this.worker.get("?more=false", this.#running.values()), 1000));
     }
-    this.#update(await this.sidecar.send(["POST", `${lockPath(this.lock)}/resign`], 1000));
-    while (this.#running.size > 0) await this.#sleeper.sleep(RETRY_MS);
+    this.#update(await this.worker.sidecar.send(this.worker.resignation(), 1000));
+    while (this.#running.size > 0) await this.worker.sleeper.sleep(RETRY_MS);
   }
 }

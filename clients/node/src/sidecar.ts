@@ -9,7 +9,7 @@ export const PING_MS = 5000;
 // All clients share their connections, so that a client for each call leaks none. Unlike fetch, this uses no proxy.
 const agent = new Agent({ keepAlive: true });
 
-export type Request = readonly [method: string, path: string, body?: object];
+export type Request = readonly [method: string, path: string, body?: object, headers?: Record<string, string>];
 
 /** What a response says about one key, leadership or shard. */
 export interface Grant {
@@ -34,6 +34,7 @@ export interface Response extends Grant {
   fencingTokens?: Record<string, number>;
   holder?: unknown;
   mode?: string;
+  pollAfterMs?: number;
   of?: number;
   shards?: ShardGrant[];
   leaving?: ShardGrant[];
@@ -59,8 +60,9 @@ export class Sidecar {
     this.#port = port;
   }
 
-  #open([method, path, body]: Request, signal?: AbortSignal): ClientRequest {
-    return request({ host: this.#host, port: this.#port, agent, method, path, signal }).end(body && JSON.stringify(body));
+  #open([method, path, body, headers]: Request, signal?: AbortSignal): ClientRequest {
+    const options = { host: this.#host, port: this.#port, agent, method, path, headers, signal };
+    return request(options).end(body && JSON.stringify(body));
   }
 
   /**
@@ -105,11 +107,10 @@ export class Sidecar {
   }
 
   /** Reads a lock of this mode, and retries until the sidecar responds or the signal aborts. */
-  async state(lock: string, mode: "Leader" | "Shards", signal?: AbortSignal): Promise<Response> {
-    const [query, waitMs] = mode === "Leader" ? ["?until=held&timeout=30s", 30_000] : ["", 0];
+  async state(lock: string, mode: "Leader" | "Shards", signal?: AbortSignal, poll?: Request, waitMs = 0): Promise<Response> {
     for (let loggedAt = performance.now(); ; await new Sleeper().sleep(RETRY_MS, signal)) {
       signal?.throwIfAborted();
-      const response = await this.send(["GET", lockPath(lock) + query], waitMs + TIMEOUT_MS, signal);
+      const response = await this.send(poll ?? ["GET", lockPath(lock)], waitMs + TIMEOUT_MS, signal);
       if (response.mode === mode) return response;
       if ([200, 400].includes(response.status)) throw new HoldfastError(`${lock} must be a DistributedLock with mode: ${mode}`);
       if (!mayRetry(response)) throw errorOf(response);
@@ -120,12 +121,15 @@ export class Sidecar {
     }
   }
 
-  /** Wakes a sleeper after each event of a lock, until the signal aborts. It ignores the data, which may be old. */
-  async watch(lock: string, sleeper: Sleeper, signal: AbortSignal): Promise<void> {
+  /** Calls back after each event of a stream and at its end, until the signal aborts. It ignores the data, which may be old. */
+  async watch(events: Request, onChange: () => void, signal: AbortSignal): Promise<void> {
+    const onData = (data: string): void => {
+      if (/[^:\n]/.test(data)) onChange(); // An empty comment only keeps the stream alive.
+    };
     while (!signal.aborted) {
       await new Promise((resolve) => {
-        this.#open(["GET", `${lockPath(lock)}/events`], signal)
-          .on("response", (stream) => stream.on("data", () => sleeper.wake()))
+        this.#open(events, signal)
+          .on("response", (stream) => stream.setEncoding("utf8").on("data", onData).on("close", onChange))
           .on("error", resolve)
           .on("close", resolve);
       });

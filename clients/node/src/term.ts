@@ -5,7 +5,7 @@ import { Sleeper } from "./sleeper.js";
 import type { Lease } from "./types.js";
 
 export const RENEWALS_PER_LEASE = 3;
-/** The sidecar renews leaders and shards itself, so a poll costs no call to Redis. */
+/** For an older sidecar, which does not say when to poll. */
 export const POLLS_PER_LEASE = 10;
 
 const RELEASED = new LeaseLostError("the lease was released, because its work has ended");
@@ -22,6 +22,7 @@ export class Term {
   #longest = 0;
   #timer: NodeJS.Timeout | undefined;
   #lost: LeaseLostError | undefined;
+  #isReleased = false;
 
   constructor(sidecar: Sidecar, grant: Grant, sentAt: number, caller?: AbortSignal) {
     this.token = grant.fencingToken ?? 0;
@@ -72,7 +73,7 @@ export class Term {
     if ((fencingToken ?? 0) !== this.token || validForMs === 0) {
       this.#deadline = 0;
       this.#lose(detail ?? "this pod no longer holds the lock");
-    } else if (!this.#lost) {
+    } else if (!this.#isReleased) {
       this.#deadline = Math.max(this.#deadline, sentAt + waitedMs + validForMs);
       this.#longest = Math.max(this.#longest, validForMs);
       clearTimeout(this.#timer);
@@ -82,16 +83,17 @@ export class Term {
   }
 
   /** Is shorter after a slow response, which has used up a part of its validity. */
-  intervalMs(perLease: number): number {
-    return Math.max(Math.min(this.#longest / perLease, this.#timeToWork() / 2), 10);
+  intervalMs(perLease: number, pollAfterMs = 0): number {
+    const left = this.#timeToWork();
+    return Math.max(Math.min(pollAfterMs || this.#longest / perLease, left > 0 ? left / 2 : Infinity), 10);
   }
 
   /** Goes on after the caller's signal has aborted, because the work may need time to stop. */
-  async renew(renewal: Request, perLease: number): Promise<void> {
+  async renew(renewal: Request): Promise<void> {
     while (!this.lost()) {
       const response = await this.#sidecar.send(renewal);
       if (!mayRetry(response)) this.update(response, response.sentAt);
-      await this.sleeper.sleep(Math.min(this.intervalMs(perLease), mayRetry(response) ? RETRY_MS : Infinity));
+      await this.sleeper.sleep(Math.min(this.intervalMs(RENEWALS_PER_LEASE), mayRetry(response) ? RETRY_MS : Infinity));
     }
   }
 
@@ -114,6 +116,7 @@ export class Term {
   async release(request: Request): Promise<void> {
     let left = Math.min(Math.max(this.validForMs(), 1000), TIMEOUT_MS);
     const until = performance.now() + left;
+    this.#isReleased = true;
     this.#deadline = 0;
     this.#lost ??= RELEASED;
     this.#controller.abort(this.#lost);

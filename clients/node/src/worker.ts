@@ -1,0 +1,78 @@
+import { randomUUID } from "node:crypto";
+import { NestedError } from "./errors.js";
+import { lockPath, type Request, type Response, type Sidecar } from "./sidecar.js";
+import { Sleeper } from "./sleeper.js";
+import type { Term } from "./term.js";
+
+/** This process's part in a lock of mode Leader or Shards. */
+interface Candidate {
+  /** The last one of each shard. */
+  readonly tokens: Map<number, number>;
+  isRunning?: boolean;
+  hasWarned?: boolean;
+}
+
+/** One call of `lead` or `runShards`. The sidecar gives each term to one worker of its pod. */
+export class Worker {
+  /** An older sidecar cannot tell two workers of a pod apart, so all clients share their candidates. */
+  static readonly #candidates = new Map<string, Candidate>();
+
+  /** Is woken after each event. */
+  readonly sleeper = new Sleeper();
+  /** From the last response. It is 0 if the sidecar ignores ids. */
+  pollAfterMs = 0;
+  readonly #id = randomUUID();
+  readonly #end = new AbortController();
+
+  private constructor(
+    readonly sidecar: Sidecar,
+    readonly lock: string,
+    private readonly candidate: Candidate,
+  ) {}
+
+  static async run<T>(sidecar: Sidecar, lock: string, run: (worker: Worker) => Promise<T>): Promise<T> {
+    const candidate = Worker.#candidates.get(sidecar.url + lockPath(lock)) ?? { tokens: new Map<number, number>() };
+    Worker.#candidates.set(sidecar.url + lockPath(lock), candidate);
+    if (candidate.isRunning) throw new NestedError(`this process already runs work for ${lock}; do both in the same call`);
+    candidate.isRunning = true;
+    const worker = new Worker(sidecar, lock, candidate);
+    try {
+      return await run(worker);
+    } finally {
+      worker.#end.abort();
+      candidate.isRunning = false;
+    }
+  }
+
+  /** Keeps the dedicated connection open until all work has ended, because the sidecar takes its end as proof of that. */
+  connect(): void {
+    void this.sidecar.watch(this.get("/events"), () => this.sleeper.wake(), this.#end.signal);
+  }
+
+  /** Allows each token once. Its resignation may still be on its way, and would release the lock under new work. */
+  mayStart(shard: number, term: Term): boolean {
+    const isNew = this.candidate.tokens.get(shard) !== term.token;
+    this.candidate.tokens.set(shard, term.token);
+    return isNew && term.mayWork();
+  }
+
+  /** Names the terms under which work still runs, so that a hand-over waits for that work. */
+  get(suffix = "", running: Iterable<Term> = []): Request {
+    const tokens = Array.from(running, ({ token }) => token).join();
+    const headers = { "Holdfast-Worker": this.#id, ...(tokens && { "Holdfast-Tokens": tokens }) };
+    return ["GET", lockPath(this.lock) + suffix, undefined, headers];
+  }
+
+  resignation(body?: object): Request {
+    return ["POST", `${lockPath(this.lock)}/resign`, body, { "Holdfast-Worker": this.#id }];
+  }
+
+  onPoll({ pollAfterMs = 0 }: Response): void {
+    this.pollAfterMs = pollAfterMs;
+    if (pollAfterMs === 0 && !this.candidate.hasWarned) {
+      this.candidate.hasWarned = true;
+      const advice = "so run this work in only one process of the pod, or upgrade the sidecar";
+      console.warn(`holdfast: ${this.lock}: the sidecar is too old to tell processes apart, ${advice}`);
+    }
+  }
+}
