@@ -38,7 +38,6 @@ public final class Holdfast implements AutoCloseable {
     private static final Logger LOG = System.getLogger(Holdfast.class.getName());
     static final Duration PATIENCE = Duration.ofSeconds(10);
     private static final Duration LONGEST_WAIT = Duration.ofMinutes(5);
-    private static final Duration LONGEST_ANSWER = Duration.ofSeconds(30);
     private static final Duration SHORTEST_KEPT = Duration.ofSeconds(1);
     private static final Duration LONGEST_KEPT = Duration.ofHours(24);
     static final Duration RETRY = Duration.ofMillis(200);
@@ -49,7 +48,6 @@ public final class Holdfast implements AutoCloseable {
     private final ScheduledThreadPoolExecutor timer;
     private final Map<String, Leader> leaders = new ConcurrentHashMap<>();
     private final Map<String, ShardedLock> sharded = new ConcurrentHashMap<>();
-    private final Map<String, Long> lastTokens = new ConcurrentHashMap<>();
     private final Set<Lease> open = ConcurrentHashMap.newKeySet();
 
     Holdfast(Sidecar sidecar) {
@@ -268,7 +266,7 @@ public final class Holdfast implements AutoCloseable {
      * @param lock a DistributedLock of mode Leader, which this pod names
      */
     public Leader leader(String lock) {
-        return leaders.computeIfAbsent(lock, name -> new Leader(name, this));
+        return leaders.computeIfAbsent(lock, name -> new Leader(name, this, sidecar));
     }
 
     /**
@@ -305,21 +303,6 @@ public final class Holdfast implements AutoCloseable {
 
     boolean isClosed() {
         return timer.isShutdown();
-    }
-
-    Lease awaitLeadership(String lock) throws InterruptedException {
-        while (true) {
-            TimedAnswer reply = keepAsking(lock, () -> sidecar.lead(lock, LONGEST_ANSWER));
-            if (reply.answer() instanceof Held held) {
-                Optional<Lease> lease = lease(lock, lock, reply);
-                // The resignation of a used token may still be on its way, and would release the lock under new work.
-                boolean isUsed = Objects.equals(lastTokens.put(lock, held.fencingToken()), held.fencingToken());
-                if (lease.isPresent() && !isUsed) {
-                    return lease.get();
-                }
-                lease.ifPresent(Lease::close);
-            }
-        }
     }
 
     /** Repeats a request until the sidecar answers, however long that takes. */
@@ -402,8 +385,7 @@ public final class Holdfast implements AutoCloseable {
      */
     private Optional<Lease> lease(String lock, String name, TimedAnswer reply) {
         if (reply.answer() instanceof Held held) {
-            Lease lease =
-                    new Lease(name, held, reply.asked(), keepFor -> sidecar.release(lock, held, keepFor), timer, open);
+            Lease lease = newLease(name, held, reply.asked(), keepFor -> sidecar.release(lock, held, keepFor));
             lease.renewAt(sidecar, lock);
             if (lease.isHeld() && !held.isHandingOver()) {
                 return Optional.of(lease);
@@ -413,9 +395,9 @@ public final class Holdfast implements AutoCloseable {
         return Optional.empty();
     }
 
-    /** Creates the lease of a shard. It does not renew itself, because one request renews all shards. */
-    Lease shardLease(String lock, Held held, long asked) {
-        return new Lease(lock, held, asked, keepFor -> sidecar.resign(lock, held), timer, open);
+    /** Creates a lease that does not renew itself. */
+    Lease newLease(String name, Held held, long asked, Function<Duration, CompletableFuture<Answer>> releaser) {
+        return new Lease(name, held, asked, releaser, timer, open);
     }
 
     /**

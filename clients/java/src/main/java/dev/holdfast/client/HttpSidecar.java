@@ -8,6 +8,8 @@ import dev.holdfast.client.Sidecar.Answer.Part;
 import dev.holdfast.client.Sidecar.Answer.Share;
 import dev.holdfast.client.Sidecar.Wait;
 import java.io.IOException;
+import java.lang.System.Logger;
+import java.lang.System.Logger.Level;
 import java.net.URI;
 import java.net.URLEncoder;
 import java.net.http.HttpClient;
@@ -23,12 +25,15 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /** The sidecar's HTTP API. */
 final class HttpSidecar implements Sidecar {
+
+    private static final Logger LOG = System.getLogger(Holdfast.class.getName());
 
     /** How long an answer may take, in addition to the wait that the call asks for. */
     private static final Duration TIMEOUT = Duration.ofSeconds(10);
@@ -38,11 +43,9 @@ final class HttpSidecar implements Sidecar {
 
     private final URI address;
 
-    private final HttpClient client = HttpClient.newBuilder()
-            .version(Version.HTTP_1_1)
-            .connectTimeout(TIMEOUT)
-            .proxy(HttpClient.Builder.NO_PROXY) // Ignores http.proxyHost, because the sidecar is in this pod.
-            .build();
+    private final HttpClient client;
+    private final AtomicBoolean hasWarned;
+    private final @Nullable Worker worker;
 
     HttpSidecar(URI address) {
         String scheme = address.getScheme();
@@ -51,6 +54,25 @@ final class HttpSidecar implements Sidecar {
                     "the sidecar's address is \"" + address + "\"; write it as http://127.0.0.1:4040");
         }
         this.address = address;
+        this.client = HttpClient.newBuilder()
+                .version(Version.HTTP_1_1)
+                .connectTimeout(TIMEOUT)
+                .proxy(HttpClient.Builder.NO_PROXY) // Ignores http.proxyHost, because the sidecar is in this pod.
+                .build();
+        this.hasWarned = new AtomicBoolean();
+        this.worker = null;
+    }
+
+    private HttpSidecar(HttpSidecar ofPod, Worker worker) {
+        this.address = ofPod.address;
+        this.client = ofPod.client;
+        this.hasWarned = ofPod.hasWarned;
+        this.worker = worker;
+    }
+
+    @Override
+    public Sidecar of(Worker caller) {
+        return new HttpSidecar(this, caller);
     }
 
     @Override
@@ -101,6 +123,7 @@ final class HttpSidecar implements Sidecar {
                 throw new HoldfastException(
                         lock + " has mode Shards and no leader; call shards(\"" + lock + "\")", null);
             }
+            onPoll(lock, body);
             return body.number("fencingToken") > 0 ? held(body) : new NotHeld("this pod no longer leads", false);
         });
     }
@@ -131,12 +154,6 @@ final class HttpSidecar implements Sidecar {
         return call(request.timeout(TIMEOUT), (status, body) -> status < 300 ? new NotHeld("released", false) : null);
     }
 
-    /** Follows the events of a leadership. A key has no events, so its next renewal shows that it is lost. */
-    @Override
-    public Runnable listen(String lock, Held held, Runnable onChange) {
-        return held.leaseId().isEmpty() ? follow(lock, onChange) : () -> {};
-    }
-
     @Override
     public Runnable follow(String lock, Runnable onChange) {
         SidecarEvents events =
@@ -151,6 +168,7 @@ final class HttpSidecar implements Sidecar {
         return call(request(locks(lock) + (wantsMore ? "" : "?more=false")).timeout(TIMEOUT), (status, body) -> {
             String mode = body.text("mode");
             if (status == 200 && mode.equals("Shards")) {
+                onPoll(lock, body);
                 return share(body);
             }
             // The other modes refuse the parameter more.
@@ -196,7 +214,28 @@ final class HttpSidecar implements Sidecar {
     }
 
     private HttpRequest.Builder request(String path) {
-        return HttpRequest.newBuilder(address.resolve(path));
+        HttpRequest.Builder request = HttpRequest.newBuilder(address.resolve(path));
+        if (worker != null) {
+            request.header("Holdfast-Worker", worker.id());
+            String tokens = worker.tokens().stream().map(String::valueOf).collect(Collectors.joining(","));
+            if (!tokens.isEmpty()) {
+                request.header("Holdfast-Tokens", tokens);
+            }
+        }
+        return request;
+    }
+
+    private void onPoll(String lock, Value response) {
+        if (worker != null) {
+            worker.onPoll(Duration.ofMillis(response.number("pollAfterMs")));
+            if (worker.isIgnored() && !hasWarned.getAndSet(true)) {
+                LOG.log(
+                        Level.WARNING,
+                        "{0}: the sidecar is too old to tell processes apart, so run this work in only one process of"
+                                + " the pod, or upgrade the sidecar",
+                        lock);
+            }
+        }
     }
 
     private HttpRequest.Builder post(String path, String json) {

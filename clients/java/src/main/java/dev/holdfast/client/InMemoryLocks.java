@@ -182,7 +182,9 @@ public final class InMemoryLocks {
 
         @Override
         public Runnable follow(String lock, Runnable onChange) {
-            shardsOf(lock).join(this, onChange);
+            if (sharded.containsKey(lock)) {
+                shardsOf(lock).join(this, onChange);
+            }
             return () -> {};
         }
 

@@ -1,7 +1,11 @@
 package dev.holdfast.client;
 
+import dev.holdfast.client.Holdfast.TimedAnswer;
+import dev.holdfast.client.Sidecar.Answer.Held;
 import java.lang.System.Logger;
 import java.lang.System.Logger.Level;
+import java.time.Duration;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /** The leadership of a lock. Thread-safe. */
@@ -9,25 +13,31 @@ public final class Leader {
 
     private static final Logger LOG = System.getLogger(Leader.class.getName());
 
+    /** Only an older sidecar waits with its response. */
+    private static final Duration LONGEST_RESPONSE = Duration.ofSeconds(30);
+
+    private static final Duration RETRY = Duration.ofMillis(100);
+
     private final String lock;
     private final Holdfast holdfast;
+    private final Sidecar ofPod;
     private final AtomicBoolean isRunning = new AtomicBoolean();
 
-    Leader(String lock, Holdfast holdfast) {
+    /** Only the thread in {@link #run} uses it. */
+    private long lastToken;
+
+    Leader(String lock, Holdfast holdfast, Sidecar ofPod) {
         this.lock = lock;
         this.holdfast = holdfast;
+        this.ofPod = ofPod;
     }
 
     /**
-     * Runs work whenever this pod leads.
+     * Runs work whenever this call leads. Of all processes in all pods that call it, one leads.
      *
-     * <p>The thread is interrupted when the pod must hand over, or has lost the lock. As soon as the work has ended,
-     * the next pod leads, and this method waits until this pod leads again. It returns when the work ends by itself,
-     * and throws what the work throws.
-     *
-     * <p>The sidecar campaigns as long as the pod lives, even if this method does not run. So run the work as long as
-     * the process lives. Otherwise, this pod may lead and do nothing. All containers of a pod lead together, so run the
-     * work of a lock with only one client.
+     * <p>The thread is interrupted when it must hand over, or has lost the lock. As soon as the work has ended, the
+     * next one leads, and this method waits until it leads again. It returns when the work ends by itself, and throws
+     * what the work throws.
      *
      * @throws HoldfastException if this pod has no such lock of mode Leader
      * @throws IllegalStateException if this client already runs work for this lock
@@ -36,21 +46,84 @@ public final class Leader {
         if (isRunning.getAndSet(true)) {
             throw new IllegalStateException("work for " + lock + " is already running; do both in the same run");
         }
-        try {
-            while (true) {
-                Lease leadership = holdfast.awaitLeadership(lock);
-                try (leadership) {
-                    leadership.run(work);
-                    return;
-                } catch (LeaseLostException e) {
-                    if (e.lease != leadership) {
-                        throw e; // The work has lost a key.
-                    }
-                    LOG.log(Level.INFO, e.getMessage());
-                }
+        try (Run run = new Run()) {
+            while (!run.leadOnce(work)) {
+                // The term has ended, so this waits for the next one.
             }
         } finally {
             isRunning.set(false);
+        }
+    }
+
+    /** One call of {@link #run}. */
+    private final class Run implements AutoCloseable {
+
+        private final Worker worker = new Worker();
+        private final Sidecar sidecar = ofPod.of(worker);
+        private final Runnable disconnect = sidecar.follow(lock, worker::wake);
+
+        /** Returns whether the work has run, and has ended by itself. */
+        <E extends Exception> boolean leadOnce(Work<E> work) throws E, InterruptedException {
+            TimedAnswer reply = holdfast.keepAsking(lock, () -> sidecar.lead(lock, LONGEST_RESPONSE));
+            if (!(reply.answer() instanceof Held held)) {
+                worker.await(worker.pollAfter());
+                return false;
+            }
+            // The resignation of a used token may still be on its way, and would release the lock under new work.
+            boolean isUsed = lastToken == held.fencingToken();
+            lastToken = held.fencingToken();
+            try (Lease lease = holdfast.newLease(lock, held, reply.asked(), any -> sidecar.release(lock, held, any))) {
+                return !isUsed && !held.isHandingOver() && lease.isHeld() && runUnder(lease, held, work);
+            }
+        }
+
+        private <E extends Exception> boolean runUnder(Lease lease, Held held, Work<E> work) throws E {
+            worker.add(lease);
+            // The client's timer would not do, because it ends with the client, while the work may still be stopping.
+            Thread polls = new Thread(() -> keepPolling(lease, held), "holdfast-poll-" + lock);
+            polls.setDaemon(true);
+            polls.start();
+            Runnable stopListening = sidecar.listen(lock, held, worker::wake);
+            try {
+                lease.run(work);
+                return true;
+            } catch (LeaseLostException e) {
+                if (e.lease != lease) {
+                    throw e; // The work has lost a key.
+                }
+                LOG.log(Level.INFO, e.getMessage());
+                return false;
+            } finally {
+                stopListening.run();
+                polls.interrupt();
+            }
+        }
+
+        /** Goes on while the work stops, because a hand-over waits for that. */
+        private void keepPolling(Lease lease, Held held) {
+            try {
+                worker.await(lease.period(worker.pollAfter()));
+                while (lease.isHeld() || !(lease.isClosed() || worker.isIgnored())) {
+                    worker.await(poll(lease, held) ? lease.period(worker.pollAfter()) : RETRY);
+                }
+            } catch (InterruptedException e) {
+                // The work has ended.
+            }
+        }
+
+        private boolean poll(Lease lease, Held held) throws InterruptedException {
+            try {
+                lease.renew(() -> sidecar.renew(lock, held)).get();
+                return true;
+            } catch (ExecutionException e) {
+                return false;
+            }
+        }
+
+        /** Comes after all work, because the sidecar takes the end of the connection as proof that the work has ended. */
+        @Override
+        public void close() {
+            disconnect.run();
         }
     }
 }

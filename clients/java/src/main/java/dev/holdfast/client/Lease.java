@@ -113,7 +113,7 @@ public final class Lease implements AutoCloseable {
                 && (name.equals(key) || members.stream().anyMatch(member -> member.name.equals(key)));
     }
 
-    /** Starts to renew this lease with requests of its own. */
+    /** Starts to renew the lease of a key. */
     void renewAt(Sidecar sidecar, String lock) {
         Supplier<CompletableFuture<Answer>> request = () -> sidecar.renew(lock, first);
         stopListening = sidecar.listen(lock, first, () -> renew(request));
@@ -139,6 +139,10 @@ public final class Lease implements AutoCloseable {
      */
     public String fence() {
         return slot() == 0 ? name : name + '#' + slot();
+    }
+
+    boolean isClosed() {
+        return isClosed.get();
     }
 
     /** Returns whether the work may continue. */
@@ -272,7 +276,8 @@ public final class Lease implements AutoCloseable {
         }
     }
 
-    private CompletableFuture<Answer> renew(Supplier<CompletableFuture<Answer>> request) {
+    /** Sends a request, and applies its response. */
+    CompletableFuture<Answer> renew(Supplier<CompletableFuture<Answer>> request) {
         long asked = System.nanoTime();
         return request.get().whenComplete((answer, failure) -> {
             if (failure == null) {
@@ -340,10 +345,18 @@ public final class Lease implements AutoCloseable {
         }
     }
 
-    /** Returns the time from one renewal to the next. The sidecar renews leaders and shards itself, so polls for those cost no
-     * call to Redis, and a fresh deadline lasts through a restart of the sidecar. */
-    Duration period() {
-        long usual = promise.toNanos() / (first.leaseId().isEmpty() ? 10 : 3);
+    private Duration period() {
+        return period(Duration.ZERO);
+    }
+
+    /**
+     * Returns the time from one renewal or poll to the next.
+     *
+     * @param pollAfter what the sidecar asks for; zero for a key, or if an older sidecar does not say it
+     */
+    Duration period(Duration pollAfter) {
+        long usual =
+                pollAfter.isZero() ? promise.toNanos() / (first.leaseId().isEmpty() ? 10 : 3) : pollAfter.toNanos();
         // A slow response has used up a part of its validity.
         return Duration.ofNanos(Math.min(usual, Math.max(timeToWork().toNanos() / 2, usual / 10)));
     }

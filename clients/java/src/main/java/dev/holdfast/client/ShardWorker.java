@@ -101,11 +101,18 @@ final class ShardWorker {
     }
 
     private void reportUnlessItEnds(String reason) {
-        long patience = Math.max(lease.validFor().toMillis(), LEAST_TIME_TO_STOP.toMillis());
-        if (!workEnded
-                .copy()
-                .completeOnTimeout(false, patience, TimeUnit.MILLISECONDS)
-                .join()) {
+        long begun = System.nanoTime();
+        long left = Math.max(lease.validFor().toMillis(), LEAST_TIME_TO_STOP.toMillis());
+        // A hand-over extends the validity while the work stops.
+        while (left > 0
+                && !workEnded
+                        .copy()
+                        .completeOnTimeout(false, left, TimeUnit.MILLISECONDS)
+                        .join()) {
+            left = lease.validFor().toMillis();
+        }
+        if (!workEnded.isDone()) {
+            long patience = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - begun);
             LOG.log(
                     Level.WARNING,
                     () -> name() + " still runs " + patience + " ms after its interrupt (" + reason
@@ -130,7 +137,7 @@ final class ShardWorker {
         }
     }
 
-    void awaitEnd() {
-        ended.join();
+    CompletableFuture<Boolean> ended() {
+        return ended;
     }
 }

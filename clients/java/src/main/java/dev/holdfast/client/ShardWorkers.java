@@ -4,9 +4,9 @@ import dev.holdfast.client.Sidecar.Answer.Part;
 import dev.holdfast.client.Sidecar.Answer.Share;
 import java.time.Duration;
 import java.util.Comparator;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 
 /** Starts and stops the work of each shard, as the sidecar's answers say. Only the thread in {@code run} uses it. */
 final class ShardWorkers {
@@ -18,13 +18,19 @@ final class ShardWorkers {
 
     private final String lock;
     private final Holdfast holdfast;
+    private final Sidecar sidecar;
+    private final Worker caller;
 
     /** The last worker of each shard. One that has ended still knows its token and its failures. */
-    private final Map<Integer, ShardWorker> last = new HashMap<>();
+    private final Map<Integer, ShardWorker> last;
 
-    ShardWorkers(String lock, Holdfast holdfast) {
+    /** @param last outlasts this object, because the next call of {@code run} must not use a token again */
+    ShardWorkers(String lock, Holdfast holdfast, Sidecar sidecar, Worker caller, Map<Integer, ShardWorker> last) {
         this.lock = lock;
         this.holdfast = holdfast;
+        this.sidecar = sidecar;
+        this.caller = caller;
+        this.last = last;
     }
 
     /**
@@ -35,14 +41,7 @@ final class ShardWorkers {
      * @param askAgain runs when work has ended that kept a shard from starting
      */
     void update(Share share, long asked, ShardWork work, Runnable beforeResigning, Runnable askAgain) {
-        for (ShardWorker worker : running()) {
-            Part part = share.shards().get(worker.shard().number());
-            if (part != null && worker.shard().of() == share.of()) {
-                worker.lease().accept(part.held(), asked);
-            } else {
-                worker.lease().lose("this pod no longer owns it");
-            }
-        }
+        updateRunning(share, asked);
         share.shards().forEach((number, part) -> {
             // With another number of shards, any old shard may have rows of this one.
             List<ShardWorker> inTheWay = running().stream()
@@ -65,6 +64,18 @@ final class ShardWorkers {
         });
     }
 
+    /** Extends or stops the running work. */
+    void updateRunning(Share share, long asked) {
+        for (ShardWorker worker : running()) {
+            Part part = share.shards().get(worker.shard().number());
+            if (part != null && worker.shard().of() == share.of()) {
+                worker.lease().accept(part.held(), asked);
+            } else {
+                worker.lease().lose("this pod no longer owns it");
+            }
+        }
+    }
+
     /** Resigns the shards whose work does not run, so that their next owners need not wait for a promise to end. */
     void resignIdle(Share share, long asked) {
         share.shards().forEach((number, part) -> {
@@ -76,7 +87,8 @@ final class ShardWorkers {
     }
 
     private ShardWorker next(Share share, Part part, long asked) {
-        Lease lease = holdfast.shardLease(lock, part.held(), asked);
+        Lease lease = holdfast.newLease(lock, part.held(), asked, any -> sidecar.resign(lock, part.held()));
+        caller.add(lease);
         ShardWorker before = last.get(lease.slot());
         ShardBackoff backoff = before == null ? new ShardBackoff() : before.backoff();
         ShardWorker worker = new ShardWorker(lock, lease, new Shard(lease, share.of(), part.selector()), backoff);
@@ -86,14 +98,15 @@ final class ShardWorkers {
 
     /** Returns the time until the next question. */
     Duration period() {
+        Duration longest = caller.isIgnored() ? LONGEST_PERIOD : caller.pollAfter();
         return running().stream()
                 .map(ShardWorker::lease)
                 .filter(Lease::isHeld)
-                .map(Lease::period)
-                .filter(period -> period.compareTo(LONGEST_PERIOD) < 0)
+                .map(lease -> lease.period(caller.pollAfter()))
+                .filter(period -> period.compareTo(longest) < 0)
                 .min(Comparator.naturalOrder())
                 .map(period -> period.compareTo(SHORTEST_PERIOD) < 0 ? SHORTEST_PERIOD : period)
-                .orElse(LONGEST_PERIOD);
+                .orElse(longest);
     }
 
     /** Interrupts all work. */
@@ -101,9 +114,11 @@ final class ShardWorkers {
         running().forEach(worker -> worker.lease().lose("this client stops its work on " + lock));
     }
 
-    /** Returns when all work has ended and its shards are resigned. An interrupt does not end the wait. */
-    void awaitEnd() {
-        last.values().forEach(ShardWorker::awaitEnd);
+    /** Completes with true when all work has ended and its shards are resigned. */
+    CompletableFuture<Boolean> ended() {
+        return CompletableFuture.allOf(
+                        last.values().stream().map(ShardWorker::ended).toArray(CompletableFuture[]::new))
+                .thenApply(all -> true);
     }
 
     private List<ShardWorker> running() {

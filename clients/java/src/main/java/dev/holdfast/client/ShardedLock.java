@@ -6,12 +6,15 @@ import dev.holdfast.client.Sidecar.Answer.Share;
 import java.lang.System.Logger;
 import java.lang.System.Logger.Level;
 import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
-import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /** A lock whose shards the pods divide among them. Each shard has one owner at a time. Thread-safe. */
 public final class ShardedLock {
@@ -23,17 +26,16 @@ public final class ShardedLock {
 
     private final String lock;
     private final Holdfast holdfast;
-    private final Sidecar sidecar;
-    private final ShardWorkers workers;
+    private final Sidecar ofPod;
+    private final Map<Integer, ShardWorker> last = new HashMap<>();
     private final AtomicBoolean isRunning = new AtomicBoolean();
-    private final Semaphore changes = new Semaphore(0);
+    private volatile @Nullable Worker current;
     private volatile boolean wantsMore = true;
 
-    ShardedLock(String lock, Holdfast holdfast, Sidecar sidecar) {
+    ShardedLock(String lock, Holdfast holdfast, Sidecar ofPod) {
         this.lock = lock;
         this.holdfast = holdfast;
-        this.sidecar = sidecar;
-        this.workers = new ShardWorkers(lock, holdfast);
+        this.ofPod = ofPod;
     }
 
     /**
@@ -48,7 +50,7 @@ public final class ShardedLock {
      *   <li>The work of a shard never runs twice at once, even if it ignores the interrupt and the shard comes back.
      * </ul>
      *
-     * <p>All containers of a pod own the same shards, so run the work of a lock with only one client.
+     * <p>If several processes of a pod call this, each shard has one of them.
      *
      * @throws HoldfastException if this pod has no such lock of mode Shards, or when the client is closed
      * @throws IllegalStateException if this client already runs work for this lock
@@ -59,8 +61,8 @@ public final class ShardedLock {
         }
         try {
             // Only an answer shows the mode. To leave a lock of mode Leader would end this pod's leadership.
-            TimedAnswer first = holdfast.keepAsking(lock, this::question);
-            new Run(work).from(first);
+            holdfast.keepAsking(lock, this::question);
+            new Run(work).untilStopped();
         } finally {
             isRunning.set(false);
         }
@@ -90,18 +92,24 @@ public final class ShardedLock {
 
     /** Makes {@link #run} ask the sidecar now. */
     void wake() {
-        changes.release();
+        Worker worker = current;
+        if (worker != null) {
+            worker.wake();
+        }
     }
 
     private CompletableFuture<Answer> question() {
-        return sidecar.shards(lock, wantsMore);
+        return ofPod.shards(lock, wantsMore);
     }
 
     /** One call of {@link #run}. It asks for all shards at once, one request after the other, so no answer is overtaken. */
     private final class Run {
 
         private final ShardWork work;
-        private final Runnable stopFollowing = sidecar.follow(lock, ShardedLock.this::wake);
+        private final Worker worker = new Worker();
+        private final Sidecar sidecar = ofPod.of(worker);
+        private final ShardWorkers workers = new ShardWorkers(lock, holdfast, sidecar, worker, last);
+        private final Runnable disconnect = sidecar.follow(lock, worker::wake);
         private volatile boolean isEnding;
         private boolean hasLeft;
         private Optional<TimedAnswer> farewell = Optional.empty();
@@ -110,26 +118,44 @@ public final class ShardedLock {
             this.work = work;
         }
 
-        void from(TimedAnswer first) throws InterruptedException {
+        void untilStopped() throws InterruptedException {
+            current = worker;
             try {
                 String reported = "";
-                for (TimedAnswer reply = first; ; reply = holdfast.keepAsking(lock, ShardedLock.this::question)) {
+                while (true) {
+                    TimedAnswer reply = holdfast.keepAsking(lock, () -> sidecar.shards(lock, wantsMore));
                     Share share = (Share) reply.answer();
                     if (!share.obstacle().isEmpty() && !share.obstacle().equals(reported)) {
                         LOG.log(Level.WARNING, "{0}: {1}", lock, share.obstacle());
                     }
                     reported = share.obstacle();
-                    workers.update(share, reply.asked(), work, this::beforeResigning, ShardedLock.this::wake);
-                    if (changes.tryAcquire(workers.period().toNanos(), TimeUnit.NANOSECONDS)) {
-                        changes.drainPermits();
-                    }
+                    workers.update(share, reply.asked(), work, this::beforeResigning, worker::wake);
+                    worker.await(workers.period());
                 }
             } finally {
                 isEnding = true;
                 workers.stop();
                 leave().ifPresent(reply -> workers.resignIdle((Share) reply.answer(), reply.asked()));
-                workers.awaitEnd();
+                pollUntilEnded();
+                disconnect.run(); // The sidecar takes this as proof that all work has ended.
             }
+        }
+
+        /** The hand-over waits for work whose worker still polls. An interrupt does not end this. */
+        private void pollUntilEnded() {
+            Duration delay = Holdfast.RETRY;
+            while (!worker.isIgnored()
+                    && !workers.ended()
+                            .completeOnTimeout(false, delay.toNanos(), TimeUnit.NANOSECONDS)
+                            .join()) {
+                Optional<TimedAnswer> reply = tryTo(() -> sidecar.shards(lock, false));
+                reply.ifPresent(it -> {
+                    workers.updateRunning((Share) it.answer(), it.asked());
+                    workers.resignIdle((Share) it.answer(), it.asked());
+                });
+                delay = reply.isPresent() ? worker.pollAfter() : Holdfast.RETRY;
+            }
+            workers.ended().join();
         }
 
         /** The pod leaves first, or else the others would plan the free shard for it again. */
@@ -143,22 +169,24 @@ public final class ShardedLock {
         private synchronized Optional<TimedAnswer> leave() {
             if (!hasLeft) {
                 hasLeft = true;
-                stopFollowing.run();
+                if (worker.isIgnored()) {
+                    disconnect.run(); // An older sidecar counts the end of a stream as a poll, which would join again.
+                }
                 // At first the sidecar may only have closed an idle connection.
-                farewell = tryToLeave().or(this::tryToLeave);
+                farewell = tryTo(() -> sidecar.leave(lock)).or(() -> tryTo(() -> sidecar.leave(lock)));
             }
             return farewell;
         }
 
-        private Optional<TimedAnswer> tryToLeave() {
+        private Optional<TimedAnswer> tryTo(Supplier<CompletableFuture<Answer>> request) {
             long asked = System.nanoTime();
             try {
-                Answer answer = sidecar.leave(lock)
+                Answer answer = request.get()
                         .orTimeout(LEAVING.toNanos(), TimeUnit.NANOSECONDS)
                         .join();
                 return Optional.of(new TimedAnswer(answer, asked));
             } catch (CompletionException e) {
-                LOG.log(Level.DEBUG, () -> "the sidecar did not confirm that this pod leaves " + lock, e);
+                LOG.log(Level.DEBUG, () -> "the sidecar did not respond while this pod leaves " + lock, e);
                 return Optional.empty();
             }
         }

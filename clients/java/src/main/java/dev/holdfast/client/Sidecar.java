@@ -14,6 +14,11 @@ import java.util.concurrent.ThreadLocalRandom;
  */
 interface Sidecar {
 
+    /** Returns the same sidecar, whose requests come from this worker. */
+    default Sidecar of(Worker worker) {
+        return this;
+    }
+
     CompletableFuture<Answer> acquire(String lock, String key, Wait wait);
 
     /** Acquires all of these distinct keys, or none. */
@@ -22,7 +27,7 @@ interface Sidecar {
     /** Completes with any response. */
     CompletableFuture<Boolean> ping();
 
-    /** Returns whether this pod leads. Waits up to {@code timeout} until it does. */
+    /** Returns whether the caller leads. It may wait up to {@code timeout} until it does. */
     CompletableFuture<Answer> lead(String lock, Duration timeout);
 
     /** Returns whether this pod still holds the lock, and for how long. */
@@ -34,13 +39,18 @@ interface Sidecar {
      */
     CompletableFuture<Answer> release(String lock, Held held, Duration keepFor);
 
-    /** Runs {@code onChange} when {@link #renew} may have a new answer. Run the returned task to stop this. */
-    Runnable listen(String lock, Held held, Runnable onChange);
+    /**
+     * Runs {@code onChange} when {@link #renew} may have a new answer. Run the returned task to stop this. A real sidecar
+     * has no events for one lease.
+     */
+    default Runnable listen(String lock, Held held, Runnable onChange) {
+        return () -> {};
+    }
 
     /** Returns an {@link Answer.Share}. The pod takes part from now on, but gets no further shards unless it wants more. */
     CompletableFuture<Answer> shards(String lock, boolean wantsMore);
 
-    /** Runs {@code onChange} when {@link #shards} may have a new answer. Run the returned task to stop this. */
+    /** Runs {@code onChange} when {@link #lead} or {@link #shards} may have a new answer. Run the returned task to stop this. */
     Runnable follow(String lock, Runnable onChange);
 
     /** Releases one shard at once. */

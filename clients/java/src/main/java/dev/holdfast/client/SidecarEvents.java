@@ -9,7 +9,7 @@ import java.util.concurrent.Flow.Subscription;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/** Runs a callback for each event. It ignores the data, which may be old. */
+/** Runs a callback for each event, and at the end of a stream. It ignores the data, which may be old. */
 final class SidecarEvents implements Subscriber<String> {
 
     private final HttpClient client;
@@ -58,8 +58,12 @@ final class SidecarEvents implements Subscriber<String> {
     }
 
     @Override
-    public void onError(Throwable failure) {}
+    public void onError(Throwable failure) {
+        onEvent.run();
+    }
 
     @Override
-    public void onComplete() {}
+    public void onComplete() {
+        onEvent.run();
+    }
 }

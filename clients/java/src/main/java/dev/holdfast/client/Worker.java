@@ -1,0 +1,58 @@
+package dev.holdfast.client;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.Set;
+import java.util.UUID;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+
+/** One call of {@link Leader#run} or {@link ShardedLock#run}. The sidecar gives each term to one worker of its pod. Thread-safe. */
+final class Worker {
+
+    private final String id = UUID.randomUUID().toString();
+    private final Set<Lease> leases = ConcurrentHashMap.newKeySet();
+    private final Semaphore changes = new Semaphore(0);
+    private volatile Duration pollAfter = Duration.ZERO;
+
+    String id() {
+        return id;
+    }
+
+    /** Each later poll names this lease until it is closed, so that a hand-over waits for its work. */
+    void add(Lease lease) {
+        leases.add(lease);
+    }
+
+    List<Long> tokens() {
+        leases.removeIf(Lease::isClosed);
+        return leases.stream().map(Lease::fencingToken).toList();
+    }
+
+    /** Takes the time until the next poll from a response; zero if it has none. */
+    void onPoll(Duration next) {
+        pollAfter = next;
+    }
+
+    /** Returns zero if the sidecar {@linkplain #isIgnored ignores ids}. */
+    Duration pollAfter() {
+        return pollAfter;
+    }
+
+    /** Returns whether the sidecar is an older one, which leads for its whole pod and waits for no work that stops. */
+    boolean isIgnored() {
+        return pollAfter.isZero();
+    }
+
+    /** Ends the present or the next {@link #await}. */
+    void wake() {
+        changes.release();
+    }
+
+    void await(Duration longest) throws InterruptedException {
+        if (changes.tryAcquire(longest.toNanos(), TimeUnit.NANOSECONDS)) {
+            changes.drainPermits();
+        }
+    }
+}
