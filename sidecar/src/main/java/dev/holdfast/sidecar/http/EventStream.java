@@ -35,7 +35,6 @@ final class EventStream {
     private boolean stalled;
     private long stallTimer;
     private boolean over;
-    private boolean hasGivenUp;
     private @Nullable State sent;
 
     EventStream(Call call, Source source) {
@@ -159,13 +158,7 @@ final class EventStream {
         }
     }
 
-    /** Whether this side has closed the connection, because the reader has stopped reading. */
-    boolean hasGivenUp() {
-        return hasGivenUp;
-    }
-
     private void giveUp() {
-        hasGivenUp = true;
         stop();
         NettyChannels.closeNow(call.request().connection());
     }

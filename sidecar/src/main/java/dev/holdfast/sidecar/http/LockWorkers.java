@@ -25,6 +25,9 @@ import org.jspecify.annotations.Nullable;
 /** Connects the {@link Workers} of one lock to its elections, to requests and to a timer. Use it on the event loop only. */
 final class LockWorkers implements Workers.Host {
 
+    /** Only an open connection can show that a frozen worker has been killed. */
+    private static final Duration NO_TIMEOUT = Duration.ofDays(3650);
+
     private final Context context;
     private final Supplier<List<Election>> elections;
     private final Consumer<Workers.Status> onStatus;
@@ -132,12 +135,13 @@ final class LockWorkers implements Workers.Host {
         if (!call.mayWait()) {
             return;
         }
-        EventStream stream = new EventStream(call, new WakeUps());
+        EventStream stream = new EventStream(call, new WakeUps(), NO_TIMEOUT);
+        HangUpWatch watch = HangUpWatch.of(call);
         streams.add(stream);
         workers.onConnected(worker);
         call.atEnd(() -> {
             streams.remove(stream);
-            workers.onDisconnected(worker, !stream.hasGivenUp());
+            workers.onDisconnected(worker, watch.hasCallerHungUp());
         });
         stream.start();
     }
