@@ -51,6 +51,11 @@ final class Assignment {
         return term.worker().equals(worker);
     }
 
+    /** Whether a worker that may be alive has the term, and need not give it up. */
+    boolean isKept() {
+        return isValid() && closedAfter == NEVER && !term.isHandingOver();
+    }
+
     /** Whether a worker may rely on it. */
     boolean isValid() {
         return phase == Phase.ASSIGNED || phase == Phase.UNKNOWN;

@@ -26,11 +26,14 @@ public class Workers {
     /** This many workers may be known at once. It bounds the memory for callers that send a new id each time. */
     public static final int MOST = 1000;
 
-    /** In nanoseconds, like all times here. A little more than the time between two renewals of a default lease. */
+    /** In nanoseconds, like all times here. */
     private static final long LONGEST_POLL = Duration.ofMillis(3400).toNanos();
 
     /** A worker that is this late is silent. */
     private static final long GRACE = Duration.ofSeconds(2).toNanos();
+
+    /** A response rounds its times down to this. */
+    private static final long MILLISECOND = Duration.ofMillis(1).toNanos();
 
     private static final long STANDBY_CHECK_PERIOD = Duration.ofSeconds(1).toNanos();
 
@@ -143,17 +146,19 @@ public class Workers {
         Worker worker = worker(poll.worker());
         worker.wantsMore = poll.wantsMore();
         worker.hasLeft &= !poll.wantsMore();
-        long lease = host.leaseDuration().toNanos();
-        long pollAfter = LONGEST_POLL;
+        long pollAfter = pollPeriod();
         Map<ActiveTerm, Duration> validity = new HashMap<>();
         for (Assignment each : assignments.values()) {
             Duration validFor = mayHave(each, poll, worker.number) ? grant(each, poll) : Duration.ZERO;
             if (validFor.isPositive()) {
                 validity.put(each.term, validFor);
-                // The margin lets the renewal finish. The lower bound is for late renewals, and for many shards.
-                pollAfter = Math.min(pollAfter, Math.max(each.dueAt - host.now() + lease / 50, lease / 10));
-            } else if (each.phase == Phase.EXPIRED && kind == Kind.LEADER && poll.wantsMore()) {
-                end(each);
+                pollAfter = Math.min(pollAfter, untilNextPoll(each, validFor));
+            } else if (each.phase == Phase.EXPIRED && poll.wantsMore()) {
+                if (kind == Kind.LEADER) {
+                    end(each);
+                } else if (untilDelayIsOver(each) > 0) {
+                    pollAfter = Math.min(pollAfter, untilDelayIsOver(each) + MILLISECOND);
+                }
             }
         }
         worker.presentUntil = host.now() + pollAfter + GRACE;
@@ -162,6 +167,20 @@ public class Workers {
         }
         update();
         return new Response(validity, Duration.ofNanos(pollAfter));
+    }
+
+    /** A little more than the time between two renewals. So even with a short lease, a frozen standby is noticed in time. */
+    private long pollPeriod() {
+        return Math.min(LONGEST_POLL, host.leaseDuration().toNanos() / 100 * 34);
+    }
+
+    private long untilNextPoll(Assignment it, Duration validFor) {
+        long lease = host.leaseDuration().toNanos();
+        long margin = lease / 50;
+        // The margin lets the renewal finish. The lower bound is for late renewals, and for many shards.
+        long afterRenewal = Math.max(it.dueAt - host.now() + margin, lease / 10);
+        // A renewal may still succeed in the last moment.
+        return Math.min(afterRenewal, Math.max(validFor.toNanos() / 2, margin));
     }
 
     boolean mayHave(Assignment it, Poll poll, long workerNumber) {
@@ -173,13 +192,13 @@ public class Workers {
             case VACANT -> takes;
             case UNKNOWN -> poll.tokens().contains(it.term.fencingToken());
             case ASSIGNED -> isOwn || replacesCrashed;
-            case EXPIRED -> replacesCrashed || (kind == Kind.WHEN_HELD && (isOwn || (takes && isDelayOver(it))));
+            case EXPIRED -> replacesCrashed || (kind == Kind.WHEN_HELD && (isOwn || (takes && untilDelayIsOver(it) <= 0)));
             case ENDED -> false;
         };
     }
 
-    private boolean isDelayOver(Assignment it) {
-        return host.now() - it.validUntil >= host.lockDelay().toNanos();
+    long untilDelayIsOver(Assignment it) {
+        return it.validUntil + host.lockDelay().toNanos() - host.now();
     }
 
     Duration grant(Assignment it, Poll poll) {
@@ -218,7 +237,7 @@ public class Workers {
         if (it == null || term.worker().isEmpty()) {
             return Optional.empty();
         }
-        boolean isOverdue = host.now() >= it.dueAt && kind != Kind.WHEN_HELD && !it.hasNoStandby;
+        boolean isOverdue = host.now() >= it.dueAt && kind != Kind.WHEN_HELD && status != Status.ABSENT;
         long limit = Math.min(it.handOverEnd, isOverdue ? it.validUntil : NEVER);
         return limit == NEVER ? Optional.empty() : Optional.of(until(limit));
     }
@@ -245,7 +264,9 @@ public class Workers {
         worker.wantsMore = false;
         worker.hasLeft = true;
         update();
-        return !isAnyPresent(other -> !other.hasLeft);
+        // After a restart of the sidecar, a worker has its shards before it has polled.
+        return !isAnyPresent(other -> !other.hasLeft)
+                && assignments.values().stream().noneMatch(it -> it.isKept() && !it.belongsTo(id));
     }
 
     /** Whether another worker of this pod would begin a term. */
@@ -365,8 +386,9 @@ public class Workers {
         it.phase = Phase.ENDED;
     }
 
+    /** A standby in this pod goes first, because the pod that waits may have no worker yet. */
     private boolean isIdle(Assignment it) {
-        return it.phase == Phase.EXPIRED || (it.phase == Phase.VACANT && isAbsent());
+        return (it.phase == Phase.EXPIRED || it.phase == Phase.VACANT) && isAbsent();
     }
 
     /** A leader whose work outlasts its term cannot begin another one, so it does not count. */
