@@ -10,4 +10,10 @@ record LeaderLock(Election election, LockEvents events, LockWorkers workers) {
     Leadership promise() {
         return workers.promise(election);
     }
+
+    /** For a request without an id, a hand-over is over while it waits only for a worker. */
+    boolean isHeld() {
+        return election.leadership() instanceof Leadership.Leading leading
+                && (!leading.handingOver() || promise() instanceof Leadership.Leading);
+    }
 }

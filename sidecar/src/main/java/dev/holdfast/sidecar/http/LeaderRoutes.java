@@ -88,7 +88,7 @@ final class LeaderRoutes {
             LockEvents.await(
                     call,
                     List.of(lock.events()),
-                    () -> election.leadership() instanceof Leadership.Leading,
+                    lock::isHeld,
                     timeout.orElse(DEFAULT_TIMEOUT),
                     () -> {
                         // Read before the promise. The caller adds both, so a freeze between them must not count.
@@ -149,8 +149,9 @@ final class LeaderRoutes {
             return;
         }
         token.filter(_ -> !call.reportsKill()).ifPresent(election::confirmStop);
+        Optional<Duration> ofPod = workers.standDown(call, standDown);
         CompletableFuture<Boolean> leaving =
-                token.map(its -> election.resign(its, standDown)).orElseGet(() -> election.handOver(standDown));
+                token.map(its -> election.resign(its, ofPod)).orElseGet(() -> election.handOver(ofPod));
         call.when(leaving, wasLeading -> {
             if (wasLeading) {
                 call.answer(
@@ -165,10 +166,8 @@ final class LeaderRoutes {
     private static void events(Call call, LeaderLock lock) {
         Input.ofQuery(call);
         if (call.worker().isPresent()) {
-            lock.events()
-                    .listen(
-                            call,
-                            () -> {}); // A hand-over with WhenHeld begins at once if the application follows the lock.
+            // A hand-over with WhenHeld begins at once if the application follows the lock.
+            lock.events().listen(call, () -> {});
             lock.workers().stream(call, call.worker().get().id());
         } else if (call.mayWait()) {
             EventStream stream = new EventStream(call, new StateEvents(lock));

@@ -28,6 +28,9 @@ final class LockWorkers implements Workers.Host {
     /** Only an open connection can show that a frozen worker has been killed. */
     private static final Duration NO_TIMEOUT = Duration.ofDays(3650);
 
+    /** After a resignation, other pods go first for this long. This pod's other workers may be about to end as well. */
+    private static final Duration HEAD_START = Duration.ofMillis(500);
+
     private final Context context;
     private final Supplier<List<Election>> elections;
     private final Consumer<Workers.Status> onStatus;
@@ -101,6 +104,7 @@ final class LockWorkers implements Workers.Host {
         return term(election, it.fencingToken())
                 .map(validity::get)
                 .filter(Duration::isPositive)
+                .map(validFor -> shorter(validFor, it.validFor()))
                 .<Leadership>map(validFor ->
                         new Leadership.Leading(it.fencingToken(), it.slot(), validFor, it.since(), it.handingOver()))
                 .orElseGet(
@@ -124,6 +128,18 @@ final class LockWorkers implements Workers.Host {
         return call.worker()
                 .map(worker -> workers.resign(worker.id(), term(election, token)))
                 .orElse(true);
+    }
+
+    /** How long this pod stands down after the caller's resignation, which must not keep its other workers from the lock. */
+    Optional<Duration> standDown(Call call, Optional<Duration> requested) {
+        boolean othersWait = call.worker()
+                .filter(worker -> workers.isWantedByOthers(worker.id()))
+                .isPresent();
+        return othersWait ? Optional.of(shorter(requested.orElse(HEAD_START), HEAD_START)) : requested;
+    }
+
+    private static Duration shorter(Duration one, Duration other) {
+        return one.compareTo(other) < 0 ? one : other;
     }
 
     private static Optional<ActiveTerm> term(Election election, long token) {

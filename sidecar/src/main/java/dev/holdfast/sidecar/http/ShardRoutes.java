@@ -37,7 +37,8 @@ final class ShardRoutes {
         if (isFinished || call.worker().isPresent()) {
             lock.pace().onEarlyRelease();
         }
-        if (lock.shards().asked(wantsMore || othersWantMore)) {
+        // A worker never waits, because it might be frozen by then.
+        if (lock.shards().asked(wantsMore || othersWantMore) && call.worker().isEmpty()) {
             call.when(lock.whenJoined(), _ -> answer.run());
         } else {
             answer.run();
@@ -81,7 +82,7 @@ final class ShardRoutes {
         }
         Election election = elections.get((int) shard);
         CompletableFuture<Boolean> released = lock.workers().resign(call, election, token)
-                ? election.resign(token, standDown)
+                ? election.resign(token, lock.workers().standDown(call, standDown))
                 : CompletableFuture.completedFuture(false);
         call.when(released, wasHeld -> {
             if (wasHeld) {

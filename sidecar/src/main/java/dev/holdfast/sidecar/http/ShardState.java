@@ -24,6 +24,9 @@ final class ShardState {
     /** A sidecar that has just started on a busy machine needs seconds to reach its nodes. */
     private static final Duration LONGEST_JOIN = Duration.ofSeconds(5);
 
+    /** How often a worker polls while this pod stands down. Only a poll joins again, and no event announces that moment. */
+    private static final Duration REJOIN = Duration.ofMillis(500);
+
     private final Shards shards;
     private final ShardEvents events;
     private final LockWorkers workers;
@@ -46,9 +49,13 @@ final class ShardState {
 
     /** Without this, shards would still come to this pod for ten seconds after its last poll. */
     private void onWorkers(Workers.Status status) {
-        if (status == Workers.Status.ABSENT && !shards.obstacle().equals(Optional.of(Shards.Obstacle.RESIGNED))) {
+        if (status == Workers.Status.ABSENT && !hasResigned()) {
             shards.handOver(Optional.of(Duration.ZERO));
         }
+    }
+
+    private boolean hasResigned() {
+        return shards.obstacle().equals(Optional.of(Shards.Obstacle.RESIGNED));
     }
 
     LockWorkers workers() {
@@ -102,8 +109,9 @@ final class ShardState {
         }
         WorkerHeaders worker = call.worker().get();
         Workers.Response polled = workers.state().poll(new Workers.Poll(worker.id(), worker.tokens(), wantsMore));
+        long pollAfter = polled.pollAfter().toMillis();
         return json(election -> LockWorkers.view(election, polled.validity()), true, finishes)
-                .put("pollAfterMs", polled.pollAfter().toMillis());
+                .put("pollAfterMs", wantsMore && hasResigned() ? Math.min(pollAfter, REJOIN.toMillis()) : pollAfter);
     }
 
     JsonObject afterResignation(Call call) {
