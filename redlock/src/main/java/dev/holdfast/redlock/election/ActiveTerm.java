@@ -21,6 +21,7 @@ public interface ActiveTerm {
      * resignation, the next holder waits for {@code lockDelay}.
      *
      * @param worker up to 64 letters, digits, hyphens and underscores
+     * @throws IllegalArgumentException for any other name
      */
     void assign(String worker);
 

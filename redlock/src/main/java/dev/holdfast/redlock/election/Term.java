@@ -8,6 +8,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.format.DateTimeParseException;
 import java.util.Optional;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,6 +26,9 @@ final class Term {
     private static final String OF = " shards=";
     private static final String WORKER = " worker=";
     private static final String LEAVING = " leaving=";
+
+    /** Without spaces, so that it cannot pass for another field of the note. */
+    private static final Pattern WORKER_NAME = Pattern.compile("[\\w-]{1,64}");
 
     /** Holders have no longer names. */
     private static final int LONGEST_SUCCESSOR = 317;
@@ -88,6 +92,10 @@ final class Term {
 
     synchronized void assign(String to) {
         if (!worker.equals(to)) {
+            if (!WORKER_NAME.matcher(to).matches()) {
+                throw new IllegalArgumentException(
+                        "worker \"" + to + "\": use 1 to 64 letters, digits, hyphens and underscores");
+            }
             worker = to;
             save();
         }
