@@ -9,6 +9,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
 import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
@@ -56,8 +57,8 @@ class KeysTest {
     }
 
     private static Lease lease(Holdfast client, String name, int slot) {
-        return client.shardLease(
-                name, new Held("", 1, slot, Duration.ZERO, Duration.ofMinutes(1), false), System.nanoTime());
+        return client.newLease(
+                name, new Held("", 1, slot, Duration.ZERO, Duration.ofMinutes(1), false), System.nanoTime(), _ -> new CompletableFuture<>());
     }
 
     @Test
