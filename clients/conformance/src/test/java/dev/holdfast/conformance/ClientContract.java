@@ -7,14 +7,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.holdfast.conformance.Driver.Call;
 import dev.holdfast.conformance.Driver.Entry;
 import dev.holdfast.conformance.Testbed.Language;
-import dev.holdfast.sidecar.faults.SidecarProcess;
 import io.vertx.core.json.JsonObject;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.Map;
 import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.BlockingQueue;
@@ -27,98 +25,24 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.awaitility.Awaitility;
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.TestInstance;
-import org.junit.jupiter.api.TestMethodOrder;
-import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** The scenarios that each client must pass with each sidecar. Each one also fails if any work has overlapped. */
-@Timeout(150)
-@TestInstance(TestInstance.Lifecycle.PER_CLASS)
-@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
-abstract class ClientContract {
-    static final Duration LEASE = Duration.ofSeconds(4);
-
+abstract class ClientContract extends Scenarios {
     /** A key that a client has leaked would stay held for longer. */
     static final Duration SHORT = LEASE.dividedBy(2);
 
-    /** These scenarios break their pods. The others share theirs. */
-    private static final int LAST = Integer.MAX_VALUE;
-
-    Testbed bed;
-    private Map<String, List<String>> drivers;
-    private List<String> options;
-    private Path folder;
-
-    /** The options of the JVM of pod a's sidecar. Pod b always has the current one. */
-    abstract List<String> sidecarOptions(Path scratch) throws Exception;
-
-    /** The calls for keys that this sidecar knows. */
-    abstract List<String> keyKinds();
-
-    @BeforeAll
-    @Timeout(900)
-    void build(@TempDir Path scratch) throws Exception {
-        folder = scratch;
-        drivers = Driver.build();
-        options = sidecarOptions(scratch);
-        start(LEASE);
+    /** The calls for keys that pod a's sidecar knows. */
+    List<String> keyKinds() {
+        return List.of("key", "keys");
     }
 
-    private void start(Duration lease) throws Exception {
-        bed = new Testbed(Files.createTempDirectory(folder, "pods"), drivers, lease, options);
-    }
-
-    @BeforeEach
-    void replaceBrokenPods() throws Exception {
-        if (!bed.isReusable()) {
-            bed.close();
-            start(LEASE);
-        }
-    }
-
-    @AfterAll
-    void stop() throws IOException {
-        bed.close();
-    }
-
-    /** Work of one kind in pod a, whose keys are named after that kind. */
-    private record Holder(Language language, String kind, Call call) {
-        int leases() {
-            return kind.equals("keys") || kind.equals("shards") ? 2 : 1;
-        }
-
-        boolean isOfKeys() {
-            return kind.startsWith("key");
-        }
-
-        Holder rival() {
-            return new Holder(language, kind, language.inB(kind, "hold", LONG, kind, "second"));
-        }
-
-        void await(String event) {
-            call.await(event, leases());
-        }
-    }
-
-    private Holder holder(Language each, String kind, String behavior) {
-        Holder holder = new Holder(each, kind, each.inA(kind, behavior, LONG, kind, "second"));
-        if (kind.equals("leader")) {
-            Awaitility.await().atMost(LONG).until(() -> {
-                handOver(bed.b, each.lock(kind));
-                return !holder.call.entries("start").isEmpty();
-            });
-        }
-        holder.await("start");
-        return holder;
+    /** Whether both the clients and pod a's sidecar know workers. */
+    boolean hasWorkers() {
+        return false;
     }
 
     private List<Holder> holders(Language each, String behavior) {
@@ -127,23 +51,11 @@ abstract class ClientContract {
                 .toList();
     }
 
-    private static List<Holder> rivals(List<Holder> holders) {
-        return holders.stream().map(Holder::rival).toList();
-    }
-
-    private static void handOver(SidecarProcess sidecar, String lock) {
-        sidecar.send("POST", "/v1/locks/" + lock + "/resign", "").join();
-    }
-
     private static void assertLost(List<Holder> holders) {
         holders.forEach(holder -> holder.await("stop"));
         holders.stream()
                 .filter(Holder::isOfKeys)
-                .forEach(holder -> assertThat(holder.call.result()).isEqualTo("lost"));
-    }
-
-    private static void assertUninterrupted(List<Holder> holders) {
-        holders.forEach(holder -> assertThat(holder.call.entries("stop")).isEmpty());
+                .forEach(holder -> assertThat(holder.call().result()).isEqualTo("lost"));
     }
 
     private static void assertFree(Language each, String... keys) {
@@ -187,7 +99,8 @@ abstract class ClientContract {
             List<Holder> holders = holders(each, "hold");
             Thread.sleep(LEASE);
             assertUninterrupted(holders);
-            holders.forEach(holder -> assertThat(holder.call.cancel().result()).isEqualTo("cancelled"));
+            holders.forEach(
+                    holder -> assertThat(holder.call().cancel().result()).isEqualTo("cancelled"));
         });
     }
 
@@ -201,13 +114,13 @@ abstract class ClientContract {
                 accepted.addAndGet(head.contains("/resign") && body.contains("\"mode\"") ? 1 : 0);
                 return body;
             };
-            holders.forEach(holder -> handOver(bed.a, each.lock(holder.kind)));
+            holders.forEach(holder -> handOver(bed.a, each.lock(holder.kind())));
             assertLost(holders);
-            rivals.forEach(rival -> rival.call.await("start", 1));
+            rivals.forEach(rival -> rival.call().await("start", 1));
             Awaitility.await("three resignations before their promises have ended")
                     .until(() -> accepted.get() >= 3);
-            rivals.forEach(rival -> rival.call.cancel());
-            holders.forEach(holder -> holder.call.await("start", 2 * holder.leases()));
+            rivals.forEach(rival -> rival.call().cancel());
+            holders.forEach(holder -> holder.call().await("start", 2 * holder.leases()));
         });
     }
 
@@ -215,11 +128,11 @@ abstract class ClientContract {
     void workThatIgnoresItsCallersCancellationKeepsTheLock() {
         bed.run(each -> {
             List<Holder> holders = holders(each, Long.toString(LEASE.toMillis() + 1000));
-            holders.forEach(holder -> holder.call.cancel());
-            // The released Java client begins to hand its shards over at once, so their work has only the rest of its
-            // promise.
+            holders.forEach(holder -> holder.call().cancel());
+            // The Java client begins to hand its shards over at once, and such a hand-over waits only for a worker.
             rivals(holders.stream()
-                            .filter(holder -> !each.lock(holder.kind).equals("java-shards"))
+                            .filter(holder ->
+                                    hasWorkers() || !each.lock(holder.kind()).equals("java-shards"))
                             .toList())
                     .forEach(rival -> rival.await("start"));
         });
@@ -229,13 +142,13 @@ abstract class ClientContract {
     void workThatThrowsReleasesItsLock() {
         bed.run(each -> {
             for (String kind : keyKinds()) {
-                assertThat(holder(each, kind, "throw").call.result()).isEqualTo("thrown");
+                assertThat(holder(each, kind, "throw").call().result()).isEqualTo("thrown");
                 assertFree(each, kind, "second");
             }
             Holder leader = holder(each, "leader", "throw");
-            assertThat(leader.call.result()).isEqualTo("thrown");
+            assertThat(leader.call().result()).isEqualTo("thrown");
             leader.rival().await("start");
-            assertThat(holder(each, "shards", "throw").call.await("start", 4))
+            assertThat(holder(each, "shards", "throw").call().await("start", 4))
                     .extracting(entry -> entry.name() + entry.number())
                     .doesNotHaveDuplicates();
         });
@@ -243,7 +156,7 @@ abstract class ClientContract {
 
     @Test
     void shardWorkThatReturnsRunsAgainUnderItsToken() {
-        bed.run(each -> assertThat(holder(each, "shards", "return").call.await("start", 5).stream()
+        bed.run(each -> assertThat(holder(each, "shards", "return").call().await("start", 5).stream()
                         .map(entry -> entry.name() + entry.number())
                         .distinct())
                 .hasSize(Testbed.SHARDS));
@@ -257,8 +170,8 @@ abstract class ClientContract {
             each.proxy().responses =
                     (_, body) -> body.replace("\"of\":2", "\"of\":32").replace("\"shard\":", "\"shard\":1");
 
-            long started = holder.call.await("start", 3).get(2).at();
-            assertThat(holder.call.await("stop", 2).get(1).at()).isLessThanOrEqualTo(started);
+            long started = holder.call().await("start", 3).get(2).at();
+            assertThat(holder.call().await("stop", 2).get(1).at()).isLessThanOrEqualTo(started);
         });
     }
 
@@ -266,9 +179,9 @@ abstract class ClientContract {
     void nestedCallIsRefusedUnlessItCanGetAnotherSlot() {
         bed.run(each -> {
             for (String kind : keyKinds()) {
-                assertThat(holder(each, kind, "nest").call.result()).isEqualTo("nested");
+                assertThat(holder(each, kind, "nest").call().result()).isEqualTo("nested");
             }
-            assertThat(holder(each, "leader", "nest").call.result()).isEqualTo("nested");
+            assertThat(holder(each, "leader", "nest").call().result()).isEqualTo("nested");
             assertThat(each.a().call("key", "pairs", "nest", LONG, each.name()).await("stop", 2))
                     .extracting(Entry::name)
                     .containsExactlyInAnyOrder("pairs/" + each.name(), "pairs/" + each.name() + "#1");
@@ -370,15 +283,23 @@ abstract class ClientContract {
                 return body;
             };
             Holder first = holder(each, "leader", "return");
-            assertThat(first.call.result()).isEqualTo("ok");
+            assertThat(first.call().result()).isEqualTo("ok");
             Call second = each.inA("leader", "hold", ZERO);
             Holder rival = first.rival();
             Thread.sleep(500);
             bed.a
                     .send("POST", "/v1/locks/" + each.lock("leader") + "/resign", delayed.take())
                     .join();
-            rival.await("start");
-            assertThat(second.entries("start")).isEmpty();
+            if (hasWorkers()) {
+                // The first worker has fallen silent, so its own pod may have begun the next term.
+                List<Call> calls = List.of(second, rival.call());
+                Awaitility.await().atMost(LONG).until(() -> !Call.running(calls).isEmpty());
+                assertThat(Call.running(calls).getFirst().number()).isGreaterThan(first.token());
+                assertThat(second.entries("stop")).isEmpty();
+            } else {
+                rival.await("start");
+                assertThat(second.entries("start")).isEmpty();
+            }
         });
     }
 
@@ -490,8 +411,8 @@ abstract class ClientContract {
             long frozenAt = System.currentTimeMillis();
             assertThat(each.inA("key", "return", ZERO, "no-quorum").result()).isEqualTo("unavailable");
             assertLost(holders);
-            holders.forEach(holder ->
-                    assertThat(holder.call.entries("stop")).allMatch(stop -> stop.at() < frozenAt + LEASE.toMillis()));
+            holders.forEach(holder -> assertThat(holder.call().entries("stop"))
+                    .allMatch(stop -> stop.at() < frozenAt + LEASE.toMillis()));
             bed.together(() -> {
                 bed.b.kill();
                 bed.nodes.server(0).thaw();
@@ -499,7 +420,7 @@ abstract class ClientContract {
             });
             holders.stream()
                     .filter(holder -> !holder.isOfKeys())
-                    .forEach(holder -> holder.call.await("start", 2 * holder.leases()));
+                    .forEach(holder -> holder.call().await("start", 2 * holder.leases()));
         });
     }
 
@@ -507,8 +428,7 @@ abstract class ClientContract {
     @Test
     void workContinuesThroughARestartOfTheSidecar() throws Exception {
         Duration lease = Duration.ofSeconds(15);
-        bed.close();
-        start(lease);
+        replacePods(lease, 0);
         bed.run(each -> {
             List<Holder> holders = holders(each, "hold");
             Call ending = each.inA("key", "hold", LONG, "ending");

@@ -7,7 +7,6 @@ import dev.holdfast.conformance.Driver.Call;
 import dev.holdfast.conformance.Driver.Entry;
 import io.vertx.core.json.JsonObject;
 import java.io.IOException;
-import java.nio.file.Path;
 import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.Tag;
@@ -16,13 +15,8 @@ import org.junit.jupiter.api.Test;
 @Tag("thorough")
 class CurrentSidecarTest extends ClientContract {
     @Override
-    List<String> sidecarOptions(Path scratch) {
-        return List.of();
-    }
-
-    @Override
-    List<String> keyKinds() {
-        return List.of("key", "keys");
+    boolean hasWorkers() {
+        return true;
     }
 
     @Test

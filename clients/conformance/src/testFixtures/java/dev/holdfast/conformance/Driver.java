@@ -3,12 +3,15 @@ package dev.holdfast.conformance;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.io.File;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.URLDecoder;
 import java.net.URLEncoder;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -22,28 +25,45 @@ import java.util.stream.Stream;
 final class Driver implements AutoCloseable {
 
     /** @param at milliseconds of the wall clock, which the worker itself has read */
-    record Entry(long at, String call, String event, String name, long number) {}
+    record Entry(long at, String call, String event, String name, long number) {
+        /** Whether it is the same event of the same work, at any time. */
+        boolean isSame(Entry other) {
+            return equals(new Entry(at, other.call, other.event, other.name, other.number));
+        }
+    }
 
+    private final Path errors = Files.createTempFile(Files.createDirectories(Path.of("target/drivers")), "", ".log");
     private final Process process;
     private final List<Entry> log = new CopyOnWriteArrayList<>();
+    private final List<Entry> halted = new CopyOnWriteArrayList<>();
     private final List<Call> calls = new CopyOnWriteArrayList<>();
     private final AtomicInteger ids = new AtomicInteger();
 
     /** Builds the drivers, and returns the command of each language. The property {@code clients} selects some. */
     static Map<String, List<String>> build() throws Exception {
-        Shell.run(
-                Shell.CLIENTS,
-                "CGO_ENABLED=0 go build -C go -o ../conformance/target/driver ./internal/driver; node/build");
-        String classPath = System.getProperty("surefire.test.class.path", System.getProperty("java.class.path"));
+        Shell.run(Shell.CLIENTS, "node/build");
+        return commands(Shell.CLIENTS, classPath());
+    }
+
+    static String classPath() {
+        return System.getProperty("surefire.test.class.path", System.getProperty("java.class.path"));
+    }
+
+    /** @param clients has a folder for each language, of which Node's is built */
+    static Map<String, List<String>> commands(Path clients, String classPath) throws Exception {
+        Path binary = Path.of("target/driver").toAbsolutePath();
+        Shell.run(clients, "CGO_ENABLED=0 go build -C go -o '" + binary + "' ./internal/driver");
+        String sources = "PYTHONPATH=" + clients.resolve("python/src");
+        String python = clients.resolve("python/tests/driver.py").toString();
         Map<String, List<String>> commands = new TreeMap<>(Map.of(
                 "go",
-                List.of("target/driver"),
+                List.of(binary.toString()),
                 "node",
-                List.of("node", "../node/test/driver.js"),
+                List.of("node", clients.resolve("node/test/driver.js").toString()),
                 "threads",
-                List.of("python3", "../python/tests/driver.py", "threads"),
+                List.of("env", sources, "python3", python, "threads"),
                 "asyncio",
-                List.of("python3", "../python/tests/driver.py", "asyncio"),
+                List.of("env", sources, "python3", python, "asyncio"),
                 "java",
                 List.of(
                         System.getProperty("java.home") + "/bin/java",
@@ -59,8 +79,7 @@ final class Driver implements AutoCloseable {
 
     /** @param proxy the port of a company's proxy, which the client must not use */
     Driver(List<String> command, String url, int proxy) throws IOException {
-        var builder = new ProcessBuilder(command)
-                .redirectError(ProcessBuilder.Redirect.appendTo(new File("target/drivers.log")));
+        var builder = new ProcessBuilder(command).redirectError(errors.toFile());
         for (String name : List.of("http_proxy", "HTTP_PROXY", "all_proxy", "ALL_PROXY")) {
             builder.environment().put(name, "http://127.0.0.1:" + proxy);
         }
@@ -68,8 +87,6 @@ final class Driver implements AutoCloseable {
                 .putAll(Map.of(
                         "HOLDFAST_URL",
                         url,
-                        "PYTHONPATH",
-                        "../python/src",
                         "no_proxy",
                         "",
                         "NO_PROXY",
@@ -106,16 +123,45 @@ final class Driver implements AutoCloseable {
         try {
             process.outputWriter(UTF_8).append(line).append('\n').flush();
         } catch (IOException e) {
-            throw new UncheckedIOException("see target/drivers.log", e);
+            throw new UncheckedIOException("see " + errors, e);
         }
+    }
+
+    /** The lines of its standard error. */
+    List<String> errors() throws IOException {
+        return Files.readAllLines(errors);
+    }
+
+    /** Sends SIGKILL or SIGSTOP, and returns the time at which the work has stopped with the process. */
+    long halt(String signal) throws IOException, InterruptedException {
+        signal(signal);
+        long at = System.currentTimeMillis();
+        for (Entry start : Call.running(calls)) {
+            halted.add(new Entry(at, start.call, "stop", start.name, start.number));
+        }
+        return at;
+    }
+
+    void signal(String signal) throws IOException, InterruptedException {
+        Shell.run(Shell.CLIENTS, "kill -" + signal + ' ' + process.pid());
     }
 
     /** Returns the log since the last call of this method. */
     List<Entry> takeLog() {
-        List<Entry> taken = List.copyOf(log);
+        List<Entry> taken = new ArrayList<>(log);
+        for (Entry stop : halted) {
+            // Work notices its loss only when its process runs again.
+            taken.stream().filter(stop::isSame).findFirst().ifPresent(taken::remove);
+            taken.add(stop);
+        }
+        halted.clear();
         log.clear();
         calls.clear();
         return taken;
+    }
+
+    boolean isAlive() {
+        return process.isAlive();
     }
 
     void cancelAll() {
@@ -134,6 +180,19 @@ final class Driver implements AutoCloseable {
 
         private Call(String id) {
             this.id = id;
+        }
+
+        /** The starts of the work that has not stopped. */
+        static List<Entry> running(Collection<Call> calls) {
+            List<Entry> running = new ArrayList<>();
+            for (Call call : calls) {
+                List<Entry> stops = call.entries("stop");
+                call.entries("start").stream()
+                        .filter(start -> stops.stream()
+                                .noneMatch(stop -> stop.name.equals(start.name) && stop.number == start.number))
+                        .forEach(running::add);
+            }
+            return running;
         }
 
         Call cancel() {

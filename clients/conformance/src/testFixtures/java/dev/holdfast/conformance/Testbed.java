@@ -40,7 +40,21 @@ final class Testbed implements AutoCloseable {
     private volatile boolean isReusable = true;
 
     /** The clients of one language in both pods. That of pod a calls through a proxy. */
-    record Language(String name, Driver a, Driver b, ResponseProxy proxy) {
+    record Language(String name, Driver a, Driver b, ResponseProxy proxy, Launcher launcher, List<Driver> others) {
+
+        /** Starts another process, which is killed after the scenario. */
+        Driver startInA() throws IOException {
+            return start(proxy.url());
+        }
+
+        Driver start(String url) throws IOException {
+            Driver process = launcher.start(url);
+            others.add(process);
+            assertThat(process.call("key", "lasting", "return", LONG, name).result())
+                    .isEqualTo("ok");
+            return process;
+        }
+
         String lock(String kind) {
             return name + '-' + kind.replace("keys", "key");
         }
@@ -54,6 +68,10 @@ final class Testbed implements AutoCloseable {
         }
     }
 
+    interface Launcher {
+        Driver start(String url) throws IOException;
+    }
+
     interface Scenario {
         void run(Language language) throws Exception;
     }
@@ -62,13 +80,20 @@ final class Testbed implements AutoCloseable {
         void strike() throws Exception;
     }
 
-    /** @param optionsOfA for the JVM of that sidecar */
-    Testbed(Path folder, Map<String, List<String>> drivers, Duration lease, List<String> optionsOfA) throws Exception {
+    /**
+     * @param elections how many further Leader locks there are, with the default lease
+     * @param optionsOfA for the JVM of that sidecar
+     */
+    Testbed(Path folder, Map<String, List<String>> drivers, Duration lease, int elections, List<String> optionsOfA)
+            throws Exception {
         Path locks = Files.createDirectory(folder.resolve("locks"));
         for (String name : drivers.keySet()) {
             write(locks, config(name + "-key", "Mutex", lease));
             write(locks, config(name + "-leader", "Leader", lease));
             write(locks, config(name + "-shards", "Shards", lease).put("shards", SHARDS));
+        }
+        for (int i = 0; i < elections; i++) {
+            write(locks, config("election-" + i, "Leader", Duration.ofSeconds(10)));
         }
         write(locks, config("lasting", "Mutex", LONG));
         write(locks, config("pairs", "Mutex", lease).put("holders", 2));
@@ -77,12 +102,14 @@ final class Testbed implements AutoCloseable {
         b = sidecar(folder, "b", lease, List.of());
         for (var driver : drivers.entrySet()) {
             var proxy = new ResponseProxy(URI.create(a.base()).getPort());
-            int port = companyProxy.getLocalPort();
+            Launcher launcher = url -> new Driver(driver.getValue(), url, companyProxy.getLocalPort());
             languages.add(new Language(
                     driver.getKey(),
-                    new Driver(driver.getValue(), proxy.url(), port),
-                    new Driver(driver.getValue(), b.base(), port),
-                    proxy));
+                    launcher.start(proxy.url()),
+                    launcher.start(b.base()),
+                    proxy,
+                    launcher,
+                    new CopyOnWriteArrayList<>()));
         }
         run(each -> {
             // While twelve processes start, a first response can take as long as the short lease.
@@ -121,7 +148,7 @@ final class Testbed implements AutoCloseable {
 
     List<String> overlapsOf(Scenario scenario) {
         barrier = new Phaser(languages.size());
-        struck.set(0);
+        struck.set(-1);
         List<AssertionError> failures = new CopyOnWriteArrayList<>();
         try (ExecutorService threads = Executors.newCachedThreadPool()) {
             for (Language each : languages) {
@@ -130,6 +157,11 @@ final class Testbed implements AutoCloseable {
                         scenario.run(each);
                         each.proxy.requests = ResponseProxy.Filter.NONE;
                         each.proxy.responses = ResponseProxy.Filter.NONE;
+                        for (Driver other : each.others) {
+                            if (other.isAlive()) {
+                                other.halt("KILL");
+                            }
+                        }
                         if (isReusable) {
                             each.a.cancelAll();
                             each.b.cancelAll();
@@ -146,16 +178,25 @@ final class Testbed implements AutoCloseable {
             isReusable = false;
             throw new AssertionError(failures.toString(), failures.getFirst());
         }
-        return Overlaps.in(languages.stream()
-                .flatMap(each -> Stream.of(each.a, each.b))
+        List<Driver.Entry> log = languages.stream()
+                .flatMap(each -> Stream.concat(Stream.of(each.a, each.b), each.others.stream()))
                 .flatMap(driver -> driver.takeLog().stream())
-                .toList());
+                .toList();
+        languages.forEach(each -> each.others.clear());
+        return Overlaps.in(log);
     }
 
-    /** Strikes once, when the scenario has come this far in all languages. */
+    /** Strikes once, when the scenario has come this far in all languages. The next scenario gets new pods. */
     void together(Fault fault) throws Exception {
+        once(() -> {
+            isReusable = false;
+            fault.strike();
+        });
+    }
+
+    /** Like {@link #together}, for a fault after which the pods work again. */
+    void once(Fault fault) throws Exception {
         int phase = barrier.arriveAndAwaitAdvance();
-        isReusable = false;
         if (struck.getAndSet(phase) != phase) {
             fault.strike();
         }
@@ -175,6 +216,7 @@ final class Testbed implements AutoCloseable {
         for (Language each : languages) {
             each.a.close();
             each.b.close();
+            each.others.forEach(Driver::close);
             each.proxy.close();
         }
         a.close();

@@ -1,0 +1,135 @@
+package dev.holdfast.conformance;
+
+import static dev.holdfast.conformance.Testbed.LONG;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.holdfast.conformance.Driver.Call;
+import dev.holdfast.conformance.Testbed.Language;
+import dev.holdfast.sidecar.faults.SidecarProcess;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import org.awaitility.Awaitility;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.TestMethodOrder;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Gives each scenario working pods, and has the steps that scenarios share. */
+@Timeout(150)
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+abstract class Scenarios {
+    static final Duration LEASE = Duration.ofSeconds(4);
+
+    /** These scenarios break their pods. The others share theirs. */
+    static final int LAST = Integer.MAX_VALUE;
+
+    Testbed bed;
+    private Map<String, List<String>> drivers;
+    private List<String> options;
+    private Path folder;
+
+    /** The options of the JVM of pod a's sidecar. Pod b always has the current one. */
+    List<String> sidecarOptions(Path scratch) throws Exception {
+        return List.of();
+    }
+
+    /** The command of each language's driver. */
+    Map<String, List<String>> drivers(Path scratch) throws Exception {
+        return Driver.build();
+    }
+
+    Duration lease() {
+        return LEASE;
+    }
+
+    @BeforeAll
+    @Timeout(900)
+    void build(@TempDir Path scratch) throws Exception {
+        folder = scratch;
+        drivers = drivers(scratch);
+        options = sidecarOptions(scratch);
+        start(lease(), 0);
+    }
+
+    private void start(Duration lease, int elections) throws Exception {
+        bed = new Testbed(Files.createTempDirectory(folder, "pods"), drivers, lease, elections, options);
+    }
+
+    void replacePods(Duration lease, int elections) throws Exception {
+        bed.close();
+        start(lease, elections);
+    }
+
+    @BeforeEach
+    void replaceBrokenPods() throws Exception {
+        if (!bed.isReusable()) {
+            replacePods(lease(), 0);
+        }
+    }
+
+    @AfterAll
+    void stop() throws IOException {
+        bed.close();
+    }
+
+    /** Work of one kind in pod a, whose keys are named after that kind. */
+    record Holder(Language language, String kind, Call call) {
+        int leases() {
+            return kind.equals("keys") || kind.equals("shards") ? 2 : 1;
+        }
+
+        boolean isOfKeys() {
+            return kind.startsWith("key");
+        }
+
+        Holder rival() {
+            return new Holder(language, kind, language.inB(kind, "hold", LONG, kind, "second"));
+        }
+
+        long token() {
+            return call.entries("start").getFirst().number();
+        }
+
+        void await(String event) {
+            call.await(event, leases());
+        }
+    }
+
+    Holder holder(Language each, String kind, String behavior) {
+        return holder(each, each.a(), kind, behavior);
+    }
+
+    /** Returns when the work has started in this process of pod a. */
+    Holder holder(Language each, Driver process, String kind, String behavior) {
+        Holder holder = new Holder(each, kind, process.call(kind, each.lock(kind), behavior, LONG, kind, "second"));
+        if (kind.equals("leader")) {
+            Awaitility.await().atMost(LONG).until(() -> {
+                handOver(bed.b, each.lock(kind));
+                return !holder.call.entries("start").isEmpty();
+            });
+        }
+        holder.await("start");
+        return holder;
+    }
+
+    static List<Holder> rivals(List<Holder> holders) {
+        return holders.stream().map(Holder::rival).toList();
+    }
+
+    static void handOver(SidecarProcess sidecar, String lock) {
+        sidecar.send("POST", "/v1/locks/" + lock + "/resign", "").join();
+    }
+
+    static void assertUninterrupted(List<Holder> holders) {
+        holders.forEach(holder -> assertThat(holder.call.entries("stop")).isEmpty());
+    }
+}

@@ -1,0 +1,201 @@
+package dev.holdfast.conformance;
+
+import static dev.holdfast.conformance.Testbed.LONG;
+import static dev.holdfast.conformance.Testbed.SHARDS;
+import static java.time.Duration.ZERO;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.holdfast.conformance.Driver.Call;
+import dev.holdfast.conformance.Driver.Entry;
+import dev.holdfast.conformance.Testbed.Language;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.IntStream;
+import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** A lock follows the process that works. Each scenario also fails if any work has overlapped. */
+abstract class WorkersContract extends Scenarios {
+    private static final List<String> KINDS = List.of("leader", "shards");
+
+    /** No response gives more validity. */
+    private static final Duration LONGEST_VALIDITY = Duration.ofSeconds(10);
+
+    /** By then, each worker has polled. */
+    private static final Duration LONGEST_POLL = Duration.ofMillis(3500);
+
+    /** Runs in the middle of each scenario, in all languages at once. */
+    abstract void disturb() throws Exception;
+
+    private List<Holder> holders(Language each, Driver process, String behavior) {
+        return KINDS.stream().map(kind -> holder(each, process, kind, behavior)).toList();
+    }
+
+    private static List<Call> standbys(Language each, Driver process) {
+        return KINDS.stream()
+                .map(kind -> process.call(kind, each.lock(kind), "hold", ZERO))
+                .toList();
+    }
+
+    private static List<Entry> awaitRunning(List<Call> calls, int count) {
+        return Awaitility.await().atMost(LONG).until(() -> Call.running(calls), running -> running.size() == count);
+    }
+
+    /** A pod in which no worker has ever appeared leads by itself, as it does for plain HTTP. */
+    private void leadOnceInB(Language each) {
+        Call call = each.inB("leader", "return", ZERO);
+        Awaitility.await().atMost(LONG).until(() -> {
+            handOver(bed.a, each.lock("leader"));
+            return !call.entries("result").isEmpty();
+        });
+    }
+
+    @Test
+    void eachTermHasOneOfThreeProcessesInEachPod() {
+        bed.run(each -> {
+            List<Driver> processes =
+                    List.of(each.startInA(), each.startInA(), each.start(bed.b.base()), each.start(bed.b.base()));
+            List<Holder> first = holders(each, each.a(), "hold");
+            List<Call> calls = new ArrayList<>(first.stream().map(Holder::call).toList());
+            calls.addAll(standbys(each, processes.get(0)));
+            calls.addAll(standbys(each, processes.get(1)));
+            disturb();
+            Thread.sleep(LONGEST_POLL);
+            assertUninterrupted(first);
+            assertThat(Call.running(calls)).hasSize(1 + SHARDS);
+
+            for (Driver process : List.of(each.b(), processes.get(2), processes.get(3))) {
+                calls.addAll(standbys(each, process));
+            }
+            KINDS.forEach(kind -> handOver(bed.a, each.lock(kind)));
+            first.forEach(holder -> holder.await("stop"));
+            awaitRunning(calls, 1 + SHARDS);
+        });
+    }
+
+    @Test
+    void replacementOfACrashedProcessKeepsItsTokens() {
+        bed.run(each -> {
+            Driver crashing = each.startInA();
+            Driver replacement = each.startInA();
+            List<Holder> holders = holders(each, crashing, "hold");
+            List<Entry> before = Call.running(holders.stream().map(Holder::call).toList());
+            List<Call> waiting = standbys(each, each.a());
+            disturb();
+            Thread.sleep(1500); // A client connects again after a second.
+
+            crashing.halt("KILL");
+            Thread.sleep(300); // A real replacement needs longer to start.
+
+            assertThat(awaitRunning(standbys(each, replacement), 1 + SHARDS))
+                    .extracting(Entry::number)
+                    .containsExactlyInAnyOrderElementsOf(
+                            before.stream().map(Entry::number).toList());
+            assertThat(Call.running(waiting)).isEmpty();
+        });
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"its own pod", "another pod"})
+    void frozenProcessIsReplacedWithinItsLeaseFrom(String pod) {
+        bed.run(each -> {
+            leadOnceInB(each);
+            Driver frozen = each.startInA();
+            List<Holder> holders = holders(each, frozen, "hold");
+            List<Call> standbys = standbys(each, pod.equals("another pod") ? each.b() : each.a());
+            awaitRunning(standbys, pod.equals("another pod") ? SHARDS / 2 : 0);
+            bed.once(() -> {});
+
+            long frozenAt = frozen.halt("STOP");
+            disturb();
+
+            assertThat(awaitRunning(standbys, 1 + SHARDS))
+                    .allMatch(start ->
+                            start.at() < frozenAt + lease().plusSeconds(2).toMillis());
+            assertThat(Call.running(standbys.subList(0, 1)).getFirst().number())
+                    .isGreaterThan(holders.getFirst().token());
+            frozen.signal("CONT");
+            holders.forEach(holder -> holder.await("stop"));
+        });
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"throw", "return"})
+    void podWhoseWorkHasEndedLeavesTheLockToOneThatWaits(String behavior) {
+        bed.run(each -> {
+            Holder ended = holder(each, "leader", behavior);
+            ended.call().result();
+            Holder rival = ended.rival();
+            rival.await("start");
+            disturb();
+
+            handOver(bed.b, each.lock("leader"));
+
+            rival.call().await("start", 2);
+        });
+    }
+
+    @Test
+    void handOverWaitsForAStepThatOutlastsTheValidity() {
+        Duration validity = lease().compareTo(LONGEST_VALIDITY) < 0 ? lease() : LONGEST_VALIDITY;
+        bed.run(each -> {
+            List<Holder> holders = holders(
+                    each, each.startInA(), Long.toString(validity.plusSeconds(3).toMillis()));
+            bed.once(() -> {});
+            List<Holder> rivals = rivals(holders);
+            KINDS.forEach(kind -> handOver(bed.a, each.lock(kind)));
+            disturb();
+
+            rivals.forEach(rival -> rival.call().await("start", 1));
+            holders.forEach(holder -> holder.await("stop"));
+        });
+    }
+
+    /** Each process runs all fifty, and leads some of them. */
+    @Order(LAST)
+    @Test
+    void fiftyElectionsNeedTwentyRequestsASecondAtMost() throws Exception {
+        int elections = 50;
+        int seconds = 10;
+        replacePods(lease(), elections);
+        bed.b.terminate();
+        AtomicInteger languages = new AtomicInteger();
+        bed.run(each -> {
+            int own = languages.getAndIncrement();
+            List<Call> leading = lead(each, IntStream.range(0, elections).filter(i -> i % bed.languages() == own));
+            awaitRunning(leading, leading.size());
+            disturb();
+            awaitRunning(leading, leading.size());
+            bed.once(() -> {});
+            lead(each, IntStream.range(0, elections).filter(i -> i % bed.languages() != own));
+            Thread.sleep(LONGEST_POLL);
+            List<String> requests = new CopyOnWriteArrayList<>();
+
+            each.proxy().requests = (head, body) -> {
+                requests.add(head);
+                return body;
+            };
+            Thread.sleep(Duration.ofSeconds(seconds));
+            List<String> counted = List.copyOf(requests);
+
+            assertThat(counted.size()).isBetween(elections, 20 * seconds);
+            assertThat(counted.stream()
+                            .filter(head -> head.contains("Holdfast-Tokens"))
+                            .count())
+                    .as("the share of its leaders")
+                    .isBetween((long) leading.size(), 20L * seconds * leading.size() / elections);
+        });
+    }
+
+    private static List<Call> lead(Language each, IntStream elections) {
+        return elections
+                .mapToObj(i -> each.a().call("leader", "election-" + i, "hold", ZERO))
+                .toList();
+    }
+}

@@ -1,0 +1,26 @@
+package dev.holdfast.conformance;
+
+import java.time.Duration;
+import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Tag;
+
+/** Pod a's sidecar is killed and starts again in the middle of each scenario. */
+@Tag("slice-4")
+class WorkersThroughARestartTest extends WorkersContract {
+    @Override
+    Duration lease() {
+        return Duration.ofSeconds(15);
+    }
+
+    @Override
+    void disturb() throws Exception {
+        bed.once(() -> {
+            bed.a.kill();
+            bed.a.startAgain();
+            Awaitility.await()
+                    .atMost(Testbed.LONG)
+                    .ignoreExceptions()
+                    .until(() -> bed.a.ask("/v1/locks/orders").statusCode() == 200);
+        });
+    }
+}
