@@ -15,7 +15,7 @@ import org.springframework.integration.leader.event.OnRevokedEvent;
 
 /**
  * Publishes Spring Integration's {@link OnGrantedEvent} when this pod leads, and {@link OnRevokedEvent} when it has to
- * stop. The next pod leads when the listeners of {@link OnRevokedEvent} have returned, or when the lease has expired.
+ * stop. The next pod leads when the listeners of {@link OnRevokedEvent} have returned, or after 30 seconds.
  *
  * <p>The election waits for its listeners, so they must start long work on another thread. Thread-safe.
  */
