@@ -10,6 +10,7 @@ import dev.holdfast.operator.api.ApplyErrors;
 import dev.holdfast.operator.api.EventRecorder;
 import dev.holdfast.operator.api.Labels;
 import dev.holdfast.operator.api.ManagedResources;
+import dev.holdfast.operator.api.MatchingResources;
 import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.operator.api.SpecChanged;
@@ -98,8 +99,9 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
     private final EventRecorder events;
     private final NodeReplacement replacement;
     private final NodeSpread spread;
-    private final MatchingSets crowded = new MatchingSets(SpreadCondition::showsMajorityOnOneMachine);
-    private final MatchingSets exhausted = new MatchingSets(Capacity::isExhaustedIn);
+    private final MatchingResources<RedisNodeSet> crowded =
+            new MatchingResources<>(SpreadCondition::showsMajorityOnOneMachine);
+    private final MatchingResources<RedisNodeSet> exhausted = new MatchingResources<>(Capacity::isExhaustedIn);
     private final NodeBootstrap bootstrap;
     private final boolean assignsUsers;
     private final LocalNodes localNodes;
