@@ -232,6 +232,12 @@ func (p Pod) Campaigns(lock string) bool {
 	return p.Report(lock).Reason == "Campaigning"
 }
 
+// LacksWorker reports whether all workers of the pod have ended or fallen silent. A holder says so only if no other pod takes
+// over. The words are those of NoWorkerMark in the contract.
+func (p Pod) LacksWorker(lock string) bool {
+	return strings.Contains(p.Report(lock).Message, "without a worker, ")
+}
+
 // TakesPart reports whether the pod holds a lock or shards of it, or waits for that.
 func (p Pod) TakesPart(lock string) bool {
 	return p.Campaigns(lock) || p.Report(lock).Status == "True"

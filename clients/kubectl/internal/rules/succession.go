@@ -18,18 +18,19 @@ type Succession struct {
 
 // CanWork reports whether a pod would acquire the lock, and work with it.
 func (s Succession) CanWork(pod cluster.Pod) bool {
-	return pod.Campaigns(s.Lock.Metadata.Name) && IsFit(pod)
+	return pod.Campaigns(s.Lock.Metadata.Name) && s.IsFit(pod)
 }
 
 // IsFit is the part of CanWork that also applies to a holder.
-func IsFit(pod cluster.Pod) bool {
-	return pod.HasSidecar() && !pod.IsOver() && !pod.HasLostItsMachine() && (pod.Is("ContainersReady") || pod.StartsWhenHeld())
+func (s Succession) IsFit(pod cluster.Pod) bool {
+	return pod.HasSidecar() && !pod.IsOver() && !pod.HasLostItsMachine() && !pod.LacksWorker(s.Lock.Metadata.Name) &&
+		(pod.Is("ContainersReady") || pod.StartsWhenHeld())
 }
 
 // Compare is negative if a is the better holder, and 0 if the operator has no reason to prefer either.
 func (s Succession) Compare(a, b cluster.Pod) int {
 	return cmp.Or(
-		TrueFirst(IsFit(a), IsFit(b)),
+		TrueFirst(s.IsFit(a), s.IsFit(b)),
 		TrueFirst(!s.isCordoned(a), !s.isCordoned(b)),
 		TrueFirst(!s.isOutdated(a), !s.isOutdated(b)),
 		Rank(s.Lock, a)-Rank(s.Lock, b))
@@ -67,7 +68,7 @@ const (
 // NextMove says to which standby the operator will move the lock from a holder, and why. The cause is empty if the lock stays.
 func (s Succession) NextMove(holder cluster.Pod, standbys []cluster.Pod) (cluster.Pod, Cause) {
 	for _, cause := range []Cause{Cordon, Rollout, Preference} {
-		better := slices.DeleteFunc(slices.Clone(standbys), func(pod cluster.Pod) bool { return !IsFit(pod) || !s.isBetter(pod, holder, cause) })
+		better := slices.DeleteFunc(slices.Clone(standbys), func(pod cluster.Pod) bool { return !s.IsFit(pod) || !s.isBetter(pod, holder, cause) })
 		if len(better) > 0 && (cause == Rollout || !RunsOnAfterLoss(holder) && !FailsJobAfterLoss(holder)) {
 			return slices.MinFunc(better, s.Compare), cause
 		}

@@ -81,6 +81,8 @@ func podWith(t *testing.T, name string, traits []string) (pod cluster.Pod) {
 			pod.Metadata.Annotations = map[string]string{"holdfast.dev/on-lost": "Stop"}
 		case "supervised":
 			report.Message = "with holdfast-run, follows"
+		case "noWorker":
+			report.Message = "without a worker, follows"
 		case "job":
 			pod.Metadata.OwnerReferences[0].Kind = "Job"
 		default:

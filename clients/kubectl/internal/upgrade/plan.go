@@ -275,7 +275,7 @@ func (r planner) successorOf(holder *member, lock cluster.Lock, members []*membe
 	able := slices.DeleteFunc(slices.Clone(members), func(m *member) bool {
 		// For these causes, the operator would return the lock at once.
 		_, cause := order.NextMove(m.Pod, []cluster.Pod{holder.Pod})
-		return !m.campaigns[lock.Metadata.Name] || !rules.IsFit(m.Pod) || m.StartsWhenHeld() || cause == rules.Cordon || cause == rules.Rollout
+		return !m.campaigns[lock.Metadata.Name] || !order.IsFit(m.Pod) || m.StartsWhenHeld() || cause == rules.Cordon || cause == rules.Rollout
 	})
 	if len(able) == 0 || holder.StartsWhenHeld() {
 		return nil

@@ -47,6 +47,9 @@ record RankedPod(Pod pod, Cordon cordon, boolean isOutdated, String workload, in
         if (isOnLostMachine()) {
             return Optional.of("its machine does not answer");
         }
+        if (LockHolders.lacksWorker(pods.lock(), pod)) {
+            return Optional.of("all its workers have ended or are silent");
+        }
         return pods.isCampaigning(pod)
                 ? Optional.empty()
                 : Optional.of("its sidecar does not campaign; see the pod's condition "

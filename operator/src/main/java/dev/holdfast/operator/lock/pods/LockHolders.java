@@ -5,6 +5,7 @@ import static java.util.stream.Collectors.toSet;
 
 import dev.holdfast.contract.ConditionReasons;
 import dev.holdfast.contract.HoldReport;
+import dev.holdfast.contract.NoWorkerMark;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.contract.SupervisorMark;
 import dev.holdfast.crds.DistributedLock;
@@ -225,6 +226,13 @@ public record LockHolders(String lock, List<Hold> holds, List<Pod> claims, List<
     public static boolean isSupervised(String lock, Pod pod) {
         return condition(lock, pod)
                 .filter(it -> SupervisorMark.isIn(it.getMessage()))
+                .isPresent();
+    }
+
+    /** Whether all workers of the pod have ended or fallen silent. A holder says so only if no other pod takes over. */
+    public static boolean lacksWorker(String lock, Pod pod) {
+        return condition(lock, pod)
+                .filter(it -> NoWorkerMark.isIn(it.getMessage()))
                 .isPresent();
     }
 

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.holdfast.contract.NoWorkerMark;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.contract.SupervisorMark;
 import io.fabric8.kubernetes.api.model.ObjectMeta;
@@ -74,6 +75,8 @@ class SuccessionTableTest {
             case "stop" -> lock.annotate(pod, PodContract.ON_LOST_ANNOTATION, PodContract.STOP_ON_LOSS);
             case "supervised" ->
                 lock.pod(pod).getStatus().getConditions().getLast().setMessage(SupervisorMark.addTo("follows"));
+            case "noWorker" ->
+                lock.pod(pod).getStatus().getConditions().getLast().setMessage(NoWorkerMark.addTo("follows"));
             case "job" ->
                 metadata.setOwnerReferences(List.of(new OwnerReferenceBuilder()
                         .withApiVersion("batch/v1")
