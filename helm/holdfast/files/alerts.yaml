@@ -28,6 +28,20 @@ groups:
             held the lock for two minutes. The work of the holder has stopped. The conditions holdfast.dev/{{ $labels.lock }} of the pods
             say why they do not hold the lock, for example because the application is not healthy.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastlockwithoutholder
+      - alert: HoldfastHolderWithoutWorker
+        # A restart of the application takes less time.
+        expr: |-
+          max(holdfast_locks_without_worker) > 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $value }} locks are held by a pod without a worker'
+          description: >-
+            All workers in the holders of {{ $value }} locks have ended or are silent, and no other pod takes over, so their work has
+            stopped. The condition Degraded of each lock names the pod, and so does kubectl holdfast why -A. Read the log of its
+            application, and then delete the pod.
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastholderwithoutworker
       - alert: HoldfastTooManyHolders
         # After a hand-over, two pods may report the lock for one scrape. This counts pods that do so for a minute.
         expr: |-

@@ -74,7 +74,7 @@ func Assess(situation Situation, now time.Time) Assessment {
 }
 
 func (a assessed) assessment() Assessment {
-	ready, suspended := a.Lock.Condition("Ready"), a.Lock.Condition("Suspended")
+	ready, suspended, degraded := a.Lock.Condition("Ready"), a.Lock.Condition("Suspended"), a.Lock.Condition("Degraded")
 	isNew := a.now.Sub(a.Lock.Metadata.CreationTimestamp) < timeToStart
 	switch {
 	case a.Lock.IsPaused() && len(a.Lock.PausedBy()) > 0:
@@ -94,8 +94,8 @@ func (a assessed) assessment() Assessment {
 		return a.anotherNumber()
 	case ready.Status != "True":
 		return a.notReady(ready, isNew)
-	case a.Lock.Condition("Degraded").Reason == "RunsWithoutLock":
-		return Assessment{Group: NeedsYou, Why: a.Lock.Condition("Degraded").Message, Next: a.describe()}
+	case degraded.Reason == "RunsWithoutLock" || degraded.Reason == "HolderWithoutWorker" && a.PodsUnknown:
+		return Assessment{Group: NeedsYou, Why: degraded.Message, Next: a.describe()}
 	case a.Lock.IsShards():
 		return a.shards()
 	case len(a.Lock.PausedBy()) > 0:

@@ -39,6 +39,8 @@ const (
 	portInUse = 3
 )
 
+const noWorker = "all its workers have ended or are silent"
+
 // Verdict is the state of a pod, and the reason.
 type Verdict struct {
 	Pod   string `json:"pod"`
@@ -155,6 +157,8 @@ func (j judged) reported() Verdict {
 		return Verdict{State: Paused, Why: "another cluster may pause the lock"}
 	case report.Reason == "Suspended":
 		return Verdict{State: Paused, Why: "its sidecar has not seen the end of the pause yet", Next: logs}
+	case j.pod.LacksWorker(j.lock.Metadata.Name):
+		return j.unlessStuck(cannot(noWorker, j.kubectl("logs "+j.pod.Metadata.Name)))
 	case report.Reason == "Campaigning" && j.pod.StartsWhenHeld() && !j.pod.ApplicationHasStarted():
 		return j.unlessStuck(Verdict{State: Waits, Why: "its containers start when it holds the lock", CanTakeOver: true})
 	case report.Reason == "Campaigning":
@@ -177,13 +181,17 @@ func (j judged) holds(since time.Time) Verdict {
 		held.Why = Shards(j.lock.ShardsOf(j.pod.Metadata.Name))
 	}
 	fault, next := j.stuck()
+	lacksWorker := j.pod.LacksWorker(j.lock.Metadata.Name)
+	if fault == "" && lacksWorker {
+		fault, next = noWorker+", and no other pod takes over; read its log, then delete the pod", j.kubectl("logs "+j.pod.Metadata.Name)
+	}
 	// The time of a deletion is the end of the grace period.
 	switch end := j.pod.Metadata.DeletionTimestamp; {
 	case j.pod.HasLostItsMachine():
 		fault, next = j.lostMachine()
 	case end != nil && j.now.Sub(*end) >= timeToStart:
 		fault, next = "the pod should have ended "+Ago(*end, j.now)+" ago", j.describe()
-	case end != nil:
+	case end != nil && !lacksWorker:
 		return Verdict{State: Holds, Why: held.Why + ", until the deleted pod has ended"}
 	}
 	if fault == "" {

@@ -1349,6 +1349,29 @@ tests:
           - labels: 'ALERTS{alertname="HoldfastShardChangesOwner", alertstate="firing", severity="critical", namespace="shop", lock="orders", shard="7"}'
             value: 1
 
+  - name: a holder stays without a worker
+    interval: 15s
+    input_series:
+      - series: 'holdfast_locks_without_worker{pod="leading"}'
+        values: '0x3 1x12'
+      - series: 'holdfast_locks_without_worker{pod="waiting"}'
+        values: '0x16'
+    promql_expr_test:
+      - expr: 'ALERTS{alertname="HoldfastHolderWithoutWorker", alertstate="firing"}'
+        eval_time: 3m
+        exp_samples:
+          - labels: 'ALERTS{alertname="HoldfastHolderWithoutWorker", alertstate="firing", severity="critical"}'
+            value: 1
+
+  - name: the only worker restarts
+    interval: 15s
+    input_series:
+      - series: 'holdfast_locks_without_worker{pod="leading"}'
+        values: '0x8 1x4 0x4'
+    promql_expr_test:
+      - expr: 'ALERTS{alertname="HoldfastHolderWithoutWorker", alertstate="firing"}'
+        eval_time: 3m
+
   - name: the nodes are full
     interval: 15s
     input_series:

@@ -72,14 +72,14 @@ function pause({ lock, now }) {
 }
 
 /** @param {Assessed} assessed @returns {Outcome | undefined} */
-function notReady({ lock, nodeSet, now }) {
+function notReady({ lock, nodeSet, podsUnknown, now }) {
   const { type, status, reason = "", message = "" } = condition(lock, "Ready");
   const isNew = now - time(lock.metadata.creationTimestamp) < TIME_TO_START;
   if (!type && isNew) return { group: "idle", why: "the operator has not seen it yet" };
   if (!type) return { group: "needs-you", why: "the operator has not seen it", next: plugin(lock, "check") };
   if (reason === "ShardCountChanging" && lock.spec.shards !== shardCount(lock)) return anotherNumber(lock);
   const degraded = condition(lock, "Degraded");
-  if (status === "True" && degraded.reason === "RunsWithoutLock")
+  if (status === "True" && (degraded.reason === "RunsWithoutLock" || (degraded.reason === "HolderWithoutWorker" && podsUnknown)))
     return { group: "needs-you", why: degraded.message, next: describe(lock) };
   if (status === "True") return undefined;
   const isAboutNodes = ["NoQuorum", "NodeSetStarting", "ClusterNameMissing", "ClusterNameTaken"].includes(reason);

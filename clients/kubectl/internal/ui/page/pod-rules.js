@@ -33,6 +33,8 @@ export const TIME_TO_START = 60_000;
 /** How long the operator may need to show a new holder. */
 export const TIME_TO_SHOW = 10_000;
 
+const NO_WORKER = "all its workers have ended or are silent";
+
 /** @param {Lock} lock @param {Pod} pod @param {number} now @returns {Verdict} */
 export function judge(lock, pod, now) {
   const shards = isShards(lock) ? shardsOf(lock, pod.metadata.name) : [];
@@ -120,6 +122,8 @@ function reported(judged) {
     return unlessStuck(pod, { state: "paused", why: "the lock is paused" });
   if (reason === "Suspended" && isBlind(lock)) return { state: "paused", why: "another cluster may pause the lock" };
   if (reason === "Suspended") return { state: "paused", why: "its sidecar has not seen the end of the pause yet", next };
+  if (lacksWorker(lock, pod))
+    return unlessStuck(pod, cannot({ why: NO_WORKER, next: kubectl(pod, `logs ${pod.metadata.name}`) }));
   if (reason === "Campaigning") return unlessStuck(pod, campaigns(pod));
   if (reason === "NoQuorum") return notYet(judged, message, next);
   if (reason === "NotHeld" && message === "stopping") return { state: "ended", why: "its sidecar stops" };
@@ -154,10 +158,14 @@ function holds({ lock, pod, now }, since) {
   const end = pod.metadata.deletionTimestamp;
   let fault = lostMachine(pod);
   if (!fault && end) {
-    if (now - time(end) < TIME_TO_START) return { state: "holds", why: `${held}, until the deleted pod has ended` };
-    fault = { why: `the pod should have ended ${ago(end, now)} ago`, next: describe(pod) };
+    if (now - time(end) >= TIME_TO_START) fault = { why: `the pod should have ended ${ago(end, now)} ago`, next: describe(pod) };
+    else if (!lacksWorker(lock, pod)) return { state: "holds", why: `${held}, until the deleted pod has ended` };
   }
   fault ??= stuck(pod);
+  if (!fault && lacksWorker(lock, pod)) {
+    const why = `${NO_WORKER}, and no other pod takes over; read its log, then delete the pod`;
+    fault = { why, next: kubectl(pod, `logs ${pod.metadata.name}`) };
+  }
   return fault
     ? { state: "holds", why: `${held}, but ${fault.why}`, next: fault.next, needsPerson: true }
     : { state: "holds", why: held };
@@ -178,6 +186,9 @@ function unhealthy(judged) {
       : notYet(judged, "its application does not run", describe(pod)),
   );
 }
+
+/** The words are those of NoWorkerMark in the contract. @param {Lock} lock @param {Pod} pod */
+const lacksWorker = (lock, pod) => (report(pod, lock).message ?? "").includes("without a worker, ");
 
 /** A failing pod still campaigns. It would do no work with the lock. @param {Pod} pod @param {Finding} finding */
 function unlessStuck(pod, finding) {

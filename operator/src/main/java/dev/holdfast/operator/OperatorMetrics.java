@@ -1,5 +1,6 @@
 package dev.holdfast.operator;
 
+import dev.holdfast.operator.lock.LockReconciler;
 import dev.holdfast.operator.nodeset.NodeSetReconciler;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.Meter;
@@ -27,7 +28,9 @@ final class OperatorMetrics {
             "holdfast." + NodeSetReconciler.CROWDED_METRIC,
             "Node sets with a majority on one machine",
             "holdfast." + NodeSetReconciler.EXHAUSTED_METRIC,
-            "Node sets whose memory or connections are used up");
+            "Node sets whose memory or connections are used up",
+            "holdfast." + LockReconciler.WITHOUT_WORKER_METRIC,
+            "Locks with a holder whose workers have all ended or are silent");
 
     /** Retries never end, so each number would be a new series. */
     private static final String[] UNBOUNDED_OR_CONSTANT = {

@@ -4,6 +4,9 @@ import static dev.holdfast.operator.TestNamespace.SOON;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.contract.HoldReport;
+import dev.holdfast.contract.NoWorkerMark;
+import dev.holdfast.contract.SupervisorMark;
 import dev.holdfast.operator.webhook.HttpsClient;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -15,6 +18,7 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -170,6 +174,32 @@ class MetricsTest {
 
             await().atMost(SOON).until(() -> get("/metrics").body().contains("\nholdfast_crowded_node_sets 0.0\n"));
         }
+    }
+
+    /** The message is the longest that a holder writes, because the operator reads only its start. */
+    @Test
+    void aLockIsDegradedAndCountsWhileItsHolderHasNoWorker() throws Exception {
+        String lock = "x".repeat(63);
+        long token = 1798800000000001L;
+        String holds = new HoldReport(token, 49).message(lock);
+        TestPods pods = new TestPods(server.client(), namespace.name());
+        namespace.createLock(lock, "{holders: 50}");
+        pods.create("web-1", "10.1.1.1", lock);
+
+        pods.report("web-1", lock, "Held", SupervisorMark.addTo(NoWorkerMark.addTo(holds)));
+
+        namespace.awaitLock(lock, "Degraded", "HolderWithoutWorker");
+        assertThat(namespace.lockCondition(lock, "Degraded").getMessage()).contains("web-1", "delete the pod");
+        assertThat(namespace.lockCondition(lock, "Held").getStatus()).isEqualTo("True");
+        assertThat(Objects.requireNonNull(namespace.lock(lock).getStatus().holder()).fencingToken()).isEqualTo(token);
+        await().atMost(SOON).until(() -> get("/metrics").body().contains("\nholdfast_locks_without_worker 1.0\n"));
+
+        pods.report("web-1", lock, "Held", SupervisorMark.addTo(holds));
+
+        await().atMost(SOON)
+                .until(() ->
+                        namespace.lockCondition(lock, "Degraded").getStatus().isEmpty());
+        assertThat(get("/metrics").body()).contains("\nholdfast_locks_without_worker 0.0\n");
     }
 
     /** Series for each retry or resource would overload Prometheus. */

@@ -2601,7 +2601,7 @@ data:
           ],
           "gridPos": {
             "h": 7,
-            "w": 4,
+            "w": 3,
             "x": 0,
             "y": 81
           }
@@ -2665,8 +2665,8 @@ data:
           ],
           "gridPos": {
             "h": 7,
-            "w": 4,
-            "x": 4,
+            "w": 3,
+            "x": 3,
             "y": 81
           }
         },
@@ -2729,8 +2729,72 @@ data:
           ],
           "gridPos": {
             "h": 7,
-            "w": 4,
-            "x": 8,
+            "w": 3,
+            "x": 6,
+            "y": 81
+          }
+        },
+        {
+          "id": 51,
+          "type": "stat",
+          "title": "Locks without a worker",
+          "description": "Locks with a holder whose workers have all ended or are silent, while no other pod takes over. The condition Degraded of each lock names the pod.",
+          "datasource": {
+            "type": "prometheus",
+            "uid": "${datasource}"
+          },
+          "fieldConfig": {
+            "defaults": {
+              "unit": "none",
+              "thresholds": {
+                "mode": "absolute",
+                "steps": [
+                  {
+                    "color": "green",
+                    "value": null
+                  },
+                  {
+                    "color": "red",
+                    "value": 1
+                  }
+                ]
+              },
+              "color": {
+                "mode": "thresholds"
+              },
+              "decimals": 0
+            },
+            "overrides": []
+          },
+          "options": {
+            "reduceOptions": {
+              "calcs": [
+                "lastNotNull"
+              ],
+              "fields": "",
+              "values": false
+            },
+            "colorMode": "value",
+            "graphMode": "none",
+            "textMode": "value"
+          },
+          "targets": [
+            {
+              "refId": "A",
+              "datasource": {
+                "type": "prometheus",
+                "uid": "${datasource}"
+              },
+              "expr": "max(holdfast_locks_without_worker)",
+              "legendFormat": "",
+              "format": "time_series",
+              "instant": true
+            }
+          ],
+          "gridPos": {
+            "h": 7,
+            "w": 3,
+            "x": 9,
             "y": 81
           }
         },
@@ -3822,6 +3886,19 @@ spec:
             max by (namespace, lock) (holdfast_lock_suspended) == 1
             unless on (namespace, lock)
             min by (namespace, lock) (max by (cluster, namespace, lock) (holdfast_lock_held_elsewhere)) == 1
+          for: 2m
+          labels:
+            severity: critical
+            team: platform
+        - alert: HoldfastHolderWithoutWorker
+          annotations:
+            description: All workers in the holders of {{ $value }} locks have ended or are
+              silent, and no other pod takes over, so their work has stopped. The condition
+              Degraded of each lock names the pod, and so does kubectl holdfast why -A. Read
+              the log of its application, and then delete the pod.
+            runbook_url: https://wiki.example/holdfast/alerts#holdfastholderwithoutworker
+            summary: '{{ $value }} locks are held by a pod without a worker'
+          expr: max(holdfast_locks_without_worker) > 0
           for: 2m
           labels:
             severity: critical

@@ -14,7 +14,8 @@ import java.util.stream.Stream;
 
 /**
  * The condition {@code Degraded}, which a lock has only while it is true. Holdfast can neither stop the containers of a {@code WhenHeld}
- * pod nor keep them from restarting, so it reports when they do not run exactly while the pod holds the lock.
+ * pod nor keep them from restarting, so it reports when they do not run exactly while the pod holds the lock. It also
+ * reports a holder of any kind that keeps the lock without a worker.
  */
 record DegradedCondition(String reason, String message) {
     private static final Set<String> STARTING = Set.of("ContainerCreating", "PodInitializing");
@@ -42,7 +43,18 @@ record DegradedCondition(String reason, String message) {
                                 "HolderNotRunning",
                                 "pod " + pod.getMetadata().getName() + " holds the lock, but " + failure
                                         + "; repair or delete the pod")))
-                .findFirst();
+                .findFirst()
+                .or(() -> withoutWorker(pods));
+    }
+
+    private static Optional<DegradedCondition> withoutWorker(LockHolders pods) {
+        return pods.pods().stream()
+                .filter(pod -> LockHolders.lacksWorker(pods.lock(), pod))
+                .findFirst()
+                .map(pod -> new DegradedCondition(
+                        "HolderWithoutWorker",
+                        "pod " + pod.getMetadata().getName() + " holds the lock, but all its workers have ended or are"
+                                + " silent, and no other pod takes over; read its log, then delete the pod"));
     }
 
     /** The cache has them only for pods with {@code WhenHeld}. */

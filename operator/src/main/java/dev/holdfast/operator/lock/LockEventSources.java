@@ -105,6 +105,19 @@ final class LockEventSources {
                         .toList();
     }
 
+    /** Reads the pods and not the condition Degraded, in which another reason may come first. */
+    boolean hasHolderWithoutWorker(DistributedLock lock) {
+        InformerEventSource<Pod, DistributedLock> cache = injectedPods;
+        if (cache == null || !cache.isRunning() || lock.getStatus() == null) {
+            return false;
+        }
+        return LockStatus.holders(lock.getStatus()).stream()
+                .flatMap(holder -> cache
+                        .get(new ResourceID(holder.pod(), lock.getMetadata().getNamespace()))
+                        .stream())
+                .anyMatch(pod -> LockHolders.lacksWorker(lock.getMetadata().getName(), pod));
+    }
+
     private Stream<ResourceID> locksOnMachine(String machine) {
         InformerEventSource<Pod, DistributedLock> cache = injectedPods;
         return cache == null || !cache.isRunning()

@@ -4,6 +4,7 @@ import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.operator.api.ApplyErrors;
 import dev.holdfast.operator.api.EventRecorder;
+import dev.holdfast.operator.api.MatchingResources;
 import dev.holdfast.operator.api.SpecChanged;
 import dev.holdfast.operator.lock.handover.Handover;
 import dev.holdfast.operator.lock.pods.LockHolders;
@@ -44,7 +45,11 @@ import java.util.stream.Stream;
 @GradualRetry(maxAttempts = -1, initialInterval = 500, maxInterval = 30_000)
 public final class LockReconciler implements Reconciler<DistributedLock> {
 
+    /** The SDK's name of the gauge of locks with a holder whose workers have all gone. */
+    public static final String WITHOUT_WORKER_METRIC = "locks.without.worker";
+
     private final LockEventSources sources;
+    private final MatchingResources<DistributedLock> withoutWorker;
     private final LockReconciliation.Tools tools;
 
     /**
@@ -71,6 +76,7 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
         PodPatches patches = new PodPatches(client, wallClock);
         NodeSetChoice choice = new NodeSetChoice(client, nodeSets, clusterNodes, sharedSets, nanoClock);
         this.sources = new LockEventSources(client, wallClock, nanoClock, nodeSets, choice, sharedSets);
+        this.withoutWorker = new MatchingResources<>(sources::hasHolderWithoutWorker);
         this.tools = new LockReconciliation.Tools(
                 wallClock,
                 choice,
@@ -91,6 +97,8 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
 
     @Override
     public UpdateControl<DistributedLock> reconcile(DistributedLock lock, Context<DistributedLock> context) {
+        // Only here, because the cache cannot be read before it has started.
+        withoutWorker.follow(context.getPrimaryCache()::list);
         UpdateControl<DistributedLock> done = UpdateControl.noUpdate();
         return new LockReconciliation(tools, lock, context)
                 .run(sources.nodeSets())
@@ -113,6 +121,10 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
 
     @Override
     public List<EventSource<?, DistributedLock>> prepareEventSources(EventSourceContext<DistributedLock> context) {
+        context.getControllerConfiguration()
+                .getConfigurationService()
+                .getMetrics()
+                .monitorSizeOf(withoutWorker, WITHOUT_WORKER_METRIC);
         return Stream.concat(tools.objects().eventSources(context).stream(), sources.prepare(context).stream())
                 .toList();
     }

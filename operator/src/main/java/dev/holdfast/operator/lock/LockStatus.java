@@ -135,7 +135,7 @@ final class LockStatus {
     }
 
     /** Format 1 wrote either {@code holders} or {@code holder}. */
-    private static List<Holder> holders(DistributedLockStatus status) {
+    static List<Holder> holders(DistributedLockStatus status) {
         if (status.holders() != null) {
             return status.holders();
         }
