@@ -85,16 +85,11 @@ final class LeaderRoutes {
             poll(call, lock, _ -> 200);
         } else if (call.mayWait()) {
             Tick asked = election.now();
-            LockEvents.await(
-                    call,
-                    List.of(lock.events()),
-                    lock::isHeld,
-                    timeout.orElse(DEFAULT_TIMEOUT),
-                    () -> {
-                        // Read before the promise. The caller adds both, so a freeze between them must not count.
-                        long waited = election.now().leastSince(asked);
-                        call.answer(200, LockState.promise(lock).put("waitedMs", waited / 1_000_000));
-                    });
+            LockEvents.await(call, List.of(lock.events()), lock::isHeld, timeout.orElse(DEFAULT_TIMEOUT), () -> {
+                // Read before the promise. The caller adds both, so a freeze between them must not count.
+                long waited = election.now().leastSince(asked);
+                call.answer(200, LockState.promise(lock).put("waitedMs", waited / 1_000_000));
+            });
         }
     }
 

@@ -192,7 +192,8 @@ public class Workers {
             case VACANT -> takes;
             case UNKNOWN -> poll.tokens().contains(it.term.fencingToken());
             case ASSIGNED -> isOwn || replacesCrashed;
-            case EXPIRED -> replacesCrashed || (kind == Kind.WHEN_HELD && (isOwn || (takes && untilDelayIsOver(it) <= 0)));
+            case EXPIRED ->
+                replacesCrashed || (kind == Kind.WHEN_HELD && (isOwn || (takes && untilDelayIsOver(it) <= 0)));
             case ENDED -> false;
         };
     }
