@@ -9,6 +9,7 @@ import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.RedlockObserver;
 import dev.holdfast.redlock.SavedLeases;
 import dev.holdfast.redlock.SystemEnvironment;
+import dev.holdfast.redlock.Tick;
 import dev.holdfast.redlock.election.ElectionEvent.Reason;
 import dev.holdfast.redlock.election.Leadership.Leading;
 import dev.holdfast.redlock.redis.RedisCluster;
@@ -207,6 +208,47 @@ class RestartTest {
         assertThat(Term.Note.parse(released)).contains(note);
         assertThat(List.of("", released.replace("term1", "term2"), released.replace("UNHEALTHY", "NEW_REASON")))
                 .allMatch(text -> Term.Note.parse(text).isEmpty());
+    }
+
+    /** Version fe749976 reads the text before " shards=" as the successor, and refuses anything but a number after it. */
+    @ParameterizedTest
+    @CsvSource({"pod-b, 0, pod-b worker=w-1 leaving=1;2;-3", "'', 16, ' worker=w-1 leaving=1;2;-3 shards=16'"})
+    void noteHasItsWorkerWhereOlderVersionsReadTheSuccessor(String successor, int shards, String end) {
+        var note = new Term.Note(
+                Instant.parse("2026-01-02T03:04:05Z"),
+                Optional.of(Reason.HANDED_OVER),
+                Departure.IN_ORDER,
+                Duration.ofSeconds(1),
+                successor,
+                "w-1",
+                Optional.of(new Tick(1, 2, -3)),
+                shards);
+        String text = "term1 2026-01-02T03:04:05Z HANDED_OVER IN_ORDER PT1S " + end.replace(';', ',');
+
+        assertThat(note.toText()).isEqualTo(text);
+        assertThat(Term.Note.parse(text)).contains(note);
+    }
+
+    @Test
+    void termGoesOnWithItsWorkerAndItsHandOverWithItsLimit() {
+        Sidecar first = new Sidecar(LOCK);
+        long token = first.lead().fencingToken();
+        first.election.term().orElseThrow().assign("w1");
+        first.election.promise();
+        first.election.handOver(token, "pod-b");
+        await().until(() -> first.leading().handingOver());
+        Tick afterBeginning = first.election.now();
+        first.die();
+
+        Sidecar next = new Sidecar(LOCK);
+        assertThat(next.election.resume().join()).isTrue();
+
+        TermView view = (TermView) next.election.term().orElseThrow();
+        Duration promised = view.promisedFor();
+        assertThat(view.worker()).isEqualTo("w1");
+        assertThat(view.term().successor()).isEqualTo("pod-b");
+        assertThat(view.term().handingOverFor(afterBeginning)).isPositive();
+        assertThat(view.prolong()).isGreaterThan(promised);
     }
 
     @ParameterizedTest
