@@ -1,0 +1,65 @@
+package dev.holdfast.sidecar.workers;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.holdfast.redlock.Extent;
+import dev.holdfast.sidecar.workers.Workers.Kind;
+import java.util.Optional;
+import java.util.stream.LongStream;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.EnumSource;
+
+/**
+ * Runs {@link Workers} through random schedules. {@code -Dsimulation.schedules=…} sets their number, and
+ * {@code -Dsimulation.seed=…} repeats the one that a failure names.
+ */
+class WorkerSimulationTest {
+
+    private static final int SCHEDULES = Integer.getInteger("simulation.schedules", Extent.of(40, 5_000));
+
+    @ParameterizedTest
+    @EnumSource
+    void rulesHoldInEverySchedule(Kind kind) {
+        Long only = Long.getLong("simulation.seed");
+        LongStream seeds = only == null ? LongStream.rangeClosed(1, SCHEDULES) : LongStream.of(only);
+
+        seeds.forEach(seed -> new WorkerSimulation(kind, seed, WorkersFault.NONE).run());
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "SHARES_A_TERM, LEADER, ONE_WORKER",
+        "SHARES_A_TERM, SHARDS, ONE_WORKER",
+        "GIVES_A_RESUMED_TERM_TO_ANYONE, LEADER, ONE_WORKER",
+        "LETS_A_STANDBY_CONTINUE, LEADER, NEW_TOKEN",
+        "LETS_NOBODY_CONTINUE, SHARDS, CONTINUES_AFTER_CRASH",
+        "TRUSTS_EACH_CLOSE, LEADER, ONE_WORKER",
+        "ACCEPTS_EACH_RESIGNATION, WHEN_HELD, ONE_WORKER",
+        "NEVER_EXPIRES, SHARDS, SOMEBODY_WORKS",
+        "SKIPS_LOCK_DELAY, LEADER, LOCK_DELAY",
+        "SKIPS_LOCK_DELAY_WITH_THE_SAME_TOKEN, WHEN_HELD, LOCK_DELAY",
+        "LEAVES_WITHOUT_A_STANDBY, LEADER, KEEPS_LOCK",
+        "TREATS_WHEN_HELD_AS_LEADER, WHEN_HELD, KEEPS_LOCK",
+        "IS_NEVER_ABSENT, LEADER, TRUE_STATUS",
+        "LETS_A_HEALTH_CHECK_EXTEND, LEADER, SOMEBODY_WORKS",
+        "NEVER_PROLONGS, LEADER, KEEPS_TERM"
+    })
+    void plantedFaultIsFound(WorkersFault fault, Kind kind, WorkerRule rule) {
+        assertThat(LongStream.rangeClosed(1, 1_000)
+                        .filter(seed -> brokenRule(kind, seed, fault).equals(Optional.of(rule)))
+                        .peek(seed -> System.out.println("FOUND " + fault + " " + seed))
+                        .findFirst())
+                .as("a seed that breaks %s", rule)
+                .isPresent();
+    }
+
+    private static Optional<WorkerRule> brokenRule(Kind kind, long seed, WorkersFault fault) {
+        try {
+            new WorkerSimulation(kind, seed, fault).run();
+            return Optional.empty();
+        } catch (WorkerRule.Broken broken) {
+            return Optional.of(broken.rule);
+        }
+    }
+}

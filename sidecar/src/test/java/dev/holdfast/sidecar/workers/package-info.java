@@ -1,0 +1,4 @@
+@NullMarked
+package dev.holdfast.sidecar.workers;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,105 @@
+package dev.holdfast.sidecar.workers;
+
+import dev.holdfast.redlock.election.ActiveTerm;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Consumer;
+
+/** All that {@link Workers} sees of its lock and its sidecar, with a clock that the test moves. Times are in milliseconds. */
+final class ModelLock implements Workers.Host {
+
+    final long lease;
+    final long lockDelay;
+    final List<ModelTerm> held = new ArrayList<>();
+    long millis;
+    boolean hasStandby;
+    int standbyChecks;
+    int wakeUps;
+    Workers.Status status = Workers.Status.UNUSED;
+    Consumer<ModelTerm> onGivenUp = _ -> {};
+
+    private final List<Runnable> replies = new ArrayList<>();
+    private long updateAt;
+    private long tokens;
+
+    ModelLock(long lease, long lockDelay) {
+        this.lease = lease;
+        this.lockDelay = lockDelay;
+    }
+
+    ModelTerm acquire(int shard) {
+        held.add(new ModelTerm(this, shard, ++tokens));
+        onChange();
+        return held.getLast();
+    }
+
+    void release(ModelTerm term) {
+        term.isOver = true;
+        held.remove(term);
+        onChange();
+    }
+
+    /** An election has an event. */
+    void onChange() {
+        updateAt = millis;
+    }
+
+    /** The next process knows nothing of the requests of this one. */
+    void restart() {
+        replies.clear();
+        onChange();
+    }
+
+    /** Runs what is due on the event loop. */
+    void serve(Workers workers) {
+        List<Runnable> due = List.copyOf(replies);
+        replies.clear();
+        due.forEach(Runnable::run);
+        if (updateAt <= millis) {
+            updateAt = Long.MAX_VALUE;
+            workers.update();
+        }
+    }
+
+    @Override
+    public long now() {
+        return millis * 1_000_000;
+    }
+
+    @Override
+    public List<ActiveTerm> terms() {
+        return List.copyOf(held);
+    }
+
+    @Override
+    public Duration leaseDuration() {
+        return Duration.ofMillis(lease);
+    }
+
+    @Override
+    public Duration lockDelay() {
+        return Duration.ofMillis(lockDelay);
+    }
+
+    @Override
+    public void updateWithin(long nanos) {
+        updateAt = Math.min(updateAt, millis + Math.ceilDiv(nanos, 1_000_000));
+    }
+
+    @Override
+    public void wakeWorkers() {
+        wakeUps++;
+    }
+
+    @Override
+    public void checkForStandby(Consumer<Boolean> result) {
+        standbyChecks++;
+        replies.add(() -> result.accept(hasStandby));
+    }
+
+    @Override
+    public void onStatus(Workers.Status now) {
+        status = now;
+    }
+}

@@ -1,0 +1,121 @@
+package dev.holdfast.sidecar.workers;
+
+import dev.holdfast.redlock.election.ActiveTerm;
+import java.time.Duration;
+
+/** A term whose renewals always succeed. It outlives a sidecar, as a saved lease does. Times are in milliseconds. */
+final class ModelTerm implements ActiveTerm {
+
+    static final long LONGEST_PROMISE = 10_000;
+    static final long LONGEST_HAND_OVER = 30_000;
+
+    final int shard;
+    final long token;
+    long promisedUntil;
+    long handOverSince = -1;
+    boolean mayBeProlonged;
+    boolean hasLockDelay;
+
+    /** Whether {@link Workers} has begun the hand-over. */
+    boolean isGivenUp;
+
+    boolean isOver;
+    String worker = "";
+
+    private final ModelLock lock;
+    private final long since;
+
+    ModelTerm(ModelLock lock, int shard, long token) {
+        this.lock = lock;
+        this.shard = shard;
+        this.token = token;
+        this.since = lock.millis;
+    }
+
+    /** A hand-over that the operator or the pod's end begins. */
+    void beginHandOver(boolean waitsForWorker) {
+        if (!isHandingOver()) {
+            handOverSince = lock.millis;
+            mayBeProlonged = waitsForWorker;
+        }
+    }
+
+    Duration promise(long atMost) {
+        if (!isHandingOver()) {
+            extend(atMost);
+        }
+        return Duration.ofMillis(isOver ? 0 : Math.min(atMost, promisedFor().toMillis()));
+    }
+
+    private void extend(long atMost) {
+        long certain = lock.lease * 9 / 10 - sinceRenewal();
+        promisedUntil = Math.max(promisedUntil, lock.millis + Math.min(atMost, certain));
+    }
+
+    private long sinceRenewal() {
+        return (lock.millis - since) % (lock.lease / 3);
+    }
+
+    @Override
+    public long fencingToken() {
+        return token;
+    }
+
+    @Override
+    public boolean isHandingOver() {
+        return isOver || handOverSince >= 0;
+    }
+
+    @Override
+    public String worker() {
+        return worker;
+    }
+
+    @Override
+    public void assign(String to) {
+        worker = to;
+    }
+
+    @Override
+    public Duration promise() {
+        return promise(LONGEST_PROMISE);
+    }
+
+    @Override
+    public Duration promisedFor() {
+        return Duration.ofMillis(Math.max(0, promisedUntil - lock.millis));
+    }
+
+    @Override
+    public Duration prolong() {
+        if (mayBeProlonged && promisedUntil > lock.millis) {
+            extend(Math.min(LONGEST_PROMISE, handOverSince + LONGEST_HAND_OVER - lock.millis));
+        }
+        return promise();
+    }
+
+    @Override
+    public void stopProlonging() {
+        mayBeProlonged = false;
+    }
+
+    @Override
+    public Duration untilRenewal() {
+        return Duration.ofMillis(lock.lease / 3 - sinceRenewal());
+    }
+
+    @Override
+    public void handOver(boolean mayStillWork) {
+        if (!isHandingOver()) {
+            beginHandOver(false);
+            isGivenUp = true;
+            hasLockDelay = mayStillWork;
+            lock.onGivenUp.accept(this);
+        }
+    }
+
+    @Override
+    public String toString() {
+        return "term " + token + " of shard " + shard;
+    }
+}

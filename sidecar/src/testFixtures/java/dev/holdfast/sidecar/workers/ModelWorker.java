@@ -1,0 +1,159 @@
+package dev.holdfast.sidecar.workers;
+
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
+
+/** A worker of a {@link WorkerSimulation}, which uses the protocol as the clients do. Times are in milliseconds. */
+final class ModelWorker {
+
+    private static final long NOT_YET = Long.MAX_VALUE;
+
+    final String id;
+    boolean isFrozen;
+    boolean hasEnded;
+    boolean isConnected;
+
+    /** Whether it has been frozen without a connection. */
+    boolean wasUnconnected;
+
+    /** Whether it stops its work, and then ends. */
+    boolean isEnding;
+
+    /** When the present sidecar first heard of it; -1 before that. */
+    long appearedAt = -1;
+
+    private final WorkerSimulation pod;
+    private final ModelLock lock;
+    private final Map<ModelTerm, Work> work = new LinkedHashMap<>();
+    private long pollAt;
+    private long connectAt;
+    private int wakeUps;
+
+    /** Whether it has missed a poll, so that its validity may end. */
+    private boolean isLate;
+
+    private static final class Work {
+        long validUntil;
+        long stopsAt = NOT_YET;
+    }
+
+    ModelWorker(WorkerSimulation pod, String id) {
+        this.pod = pod;
+        this.lock = pod.lock;
+        this.id = id;
+        // Either its connection or its first poll arrives first.
+        this.pollAt = lock.millis + pod.random.nextLong(100);
+        this.connectAt = lock.millis + pod.random.nextLong(100);
+    }
+
+    boolean reliesOn(int shard) {
+        return !hasEnded
+                && work.entrySet().stream()
+                        .anyMatch(it -> it.getKey().shard == shard && it.getValue().validUntil > lock.millis);
+    }
+
+    boolean wantsMore() {
+        return !isEnding && (pod.kind == Workers.Kind.SHARDS || work.isEmpty());
+    }
+
+    void onClosedBySidecar() {
+        isConnected = false;
+        connectAt = lock.millis + pod.random.nextLong(500);
+    }
+
+    /** @param sidecar empty while it restarts */
+    void step(Optional<Workers> sidecar) {
+        isLate |= isFrozen || sidecar.isEmpty();
+        wasUnconnected |= isFrozen && !isConnected;
+        if (!isFrozen && !hasEnded) {
+            work.forEach(this::checkValidity);
+            sidecar.ifPresent(this::call);
+        }
+    }
+
+    private void checkValidity(ModelTerm term, Work it) {
+        if (it.validUntil != 0 && it.validUntil <= lock.millis) {
+            lose(term, it);
+        } else if (isEnding) {
+            stop(it);
+        }
+    }
+
+    private void lose(ModelTerm term, Work it) {
+        boolean isWaitedFor = term.mayBeProlonged && lock.millis < term.handOverSince + ModelTerm.LONGEST_HAND_OVER;
+        boolean mustKeep = term.handOverSince >= 0 ? isWaitedFor : !term.isOver;
+        pod.require(isLate || !mustKeep, WorkerRule.KEEPS_TERM, () -> id + " has lost " + term);
+        it.validUntil = 0;
+        stop(it);
+    }
+
+    private void stop(Work it) {
+        if (it.stopsAt == NOT_YET) {
+            it.stopsAt = lock.millis + pod.random.nextLong(pod.random.nextInt(3) == 0 ? 40_000 : 300);
+        }
+    }
+
+    private void call(Workers sidecar) {
+        if (!isConnected && connectAt <= lock.millis) {
+            appear();
+            isConnected = true;
+            sidecar.onConnected(id);
+            pollAt = lock.millis;
+        }
+        for (ModelTerm term : List.copyOf(work.keySet())) {
+            if (work.containsKey(term) && work.get(term).stopsAt <= lock.millis) {
+                work.remove(term);
+                resign(sidecar, term);
+            }
+        }
+        if (isEnding && work.isEmpty()) {
+            if (pod.kind == Workers.Kind.SHARDS) {
+                sidecar.leave(id);
+            }
+            pod.end(this);
+        } else if (pollAt <= lock.millis || (isConnected && wakeUps != lock.wakeUps)) {
+            poll(sidecar);
+        }
+    }
+
+    private void appear() {
+        appearedAt = appearedAt < 0 ? pod.nextMoment() : appearedAt;
+    }
+
+    private void resign(Workers sidecar, ModelTerm term) {
+        appear();
+        pod.onStopped(this, term);
+        if (sidecar.resign(id, term.isOver ? Optional.empty() : Optional.of(term)) && !term.isOver) {
+            pod.release(term, false);
+        }
+        pollAt = lock.millis;
+    }
+
+    private void poll(Workers sidecar) {
+        appear();
+        wakeUps = lock.wakeUps;
+        Set<Long> tokens = work.keySet().stream().map(ModelTerm::fencingToken).collect(Collectors.toSet());
+        Workers.Response response = pod.poll(this, sidecar, new Workers.Poll(id, tokens, wantsMore()));
+        pollAt = lock.millis + response.pollAfter().toMillis();
+        work.forEach((term, it) -> {
+            if (it.validUntil != 0 && !response.validity().containsKey(term)) {
+                lose(term, it);
+            }
+        });
+        isLate = false;
+        for (ModelTerm term : List.copyOf(lock.held)) {
+            if (response.validity().containsKey(term)) {
+                Work it = work.computeIfAbsent(term, _ -> new Work());
+                it.validUntil = lock.millis + response.validity().get(term).toMillis();
+                if (term.isHandingOver()) {
+                    stop(it);
+                    pollAt = tokens.contains(term.token) ? pollAt : lock.millis;
+                }
+            }
+        }
+    }
+}

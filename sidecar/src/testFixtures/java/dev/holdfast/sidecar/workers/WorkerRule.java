@@ -1,0 +1,35 @@
+package dev.holdfast.sidecar.workers;
+
+/** What each schedule of a {@link WorkerSimulation} must keep. */
+enum WorkerRule {
+    /** No worker and no other pod begins while a living worker relies on its validity. */
+    ONE_WORKER,
+    /** Only a worker that appears after the end of another one gets its token, except with WhenHeld. */
+    NEW_TOKEN,
+    /** The next worker waits for lockDelay after a silent one. */
+    LOCK_DELAY,
+    /** A worker that polls as it was told keeps its validity, also while a hand-over waits for it. */
+    KEEPS_TERM,
+    /** The first worker after a crash continues the term with its first poll. */
+    CONTINUES_AFTER_CRASH,
+    /** A Leader lock is given up only for a worker or a pod that wants it, and never with WhenHeld. */
+    KEEPS_LOCK,
+    /** If anybody can work, somebody does within the lease, lockDelay and two seconds after the last fault. */
+    SOMEBODY_WORKS,
+    /** The status says whether the pod has a worker. */
+    TRUE_STATUS,
+    /** A worker polls within 3.4 seconds, and a pod without workers has no limits. */
+    PROTOCOL;
+
+    /** Ends a schedule. */
+    static final class Broken extends AssertionError {
+        private static final long serialVersionUID = 1;
+
+        final WorkerRule rule;
+
+        Broken(WorkerRule rule, String story) {
+            super(rule + ": " + story);
+            this.rule = rule;
+        }
+    }
+}

@@ -1,0 +1,410 @@
+package dev.holdfast.sidecar.workers;
+
+import dev.holdfast.sidecar.workers.Workers.Kind;
+import dev.holdfast.sidecar.workers.Workers.Status;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Optional;
+import java.util.Random;
+import java.util.SplittableRandom;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One random schedule for the real {@link Workers} of one pod, with models of its lock, its workers and the other pods. The seed
+ * decides everything. Times are in milliseconds.
+ */
+final class WorkerSimulation {
+
+    private static final int FAULTS = 25;
+
+    final Kind kind;
+    final Random random;
+    final ModelLock lock;
+
+    private final long seed;
+    private final WorkersFault fault;
+    private final boolean hasHealthCheck;
+    private final List<Shard> shards;
+    private final List<ModelWorker> workers = new ArrayList<>();
+    private final List<String> story = new ArrayList<>();
+    private Optional<Workers> sidecar;
+    private long restartsAt;
+    private long disturbedAt;
+    private long moments;
+    private int started;
+    private boolean isPolling;
+
+    /** What the rules need to know of one shard, or of a Leader lock. */
+    private static final class Shard {
+        final int number;
+
+        @Nullable
+        ModelTerm term;
+
+        long elsewhereUntil;
+        long freeAt;
+        long servedAt;
+
+        /** The last worker that got validity; null if it has stopped, or if no rule binds its successor. */
+        @Nullable
+        ModelWorker worker;
+
+        long token;
+        long validUntil;
+
+        /** When the present sidecar saw that worker's close; -1 if it has not. */
+        long closedAt = -1;
+
+        boolean hasClosed;
+
+        Shard(int number) {
+            this.number = number;
+        }
+    }
+
+    WorkerSimulation(Kind kind, long seed, WorkersFault fault) {
+        this.kind = kind;
+        this.seed = seed;
+        this.fault = fault;
+        // The first numbers of Random are alike for neighboring seeds.
+        this.random = new Random(new SplittableRandom(seed).nextLong());
+        this.lock = new ModelLock(pick(List.of(2_000, 10_000, 10_000, 30_000)), pick(List.of(0, 1_500)));
+        this.hasHealthCheck = random.nextBoolean();
+        this.shards = IntStream.range(0, kind == Kind.SHARDS ? 3 : 1)
+                .mapToObj(Shard::new)
+                .toList();
+        this.sidecar = Optional.of(fault.plant(kind, lock, false));
+        lock.onGivenUp = this::onGivenUp;
+    }
+
+    /** Throws {@link WorkerRule.Broken} for the first rule that the schedule breaks. */
+    void run() {
+        for (int i = 0; i < FAULTS; i++) {
+            disturb();
+            disturbedAt = lock.millis;
+            long until = lock.millis + random.nextLong(random.nextBoolean() ? 1_000 : 2 * failover());
+            while (lock.millis < until) {
+                step();
+            }
+        }
+    }
+
+    private long failover() {
+        return lock.lease + lock.lockDelay + 2_000;
+    }
+
+    private void disturb() {
+        switch (random.nextInt(12)) {
+            case 0, 1 -> start();
+            case 2, 3 -> toAWorker("freezes or thaws", it -> it.isFrozen = !it.isFrozen);
+            case 4 -> toAWorker("crashes", this::end);
+            case 5 -> {
+                toAWorker("crashes, and is replaced", this::end);
+                start();
+            }
+            case 6 -> toAWorker("stops", it -> it.isEnding = true);
+            case 7 -> toAWorker("loses its connection by the sidecar's close", it -> disconnect(it, false));
+            case 8 -> {
+                lock.hasStandby = !lock.hasStandby;
+                log(lock.hasStandby ? "another pod waits" : "no other pod waits");
+            }
+            case 9 -> killSidecar();
+            case 10 ->
+                toATerm("is handed over", term -> {
+                    term.beginHandOver(random.nextInt(4) > 0);
+                    lock.onChange();
+                });
+            default ->
+                toATerm("is lost", term -> {
+                    term.beginHandOver(false);
+                    term.stopProlonging();
+                    release(term, true);
+                });
+        }
+    }
+
+    private void start() {
+        if (workers.size() < 4) {
+            workers.add(new ModelWorker(this, "w" + ++started));
+            log(workers.getLast().id + " starts");
+        }
+    }
+
+    /** Prefers one that works. */
+    private void toAWorker(String what, Consumer<ModelWorker> action) {
+        if (!workers.isEmpty()) {
+            ModelWorker any = pick(workers);
+            ModelWorker worker = workers.stream()
+                    .filter(it -> it.reliesOn(0) && random.nextBoolean())
+                    .findFirst()
+                    .orElse(any);
+            log(worker.id + " " + what);
+            action.accept(worker);
+        }
+    }
+
+    private void toATerm(String what, Consumer<ModelTerm> action) {
+        if (!lock.held.isEmpty() && sidecar.isPresent()) {
+            ModelTerm term = pick(lock.held);
+            log(term + " " + what);
+            action.accept(term);
+        }
+    }
+
+    private <T> T pick(List<T> choices) {
+        return choices.get(random.nextInt(choices.size()));
+    }
+
+    void end(ModelWorker worker) {
+        long moment = nextMoment();
+        for (Shard shard : shards) {
+            if (shard.worker == worker && worker.isConnected) {
+                shard.closedAt = moment;
+                shard.hasClosed = true;
+            }
+        }
+        worker.hasEnded = true;
+        workers.remove(worker);
+        disconnect(worker, true);
+    }
+
+    private void disconnect(ModelWorker worker, boolean isByWorker) {
+        if (worker.isConnected) {
+            worker.onClosedBySidecar();
+            sidecar.orElseThrow().onDisconnected(worker.id, isByWorker);
+        }
+    }
+
+    private void killSidecar() {
+        boolean isUpgrade = kind != Kind.WHEN_HELD && random.nextInt(3) == 0;
+        log(isUpgrade ? "the sidecar restarts, and has saved no worker" : "the sidecar restarts");
+        sidecar = Optional.empty();
+        restartsAt = lock.millis + random.nextLong(lock.lease / 2);
+        for (ModelWorker worker : workers) {
+            worker.onClosedBySidecar();
+            worker.appearedAt = -1;
+        }
+        shards.forEach(shard -> shard.closedAt = -1);
+        if (isUpgrade) {
+            lock.held.forEach(term -> term.worker = "");
+            lock.status = Status.UNUSED;
+            shards.forEach(shard -> shard.worker = null);
+        }
+    }
+
+    private void restartSidecar() {
+        boolean hadWorkers = kind != Kind.SHARDS && lock.status != Status.UNUSED;
+        boolean resumesWorker = lock.held.stream().anyMatch(term -> !term.worker.isEmpty());
+        lock.status = hadWorkers || resumesWorker ? Status.PRESENT : Status.UNUSED;
+        lock.restart();
+        sidecar = Optional.of(fault.plant(kind, lock, hadWorkers));
+        disturbedAt = lock.millis;
+    }
+
+    private void step() {
+        lock.millis += Math.min(lock.lease / 100, 100);
+        if (sidecar.isEmpty() && lock.millis >= restartsAt) {
+            restartSidecar();
+        }
+        List<Runnable> actions = new ArrayList<>();
+        workers.forEach(worker -> actions.add(() -> worker.step(sidecar)));
+        sidecar.ifPresent(running -> {
+            actions.add(() -> lock.serve(running));
+            actions.add(() -> shards.forEach(this::elect));
+            actions.add(() -> checkHealth(running));
+        });
+        Collections.shuffle(actions, random);
+        actions.forEach(Runnable::run);
+        if (sidecar.isPresent()) {
+            shards.forEach(this::checkProgress);
+            checkStatus();
+        }
+    }
+
+    /** What the elections of all pods do. */
+    private void elect(Shard shard) {
+        ModelTerm term = shard.term;
+        boolean hasGone = lock.status == Status.LEAVING || lock.status == Status.ABSENT;
+        if (term != null) {
+            if (kind == Kind.SHARDS && hasGone && !term.isHandingOver()) {
+                term.beginHandOver(true);
+                lock.onChange();
+            }
+            if (term.isHandingOver() && term.promisedUntil <= lock.millis) {
+                release(term, term.hasLockDelay || (term.mayBeProlonged && !term.worker.isEmpty()));
+            }
+        } else if (lock.millis >= Math.max(shard.freeAt, shard.elsewhereUntil)) {
+            if (lock.hasStandby && (hasGone || random.nextBoolean())) {
+                requireFree(shard, "another pod");
+                shard.elsewhereUntil = lock.millis + random.nextLong(2 * lock.lease);
+                shard.worker = null;
+            } else if (kind != Kind.SHARDS || !hasGone) {
+                shard.term = lock.acquire(shard.number);
+                log(shard.term + " begins");
+            }
+        }
+    }
+
+    /** @param isUnconfirmed whether the next holder waits for all validity and for lockDelay */
+    void release(ModelTerm term, boolean isUnconfirmed) {
+        log(term + " ends");
+        Shard shard = shards.get(term.shard);
+        lock.release(term);
+        shard.term = null;
+        shard.freeAt = isUnconfirmed ? Math.max(lock.millis, term.promisedUntil) + lock.lockDelay : lock.millis;
+        if (!isUnconfirmed && !term.isGivenUp) {
+            shard.worker = null;
+        }
+    }
+
+    /** A request without an id. */
+    private void checkHealth(Workers running) {
+        if (hasHealthCheck && random.nextInt(8) == 0) {
+            for (ModelTerm term : lock.held) {
+                Optional<Duration> limit = running.limitWithoutId(term);
+                require(limit.isEmpty() || !term.worker.isEmpty(), WorkerRule.PROTOCOL, () -> term + " has a limit");
+                long validFor = term.promise(limit.map(Duration::toMillis).orElse(ModelTerm.LONGEST_PROMISE))
+                        .toMillis();
+                if (term.worker.isEmpty()) {
+                    // The sidecar cannot know that this caller does not work.
+                    Shard shard = shards.get(term.shard);
+                    shard.servedAt = Math.max(shard.servedAt, lock.millis + validFor);
+                }
+            }
+        }
+    }
+
+    Workers.Response poll(ModelWorker worker, Workers running, Workers.Poll poll) {
+        List<ModelTerm> orphans = lock.held.stream()
+                .filter(term -> poll.wantsMore() && !term.isHandingOver() && isOrphanFor(term, worker))
+                .toList();
+        isPolling = poll.wantsMore();
+        Workers.Response response = running.poll(poll);
+        isPolling = false;
+        long pollAfter = response.pollAfter().toMillis();
+        require(pollAfter > 0 && pollAfter <= 3_400, WorkerRule.PROTOCOL, () -> "poll after " + pollAfter);
+        require(!poll.wantsMore() || lock.status == Status.PRESENT, WorkerRule.TRUE_STATUS, lock.status::toString);
+        for (ModelTerm term : lock.held) {
+            Duration validFor = response.validity().get(term);
+            if (validFor != null) {
+                onValidity(worker, term, validFor.toMillis());
+            } else {
+                // A shard whose validity has just ended is released.
+                boolean isDue = orphans.contains(term) && !(kind == Kind.SHARDS && term.isGivenUp);
+                require(!isDue, WorkerRule.CONTINUES_AFTER_CRASH, () -> worker.id + " lacks " + term);
+            }
+        }
+        return response;
+    }
+
+    private boolean isOrphanFor(ModelTerm term, ModelWorker worker) {
+        Shard shard = shards.get(term.shard);
+        return shard.worker != null
+                && shard.token == term.token
+                && shard.closedAt >= 0
+                && worker.appearedAt > shard.closedAt;
+    }
+
+    private void onValidity(ModelWorker worker, ModelTerm term, long validFor) {
+        Shard shard = shards.get(term.shard);
+        ModelWorker before = shard.worker;
+        if (before != worker || shard.token != term.token) {
+            log(worker.id + " gets " + term);
+        }
+        for (ModelWorker other : workers) {
+            require(
+                    other == worker || !other.reliesOn(shard.number),
+                    WorkerRule.ONE_WORKER,
+                    () -> worker.id + " begins beside " + other.id);
+        }
+        if (before != null && before != worker && !(shard.token == term.token && mayReplace(shard, worker))) {
+            require(
+                    kind == Kind.WHEN_HELD || shard.token != term.token,
+                    WorkerRule.NEW_TOKEN,
+                    () -> worker.id + " has the token of " + before.id);
+            require(
+                    lock.millis >= shard.validUntil + lock.lockDelay,
+                    WorkerRule.LOCK_DELAY,
+                    () -> worker.id + " follows " + before.id + " too soon");
+        }
+        shard.worker = worker;
+        shard.token = term.token;
+        shard.validUntil = lock.millis + validFor;
+        shard.closedAt = -1;
+        shard.hasClosed = false;
+    }
+
+    /** A sidecar forgets a silent worker that has no connection, so that one appears again. */
+    private boolean mayReplace(Shard shard, ModelWorker worker) {
+        return shard.hasClosed && (worker.appearedAt > shard.closedAt || worker.wasUnconnected);
+    }
+
+    void onStopped(ModelWorker worker, ModelTerm term) {
+        log(worker.id + " resigns " + term);
+        Shard shard = shards.get(term.shard);
+        if (shard.worker == worker && shard.token == term.token) {
+            shard.worker = null;
+        }
+        disturbedAt = lock.millis;
+    }
+
+    private void onGivenUp(ModelTerm term) {
+        log(term + " is given up");
+        boolean isWanted = kind == Kind.SHARDS || (kind == Kind.LEADER && (isPolling || lock.hasStandby));
+        require(isWanted, WorkerRule.KEEPS_LOCK, term::toString);
+        Shard shard = shards.get(term.shard);
+        boolean isReliedOn = workers.stream().anyMatch(worker -> worker.reliesOn(shard.number));
+        require(!isReliedOn, WorkerRule.KEEPS_TERM, () -> term + " has a worker");
+    }
+
+    private void requireFree(Shard shard, String next) {
+        for (ModelWorker worker : workers) {
+            require(!worker.reliesOn(shard.number), WorkerRule.ONE_WORKER, () -> next + " begins beside " + worker.id);
+        }
+    }
+
+    private void checkProgress(Shard shard) {
+        boolean mayLeave = lock.hasStandby && kind != Kind.WHEN_HELD && lock.status != Status.UNUSED;
+        boolean isWanted = mayLeave || workers.stream().anyMatch(it -> !it.isFrozen && it.wantsMore());
+        if (!isWanted
+                || lock.millis < shard.elsewhereUntil
+                || workers.stream().anyMatch(it -> !it.isFrozen && it.reliesOn(shard.number))) {
+            shard.servedAt = Math.max(shard.servedAt, lock.millis);
+        }
+        require(
+                lock.millis <= Math.max(shard.servedAt, disturbedAt) + failover(),
+                WorkerRule.SOMEBODY_WORKS,
+                () -> "nobody works on shard " + shard.number);
+    }
+
+    private void checkStatus() {
+        if (lock.millis > disturbedAt + failover() && workers.stream().allMatch(it -> it.isFrozen)) {
+            require(lock.status != Status.PRESENT, WorkerRule.TRUE_STATUS, lock.status::toString);
+        }
+    }
+
+    /** Orders what happens within one step. */
+    long nextMoment() {
+        return ++moments;
+    }
+
+    void require(boolean isKept, WorkerRule rule, Supplier<String> what) {
+        if (!isKept) {
+            log(what.get());
+            throw new WorkerRule.Broken(
+                    rule,
+                    "-Dsimulation.seed=%d, %s, lease %d, lockDelay %d, health check %b%n%s"
+                            .formatted(
+                                    seed, kind, lock.lease, lock.lockDelay, hasHealthCheck, String.join("\n", story)));
+        }
+    }
+
+    private void log(String event) {
+        story.add(lock.millis + " " + event);
+    }
+}
