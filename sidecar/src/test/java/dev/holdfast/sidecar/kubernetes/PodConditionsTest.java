@@ -3,8 +3,18 @@ package dev.holdfast.sidecar.kubernetes;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.contract.CandidateReport;
+import dev.holdfast.contract.HoldReport;
+import dev.holdfast.contract.NoWorkerMark;
 import dev.holdfast.contract.ShardReport;
 import dev.holdfast.contract.ShardReport.OwnedShard;
+import dev.holdfast.contract.SupervisorMark;
+import dev.holdfast.redlock.Lock;
+import dev.holdfast.redlock.Redlock;
+import dev.holdfast.redlock.VirtualNodes;
+import dev.holdfast.redlock.VirtualProcess;
+import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.election.ElectionFault;
+import dev.holdfast.redlock.election.VirtualElection;
 import dev.holdfast.sidecar.FakeTime;
 import dev.holdfast.sidecar.kubernetes.PodStatus.Answer;
 import io.vertx.core.json.JsonArray;
@@ -72,6 +82,37 @@ class PodConditionsTest {
                         .put("reason", "Campaigning")
                         .put("message", "no pod holds it")
                         .put("lastTransitionTime", "2026-11-23T12:00:00Z"));
+    }
+
+    @Test
+    void holderWithoutAWorkerIsMarkedAndStaysTheHolder() {
+        VirtualNodes nodes = new VirtualNodes(1);
+        VirtualProcess process = new VirtualProcess(nodes);
+        Lock lock = Lock.named("payments", Duration.ofSeconds(10));
+        Redlock redlock = nodes.client("pod-a", lock.leaseDuration(), process);
+        Election election = new VirtualElection(redlock, lock, process, ElectionFault.NONE).election;
+        conditions.keep(election);
+        election.start();
+        election.supervise();
+        nodes.pass(Duration.ofSeconds(1));
+        conditions.start();
+        PodCondition plain = pod.last();
+        pod.answer(PATCHED);
+
+        conditions.reportWorkers("payments", true);
+        time.pass(PodConditions.MESSAGE_DELAY.multipliedBy(2));
+
+        assertThat(pod.last().held()).isTrue();
+        assertThat(pod.last().reason()).isEqualTo(plain.reason());
+        assertThat(NoWorkerMark.isIn(pod.last().message())).isTrue();
+        assertThat(SupervisorMark.isIn(pod.last().message())).isTrue();
+        assertThat(HoldReport.inMessage(pod.last().message())).contains(new HoldReport(plain.fencingToken(), 0));
+
+        pod.answer(PATCHED);
+        conditions.reportWorkers("payments", false);
+        time.pass(PodConditions.MESSAGE_DELAY.multipliedBy(2));
+
+        assertThat(pod.last()).isEqualTo(plain);
     }
 
     @Test

@@ -1,0 +1,86 @@
+package dev.holdfast.sidecar;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.holdfast.contract.LockMode;
+import dev.holdfast.contract.PodContract;
+import dev.holdfast.contract.ResignRequest;
+import dev.holdfast.redlock.Lock;
+import dev.holdfast.redlock.Standing;
+import dev.holdfast.redlock.VirtualNodes;
+import dev.holdfast.redlock.VirtualProcess;
+import dev.holdfast.redlock.election.ActiveTerm;
+import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.election.ElectionFault;
+import dev.holdfast.redlock.election.VirtualElection;
+import dev.holdfast.redlock.redis.NodeSet;
+import dev.holdfast.redlock.redis.NodeSet.Security;
+import dev.holdfast.sidecar.config.LockConfig;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** What workers change for a Leader lock. Uses the real election in virtual time. */
+class ServedLeaderTest {
+
+    private static final Duration LEASE = Duration.ofSeconds(10);
+    private static final Lock LOCK = Lock.named("payments", LEASE);
+
+    private final VirtualNodes nodes = new VirtualNodes(1);
+    private final VirtualProcess process = new VirtualProcess(nodes);
+    private final Election election =
+            new VirtualElection(nodes.client("pod-a", LEASE, process), LOCK, process, ElectionFault.NONE).election;
+
+    private ServedLeader start(boolean startsWhenHeld) {
+        var unused = new NodeSet(
+                "set", "uid", List.of(new NodeSet.Endpoint("localhost", 1)), LEASE, false, true, Security.none());
+        var config = new LockConfig(LockMode.Leader, LOCK, unused, Optional.empty(), false, 0, List.of(), 0);
+        ServedLeader leader = new ServedLeader(election, config, startsWhenHeld, () -> {});
+        leader.start();
+        nodes.pass(Duration.ofSeconds(1));
+        return leader;
+    }
+
+    private Standing standing() {
+        nodes.pass(Duration.ofMillis(1));
+        return election.standing();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"WORKS, FAILING", "STARTING, FAILING", "LEAVING, LEAVING"})
+    void priorityIsLowWhileAllWorkersHaveGone(Standing ofPod, Standing withoutWorkers) {
+        ServedLeader leader = start(false);
+
+        leader.onWorkers(true);
+        assertThat(standing()).isEqualTo(Standing.FAILING);
+        leader.stand(ofPod);
+        assertThat(standing()).isEqualTo(withoutWorkers);
+        leader.onWorkers(false);
+        assertThat(standing()).isEqualTo(ofPod);
+    }
+
+    @Test
+    void priorityStaysWithWhenHeld() {
+        start(true).onWorkers(true);
+
+        assertThat(standing()).isEqualTo(Standing.WORKS);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void handOverWaitsForAWorkerUnlessItIsForAPause(boolean isPause) {
+        ServedLeader leader = start(false);
+        ActiveTerm term = election.term().orElseThrow();
+        term.promise();
+
+        leader.handOver(new ResignRequest(term.fencingToken(), isPause ? PodContract.SUSPENDING_SUCCESSOR : "pod-b"));
+        nodes.pass(Duration.ofSeconds(4));
+
+        Duration before = term.promisedFor();
+        assertThat(term.prolong().compareTo(before)).isEqualTo(isPause ? 0 : 1);
+    }
+}

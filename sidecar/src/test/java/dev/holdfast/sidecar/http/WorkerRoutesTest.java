@@ -1,0 +1,262 @@
+package dev.holdfast.sidecar.http;
+
+import static dev.holdfast.sidecar.http.ApiFixture.assertProblem;
+import static dev.holdfast.sidecar.http.ShardedPod.each;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import dev.holdfast.redlock.Lock;
+import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.election.Shards;
+import dev.holdfast.redlock.redis.FreePorts;
+import dev.holdfast.sidecar.workers.Workers.Status;
+import io.vertx.core.Future;
+import io.vertx.core.http.HttpServer;
+import io.vertx.core.json.JsonObject;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** The requests of workers, on real nodes. Each test has a lock of its own. */
+@Timeout(60)
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+class WorkerRoutesTest {
+
+    /** No validity ends by itself during a test. */
+    private static final Duration LONG = Duration.ofSeconds(30);
+
+    private ApiFixture pods;
+    private int locks;
+
+    @BeforeAll
+    void start() throws Exception {
+        pods = new ApiFixture(ApiFixture.WAITING, ApiFixture.KEYS, LONG);
+    }
+
+    @AfterAll
+    void stop() throws Exception {
+        pods.close();
+    }
+
+    private final class LeaderPod implements AutoCloseable {
+        final int port = FreePorts.pair();
+        final List<Status> statuses = new CopyOnWriteArrayList<>();
+        final Election election;
+        final ApiServer api;
+        final HttpServer server;
+        final String path;
+
+        LeaderPod(Duration lease) throws Exception {
+            election = new Election(pods.cluster.client("pod-c"), Lock.named("lock-" + ++locks, lease));
+            path = "/v1/locks/" + election.lock();
+            var settings = new ApiServer.WorkerSettings(false, Set.of(), (_, status) -> statuses.add(status));
+            api = new ApiServer(pods.vertx, "pod-c", List.of(election), List.of(), List.of(), pods.leases, settings);
+            server = join(api.listen(port));
+            election.start();
+        }
+
+        HttpWorker worker(String id) {
+            return new HttpWorker(pods, port, path, id);
+        }
+
+        JsonObject withoutId(String query) throws Exception {
+            return new JsonObject(pods.get(port, path + query).body());
+        }
+
+        void awaitConnections(int count) {
+            await().pollInterval(Duration.ofMillis(5)).until(() -> api.waiting() == count);
+        }
+
+        @Override
+        public void close() {
+            election.close();
+        }
+    }
+
+    private static <T> T join(Future<T> future) throws Exception {
+        return future.toCompletionStage().toCompletableFuture().get(10, TimeUnit.SECONDS);
+    }
+
+    @Test
+    void oneWorkerLeadsAndRequestsWithoutAnIdSeeThePod() throws Exception {
+        try (LeaderPod pod = new LeaderPod(LONG)) {
+            long token = pod.worker("a").lead();
+
+            // A response that waited would outlast this test.
+            JsonObject standby = new JsonObject(
+                    pod.worker("b").get("?until=held&timeout=5m", token).body());
+
+            assertThat(standby.getString("state")).isEqualTo("Following");
+            assertThat(standby.getJsonObject("holder").getString("pod")).isEqualTo("pod-c");
+            assertThat(standby.getLong("pollAfterMs")).isEqualTo(3400);
+            assertThat(pod.worker("b").get("/held").statusCode()).isEqualTo(423);
+            assertThat(pod.withoutId("").getMap())
+                    .containsEntry("fencingToken", token)
+                    .doesNotContainKey("pollAfterMs");
+        }
+    }
+
+    @Test
+    void resignationAffectsOnlyItsWorker() throws Exception {
+        try (LeaderPod pod = new LeaderPod(LONG)) {
+            long token = pod.worker("a").lead();
+            HttpWorker standby = pod.worker("b");
+            String resignation = "{\"fencingToken\":" + token + ",\"standDown\":\"1h\"}";
+            try (DedicatedConnection events = standby.connect()) {
+                assertProblem(standby.resign("{}"), 409, "this worker does not hold");
+                assertProblem(standby.resign(resignation), 409, "this worker does not hold");
+                standby.poll();
+
+                assertThat(pod.worker("a").resign(resignation).statusCode()).isEqualTo(200);
+
+                await().until(events::hasEvent);
+                assertThat(standby.lead()).isGreaterThan(token);
+            }
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void onlyAWorkerThatAppearsAfterACrashContinuesTheTerm(boolean isReset) throws Exception {
+        try (LeaderPod pod = new LeaderPod(LONG)) {
+            DedicatedConnection crashing = pod.worker("a").connect();
+            long token = pod.worker("a").lead();
+            try (DedicatedConnection _ = pod.worker("b").connect()) {
+                if (isReset) {
+                    crashing.reset();
+                } else {
+                    crashing.close();
+                }
+                pod.awaitConnections(1);
+
+                assertThat(pod.worker("b").poll().getBoolean("held")).isFalse();
+                assertThat(pod.worker("c").poll().getLong("fencingToken")).isEqualTo(token);
+            }
+        }
+    }
+
+    @Test
+    void closeByTheSidecarIsOnlySilence() throws Exception {
+        try (LeaderPod pod = new LeaderPod(LONG);
+                DedicatedConnection _ = pod.worker("a").connect()) {
+            long token = pod.worker("a").lead();
+
+            join(pod.server.close());
+            pod.awaitConnections(0);
+            int port = FreePorts.pair();
+            join(pod.api.listen(port));
+
+            assertThat(new HttpWorker(pods, port, pod.path, "b").poll().getBoolean("held"))
+                    .isFalse();
+            assertThat(new HttpWorker(pods, port, pod.path, "a").poll(token).getLong("fencingToken"))
+                    .isEqualTo(token);
+        }
+    }
+
+    @Test
+    void lonePodKeepsTheLockOfAFrozenWorkerUntilAnotherWorkerPolls() throws Exception {
+        try (LeaderPod pod = new LeaderPod(Duration.ofSeconds(2));
+                DedicatedConnection _ = pod.worker("a").connect()) {
+            long token = pod.worker("a").lead();
+            pod.worker("a").poll(token);
+
+            await().until(() -> pod.statuses.contains(Status.ABSENT));
+
+            assertThat(pod.statuses).containsExactly(Status.PRESENT, Status.LEAVING, Status.ABSENT);
+            assertThat(pod.withoutId("").getLong("fencingToken")).isEqualTo(token);
+            assertThat(pod.worker("b").lead()).isGreaterThan(token);
+        }
+    }
+
+    @Test
+    void handOverGoesOnOnlyForTheWorkerThatIsStopping() throws Exception {
+        try (LeaderPod pod = new LeaderPod(Duration.ofSeconds(2))) {
+            HttpWorker worker = pod.worker("a");
+            long token = worker.lead();
+            assertThat(worker.resign("{\"standDown\":\"1h\"}").statusCode()).isEqualTo(202);
+            while (pod.withoutId("").getBoolean("held")) {
+                worker.poll(token);
+                Thread.sleep(20);
+            }
+
+            JsonObject waited = pod.withoutId("?until=held&timeout=100ms");
+
+            assertThat(waited.getBoolean("held")).isFalse();
+            assertThat(waited.getLong("waitedMs")).isGreaterThanOrEqualTo(90);
+            assertThat(worker.poll(token).getMap())
+                    .containsEntry("fencingToken", token)
+                    .containsEntry("handingOver", true);
+        }
+    }
+
+    @Test
+    void invalidIdIsRefused() throws Exception {
+        var worker = new HttpWorker(pods, pods.portOfA, "/v1/locks/payments", "a b");
+
+        assertProblem(worker.get(""), 400, "Holdfast-Worker is invalid");
+    }
+
+    private ShardedPod shardedPod() throws Exception {
+        return new ShardedPod(pods, "pod-c", "lock-" + ++locks, 2, LONG);
+    }
+
+    private HttpWorker worker(ShardedPod pod, String id) {
+        return new HttpWorker(pods, pod.port, pod.path, id);
+    }
+
+    @Test
+    void standbyCannotGiveAwayTheShardsOfAnotherWorker() throws Exception {
+        try (ShardedPod pod = shardedPod()) {
+            List<Long> tokens = each(worker(pod, "a").pollUntil(ShardedPod::hasAll), "shards", "fencingToken");
+            HttpWorker standby = worker(pod, "b");
+
+            JsonObject state =
+                    new JsonObject(standby.get("?more=false&finished=true").body());
+            pod.check(new EventReader.Event("", state));
+            assertThat(state.getJsonArray("shards")).isEmpty();
+            assertThat(state.getString("message")).startsWith("another worker");
+            assertProblem(standby.resign(resignation(0, tokens)), 409, "this worker does not hold shard 0");
+            assertThat(standby.resign("{}").statusCode()).isEqualTo(202);
+
+            assertThat(pod.shards.obstacle()).isEmpty();
+            assertThat(each(worker(pod, "a").poll(), "shards", "fencingToken")).isEqualTo(tokens);
+        }
+    }
+
+    @Test
+    void shardsOfAWorkerThatStopsGoToTheNextOneAndThePodLeavesWithTheLast() throws Exception {
+        try (ShardedPod pod = shardedPod()) {
+            HttpWorker first = worker(pod, "a");
+            HttpWorker second = worker(pod, "b");
+            List<Long> tokens = each(first.pollUntil(ShardedPod::hasAll), "shards", "fencingToken");
+            second.poll();
+
+            first.get("?more=false");
+            assertThat(first.resign(resignation(0, tokens)).statusCode()).isEqualTo(200);
+            assertThat(first.resign(resignation(1, tokens)).statusCode()).isEqualTo(200);
+            first.resign("{}");
+
+            assertThat(pod.shards.obstacle()).isEmpty();
+            assertThat(each(second.pollUntil(ShardedPod::hasAll), "shards", "fencingToken"))
+                    .doesNotContainAnyElementsOf(tokens);
+            assertThat(new JsonObject(second.resign("{}").body()).getJsonArray("leaving"))
+                    .hasSize(2);
+            assertThat(pod.shards.obstacle()).isEqualTo(Optional.of(Shards.Obstacle.RESIGNED));
+            assertThat(worker(pod, "c").poll().getLong("pollAfterMs")).isEqualTo(500);
+        }
+    }
+
+    private static String resignation(int shard, List<Long> tokens) {
+        return "{\"shard\":" + shard + ",\"fencingToken\":" + tokens.get(shard) + "}";
+    }
+}
