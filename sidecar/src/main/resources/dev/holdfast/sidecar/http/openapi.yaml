@@ -37,7 +37,23 @@ servers:
   - url: http://127.0.0.1:4040
 tags:
   - name: locks
-    description: The locks of this pod. The sidecar campaigns for those of mode Leader, and for shards while you poll.
+    description: |
+      The locks of this pod. The sidecar campaigns for those of mode Leader, and for shards while you poll.
+
+      A request speaks for the whole pod, unless it has the header `Holdfast-Worker`. Then it speaks for one *worker*, such as one
+      process of a web server. Each term and each shard has one worker, and the pod's other workers wait as standbys. A worker does this:
+
+      1. It opens `/events` as its dedicated connection, and opens it again if the sidecar closes it.
+      2. It polls the lock's state at once, after each event, and after `pollAfterMs`. Only a poll gives it validity.
+      3. It names its terms in `Holdfast-Tokens` until their work has stopped. Then it resigns with the token.
+      4. It closes its connection only after its work has stopped.
+
+      | if a worker | then |
+      |---|---|
+      | stops polling | No response extends its validity. After that and `lockDelay`, another worker or pod gets a new token. With `WhenHeld`, the pod keeps the lock and its token for its next worker. |
+      | closes its connection without resigning | A worker of this pod that first appears afterwards continues the term at once, with the same token. |
+      | is the last of its pod to end or fall silent | The pod hands over when the validity has ended and another pod waits. It gives up its shards in any case. |
+      | still names its token during a hand-over | Its validity is extended for up to 30 seconds. That does not apply to a pause, `maxHold`, a failed `appHealth`, the pod's end and `holdfast-run`. |
   - name: keys
     description: Keys of locks of mode Mutex. Each has one holder at a time.
   - name: leases
@@ -75,10 +91,13 @@ paths:
       description: |
         For mode Shards the response lists the shards of this pod, which gets shards only while it polls. The first response comes when the other pods can see
         this one, after 5 seconds at most, and usually has no shards yet. The pod hands them over 10 seconds after your last request, or after one lease if that is longer.
+        A worker gets each response at once, and only its own shards. `finished` and `more` then apply only to that worker.
       parameters:
+        - $ref: "#/components/parameters/Worker"
+        - $ref: "#/components/parameters/Tokens"
         - name: until
           in: query
-          description: Responds as soon as this pod holds the lock, or with the state when `timeout` has passed. Only for mode Leader.
+          description: Responds as soon as this pod holds the lock, or with the state when `timeout` has passed. Only for mode Leader. A worker gets its response at once.
           schema: {type: string, enum: [held]}
           example: held
         - name: timeout
@@ -117,6 +136,9 @@ paths:
       tags: [locks]
       summary: Whether this pod holds the lock, as a status code
       description: For `curl -f`. Only for mode Leader.
+      parameters:
+        - $ref: "#/components/parameters/Worker"
+        - $ref: "#/components/parameters/Tokens"
       x-curl: -f
       responses:
         "200": {$ref: "#/components/responses/LockState"}
@@ -124,10 +146,11 @@ paths:
         "403": {$ref: "#/components/responses/ForeignHost"}
         "404": {$ref: "#/components/responses/UnknownLock"}
         "423":
-          description: This pod does not hold the lock.
+          description: This pod or this worker does not hold the lock.
           content:
             application/json:
               schema: {$ref: "#/components/schemas/LockState"}
+        "429": {$ref: "#/components/responses/TooManyWaiting"}
         "503":
           description: This pod does not hold the lock, and too few Redis nodes vote.
           content:
@@ -194,6 +217,11 @@ paths:
         - `shards`: this pod has got a shard, must give one up, or has lost one. The data lists all its shards, and one event may bring
           several changes. Stop the work on each shard that it does not list. It is written before that shard is released.
         - `at-risk`: as above, once for each shard. The field `shard` names it. `state` follows when no shard is at risk any more.
+
+        A worker gets only the event `poll`, at the beginning and when a term begins, is handed over or ends. Ignore its data, and poll.
+        This stream has no timeout, gives no validity, and does not count as polling.
+      parameters:
+        - $ref: "#/components/parameters/Worker"
       responses:
         "200":
           description: The stream.
@@ -218,6 +246,10 @@ paths:
 
         For mode Shards, `shard` with `fencingToken` releases that shard at once. Without both, this pod hands over all its shards, and
         the response is 202 even if it has none. Polling gets shards again when the shards have gone and `standDown` has passed.
+
+        A worker resigns only its own term or shards. While another worker of this pod waits, `standDown` lasts half a second at most.
+      parameters:
+        - $ref: "#/components/parameters/Worker"
       requestBody:
         required: false
         description: At most 4096 bytes.
@@ -261,12 +293,13 @@ paths:
         "403": {$ref: "#/components/responses/ForeignHost"}
         "404": {$ref: "#/components/responses/UnknownLock"}
         "409":
-          description: This pod does not hold the lock or the shard, or holds it with another token.
+          description: This pod or this worker does not hold the lock or the shard, or holds it with another token.
           content:
             application/problem+json:
               schema: {$ref: "#/components/schemas/Problem"}
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/NotJson"}
+        "429": {$ref: "#/components/responses/TooManyWaiting"}
   /v1/locks/{lock}/keys/{key}:
     parameters:
       - $ref: "#/components/parameters/MutexLock"
@@ -783,6 +816,18 @@ components:
       description: The `leaseId` that `acquire` returned. Any caller that knows it can renew and release the key.
       schema: {type: string}
       example: x2Pq9c8mRkOaD5tT0v_E4g
+    Worker:
+      name: Holdfast-Worker
+      in: header
+      description: The id of a worker, which is random and the same in all its requests. 1 to 64 letters, digits, hyphens and underscores.
+      schema: {type: string, pattern: "^[A-Za-z0-9_-]{1,64}$"}
+    Tokens:
+      name: Holdfast-Tokens
+      in: header
+      description: |
+        Up to 128 fencing tokens, separated by commas, under which the worker still works or is stopping. In mode Leader, a worker that
+        names one gets no other term.
+      schema: {type: string}
   responses:
     LockState:
       description: The state at the instant of the response.
@@ -872,7 +917,7 @@ components:
         application/problem+json:
           schema: {$ref: "#/components/schemas/Problem"}
     TooManyWaiting:
-      description: At most 1000 calls wait or stream at once.
+      description: At most 1000 calls wait or stream at once, and a lock has at most 1000 workers in a pod.
       content:
         application/problem+json:
           schema: {$ref: "#/components/schemas/Problem"}
@@ -898,7 +943,7 @@ components:
           description: A lock of mode Mutex is Serving, NoQuorum or Stopping.
         held:
           type: boolean
-          description: Whether this pod holds the lock. A lock of mode Mutex is never held itself, only its keys are.
+          description: Whether this pod holds the lock, or for a worker, whether that worker does. A lock of mode Mutex is never held itself, only its keys are.
         fencingToken:
           type: [integer, "null"]
           description: Larger than that of any earlier holder. null if this pod does not hold the lock.
@@ -910,7 +955,7 @@ components:
           minimum: 0
         handingOver:
           type: boolean
-          description: true while this pod hands over, otherwise absent. `validForMs` is not extended any more.
+          description: true while this pod hands over, otherwise absent. `validForMs` is extended only for a worker that is still stopping.
         slot: {$ref: "#/components/schemas/Slot"}
         holder:
           oneOf:
@@ -922,6 +967,10 @@ components:
           type: integer
           minimum: 0
           description: Only with `until`. How long this call has waited. Your deadline is your clock reading before the call, plus `waitedMs`, plus `validForMs`.
+        pollAfterMs:
+          type: integer
+          minimum: 0
+          description: Only in the response to a worker's poll. When to poll again, at most 3400. For a holder that is just after the next renewal.
     ShardState:
       type: object
       description: The state of a lock of mode [Shards](shards.md).
@@ -955,12 +1004,16 @@ components:
         leaving:
           type: array
           items: {$ref: "#/components/schemas/Shard"}
-          description: Shards that are yours until their `validForMs` has passed, which is not extended. Finish them, and begin nothing new.
+          description: Shards that are yours until their `validForMs` has passed, which is extended only for a worker that is still stopping. Finish them, and begin nothing new.
         quorum: {$ref: "#/components/schemas/Quorum"}
         shard:
           type: integer
           minimum: 0
           description: Only in the event `at-risk`. The shard that is at risk.
+        pollAfterMs:
+          type: integer
+          minimum: 0
+          description: Only in the response to a worker's poll. When to poll again, at most 3400.
     Shard:
       type: object
       additionalProperties: false

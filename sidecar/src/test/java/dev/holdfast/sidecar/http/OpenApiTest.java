@@ -3,7 +3,10 @@ package dev.holdfast.sidecar.http;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.redlock.Lock;
+import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.redis.FreePorts;
+import dev.holdfast.sidecar.workers.Workers;
 import io.vertx.core.json.JsonObject;
 import java.net.InetAddress;
 import java.net.Socket;
@@ -93,6 +96,7 @@ class OpenApiTest {
         dapr();
         sendForms();
         askAsAForeignHost();
+        workers();
         stream();
         resign(202, pods.portOfA, "payments", "{\"standDown\":\"20s\"}");
         long token = new JsonObject(pods.get(pods.portOfA, "/v1/locks/payments").body()).getLong("fencingToken");
@@ -286,6 +290,34 @@ class OpenApiTest {
         hold(429, "");
         for (EventReader reader : readers) {
             reader.close();
+        }
+    }
+
+    /** Connects the maximum number of workers to a server that admits so many streams, and polls as one more. */
+    private void workers() throws Exception {
+        int port = FreePorts.pair();
+        Election unstarted = new Election(pods.cluster.client("pod-c"), Lock.named("payments", ApiFixture.LEASE));
+        new ApiServer(pods.vertx, "pod-c", List.of(unstarted), List.of(), List.of(), pods.leases)
+                .listen(port)
+                .toCompletionStage()
+                .toCompletableFuture()
+                .get(10, TimeUnit.SECONDS);
+        String path = "/v1/locks/payments";
+        List<DedicatedConnection> connections = new ArrayList<>();
+        for (int i = 0; i < Workers.MOST; i++) {
+            connections.add(new DedicatedConnection(ApiFixture.uri(port, path + "/events"), "w" + i));
+        }
+        for (DedicatedConnection connection : connections) {
+            while (!connection.hasEvent()) {
+                Thread.sleep(10);
+            }
+        }
+        check("GET " + LOCK, 200, new HttpWorker(pods, port, path, "w0").get(""));
+        HttpWorker another = new HttpWorker(pods, port, path, "another");
+        check("GET " + LOCK + "/held", 429, another.get("/held"));
+        check("POST " + LOCK + "/resign", 429, another.resign(""));
+        for (DedicatedConnection connection : connections) {
+            connection.close();
         }
     }
 

@@ -42,7 +42,8 @@ final class HttpApiPage {
         asWritten(info);
         paragraph("Bodies are JSON. Errors are problem documents (RFC 9457), whose `detail` says what to do."
                 + " `GET /openapi.yaml` returns this page as OpenAPI 3.1.");
-        pathParameters();
+        sharedParameters("In the paths:", "path", "`{%s}`");
+        sharedParameters("In the headers:", "header", "`%s`");
         for (JsonObject tag : objects(document.getJsonArray("tags"))) {
             String name = tag.getString("name");
             line("## " + name.substring(0, 1).toUpperCase(Locale.ROOT) + name.substring(1));
@@ -54,15 +55,17 @@ final class HttpApiPage {
     }
 
     /** Lists them once, because they mean the same in all paths. */
-    private void pathParameters() {
+    private void sharedParameters(String title, String place, String format) {
         JsonObject parameters = document.getJsonObject("components").getJsonObject("parameters");
         Map<String, String> lines = new LinkedHashMap<>();
         for (String name : parameters.fieldNames()) {
             JsonObject parameter = parameters.getJsonObject(name);
-            String shown = "`{" + parameter.getString("name") + "}`";
-            lines.putIfAbsent(shown, item(shown, "", text(parameter)));
+            if (parameter.getString("in").equals(place)) {
+                String shown = format.replace("%s", parameter.getString("name"));
+                lines.putIfAbsent(shown, item(shown, "", text(parameter)));
+            }
         }
-        list("In the paths:", lines.values());
+        list(title, lines.values());
     }
 
     private String server() {
@@ -100,6 +103,8 @@ final class HttpApiPage {
                 String otherwise = schema.containsKey("default") ? ", else " + schema.getString("default") : "";
                 String name = "`" + parameter.getString("name") + "`";
                 given.add(item(name, "query, " + type(schema) + otherwise, text(parameter)));
+            } else if (parameter.getString("in").equals("header")) {
+                given.add(item("`" + parameter.getString("name") + "`", "header", ""));
             }
         }
         JsonObject body = CurlLine.body(call).getJsonObject("schema", new JsonObject());
