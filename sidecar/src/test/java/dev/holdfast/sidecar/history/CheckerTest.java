@@ -72,6 +72,19 @@ class CheckerTest {
     }
 
     @Test
+    void workersShareALeaseOnlyAfterACrash() {
+        Client first = Client.worker("pod-a", "1");
+        Held before = held(first, "lock", 1, 10, 900);
+        Held after = held(Client.worker("pod-a", "2"), "lock", 1, 500, 1400);
+
+        assertThat(broken(before, after)).containsExactly(Rule.ONE_WORKER);
+        assertThat(broken(before, new Lost(first, before.lease(), ms(400)), after))
+                .isEmpty();
+        assertThat(broken(before, held(first, "lock", 1, 20, 910), held(A, "lock", 1, 30, 920)))
+                .isEmpty();
+    }
+
+    @Test
     void expiredAnswerIsIgnored() {
         Held late = new Held(A, new Lease("lock", 1), ms(100), ms(1000), ms(950));
         assertThat(broken(held(B, "lock", 2, 960, 1800), late)).isEmpty();

@@ -42,6 +42,8 @@ class HistoryTest {
             new Terms("Leader", LEASE, Duration.ZERO, HOLD, 1),
             Pod.SHIFT,
             new Terms("Leader", LEASE, DELAY, Duration.ZERO, 1),
+            Pod.TEAM,
+            new Terms("Leader", LEASE, Duration.ZERO, Duration.ZERO, 1),
             "tasks",
             new Terms("Mutex", LEASE, Duration.ZERO, HOLD, 1),
             "rooms",
@@ -74,6 +76,13 @@ class HistoryTest {
         assertThat(text(violations.stream().filter(HistoryTest::isUnexpected).toList()))
                 .as("-Dhistory.seeds=%s repeats a similar history", seeds)
                 .isEmpty();
+        assertThat(history.events().stream()
+                        .flatMap(
+                                event -> event instanceof History.Held held ? Stream.of(held.client()) : Stream.empty())
+                        .filter(History.Client::isWorker)
+                        .distinct())
+                .as("the workers that have led")
+                .hasSizeGreaterThan(1);
     }
 
     private static String text(List<Violation> violations) {

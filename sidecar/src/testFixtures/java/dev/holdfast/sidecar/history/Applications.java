@@ -28,6 +28,7 @@ import java.util.concurrent.locks.LockSupport;
 final class Applications implements AutoCloseable {
 
     private static final Duration WAIT = Duration.ofSeconds(3);
+    private static final int WORKERS = 3;
 
     private final History history;
     private final Caller caller;
@@ -67,6 +68,10 @@ final class Applications implements AutoCloseable {
                 repeat(random -> hold(pod, lock, "b", random));
             }
             repeat(random -> take(pod, "tools", "a", random));
+            for (int i = 0; i < WORKERS; i++) {
+                repeat(random -> new TeamWorker(history, caller, pod, "w" + number.incrementAndGet())
+                        .runUntilCrash(random, lease.multipliedBy(3).dividedBy(2)));
+            }
         }
         repeat(random -> {
             mayHangUp.acquire();

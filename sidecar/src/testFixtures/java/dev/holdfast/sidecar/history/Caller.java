@@ -13,6 +13,7 @@ import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.Map;
 
 /** Calls sidecars as applications do, and records what an application may conclude. Thread-safe. */
 final class Caller {
@@ -20,13 +21,31 @@ final class Caller {
     private static final Duration TIMEOUT = Duration.ofSeconds(1);
 
     private final History history;
-    private final HttpClient client = HttpClient.newBuilder()
-            .version(HttpClient.Version.HTTP_1_1)
-            .connectTimeout(TIMEOUT)
-            .build();
+    private final HttpClient client;
+    private final Map<String, String> headers;
 
     Caller(History history) {
+        this(
+                history,
+                HttpClient.newBuilder()
+                        .version(HttpClient.Version.HTTP_1_1)
+                        .connectTimeout(TIMEOUT)
+                        .build(),
+                Map.of());
+    }
+
+    private Caller(History history, HttpClient client, Map<String, String> headers) {
         this.history = history;
+        this.client = client;
+        this.headers = headers;
+    }
+
+    /** @param token under which the worker works; 0 for none */
+    Caller as(String worker, long token) {
+        return new Caller(
+                history,
+                client,
+                Map.of("Holdfast-Worker", worker, "Holdfast-Tokens", token == 0 ? "" : Long.toString(token)));
     }
 
     /** An answer, with the times of the request and of its arrival. */
@@ -68,16 +87,16 @@ final class Caller {
 
     private Answer send(Pod pod, String method, String path, JsonObject body, Duration timeout)
             throws IOException, InterruptedException {
-        HttpRequest request = HttpRequest.newBuilder(pod.uri(path))
+        HttpRequest.Builder request = HttpRequest.newBuilder(pod.uri(path))
                 .method(
                         method,
                         method.equals("POST")
                                 ? HttpRequest.BodyPublishers.ofString(body.encode())
                                 : HttpRequest.BodyPublishers.noBody())
-                .timeout(timeout)
-                .build();
+                .timeout(timeout);
+        headers.forEach(request::header);
         long asked = history.now();
-        HttpResponse<String> response = client.send(request, HttpResponse.BodyHandlers.ofString());
+        HttpResponse<String> response = client.send(request.build(), HttpResponse.BodyHandlers.ofString());
         JsonObject answer = response.body().isEmpty() ? new JsonObject() : new JsonObject(response.body());
         return new Answer(response.statusCode(), answer, asked, history.now());
     }

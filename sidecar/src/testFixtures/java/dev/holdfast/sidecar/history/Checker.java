@@ -24,6 +24,7 @@ final class Checker {
 
     enum Rule {
         ONE_HOLDER("more applications hold a lock at once than allowed, without a hand-over"),
+        ONE_WORKER("two workers of a pod have validity under one token at once"),
         PROMISE("a lock is handed over before validForMs has passed"),
         LOST_IN_TIME("an application that follows the events learns of a hand-over after the next holder has begun"),
         RISING_TOKENS("a fencing token is not above all earlier ones"),
@@ -163,6 +164,10 @@ final class Checker {
             others.removeIf(other -> other.until() <= next.at());
             for (Held other : others) {
                 if (other.lease().equals(next.lease())) {
+                    if (areTwoWorkers(other.client(), next.client())
+                            && known.add(List.of(Rule.ONE_WORKER, next.lease()))) {
+                        broken(Rule.ONE_WORKER, story(other, next));
+                    }
                     continue;
                 }
                 boolean isLater = next.lease().token() > other.lease().token();
@@ -175,6 +180,10 @@ final class Checker {
             }
             others.add(next);
         }
+    }
+
+    private static boolean areTwoWorkers(Client one, Client other) {
+        return one.isWorker() && other.isWorker() && !one.equals(other);
     }
 
     private Rule ruleOfOverlap(Held earlier, Held later) {

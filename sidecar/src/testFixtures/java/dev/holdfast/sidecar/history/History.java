@@ -18,8 +18,16 @@ final class History {
     /** One lease of a Leader lock, or of a key as {@code lock/key}. */
     record Lease(String lock, long token) {}
 
-    /** One part of the application in a pod. Two parts of one pod share the pod's leases. */
-    record Client(String pod, String part, boolean followsEvents) {}
+    /** One part of the application in a pod. Two parts of one pod share the pod's leases, unless both are workers. */
+    record Client(String pod, String part, boolean followsEvents, boolean isWorker) {
+        Client(String pod, String part, boolean followsEvents) {
+            this(pod, part, followsEvents, false);
+        }
+
+        static Client worker(String pod, String id) {
+            return new Client(pod, "worker " + id, false, true);
+        }
+    }
 
     /** What a disturbance means for the leases of its pod. */
     enum Effect {
@@ -46,7 +54,7 @@ final class History {
         }
     }
 
-    /** The stream of events has ended a lease, or the stream itself has ended. The client has stopped. */
+    /** The stream of events has ended a lease, the stream itself has ended, or a worker has crashed. The client has stopped. */
     record Lost(Client client, Lease lease, long at) implements Event {}
 
     /** The application of the pod has stopped, and reports that to its sidecar next. */

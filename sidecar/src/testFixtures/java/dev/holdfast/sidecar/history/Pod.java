@@ -28,6 +28,9 @@ final class Pod implements AutoCloseable {
 
     static final String SLOW = "slow";
 
+    /** The Leader lock for which each pod has several workers. */
+    static final String TEAM = "team";
+
     /** The sidecar's links to the nodes, in order. */
     final List<CutProxy> links = new ArrayList<>();
 
