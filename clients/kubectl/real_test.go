@@ -18,7 +18,7 @@ import (
 func TestWithARealAPIServer(t *testing.T) {
 	s := startAPIServer(t)
 	s.createExample(t, "shop", healthy)
-	t.Run("the released plugin", s.compareWithRelease)
+	t.Run("the released plugins", s.compareWithReleases)
 	t.Run("login", s.logsInOnce)
 	t.Run("habits", s.hasTheHabitsOfKubectl)
 	t.Run("findings", s.findsWhatListsHide)
@@ -26,12 +26,19 @@ func TestWithARealAPIServer(t *testing.T) {
 	t.Run("ui", s.servesThePage)
 }
 
-// compareWithRelease gives the released plugin the address without a prefix, which it needs with some versions of kubectl.
-func (s *apiServer) compareWithRelease(t *testing.T) {
-	s.expect(t, "git -C ../.. archive 538a5c76 clients/kubectl | tar -xC $T && go build -C $T/clients/kubectl -buildvcs=false -o $T/released", 0)
+func (s *apiServer) compareWithReleases(t *testing.T) {
 	for i, name := range []string{"Mutex", sharded, ranked, passive, "all slots are held", "the image of the holder cannot be pulled", "the history wins over Events"} {
 		s.createExample(t, fmt.Sprint("team", i), name)
 	}
+	for _, commit := range []string{"538a5c76", "fe749976"} {
+		t.Run(commit, func(t *testing.T) { s.compareWithRelease(t, commit) })
+	}
+}
+
+// compareWithRelease gives the released plugin the address without a prefix, which that of 538a5c76 needs with some versions of kubectl.
+func (s *apiServer) compareWithRelease(t *testing.T, commit string) {
+	s.expect(t, "mkdir $T/"+commit+" && git -C ../.. archive "+commit+" clients/kubectl | tar -xC $T/"+commit+
+		" && go build -C $T/"+commit+"/clients/kubectl -buildvcs=false -o $T/released", 0)
 	for _, command := range regexp.MustCompile(`(?m)^  ([a-z-]+)  `).FindAllStringSubmatch(s.expect(t, "released help", 0, "\n  upgrade  "), -1) {
 		options := regexp.MustCompile(`\B--?[a-zA-Z][a-z-]*`).FindAllString(s.expect(t, "released help "+command[1], 0), -1)
 		s.expect(t, "kubectl-holdfast help "+command[1]+" && kubectl-holdfast help", 0, options...)

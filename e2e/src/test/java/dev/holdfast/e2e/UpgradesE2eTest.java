@@ -13,6 +13,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Gatherers;
 import java.util.stream.IntStream;
@@ -55,6 +56,9 @@ class UpgradesE2eTest {
 
     /** Shards and saved leases came with format 2. */
     private final boolean isBeforeFormat2 = isFormat0 || commit.equals("6b8e1d52");
+
+    /** Its sidecars resume only from a volume, which the pods of later versions lack. */
+    private final boolean isFormat2 = commit.equals("538a5c76");
 
     private final Measurements gaps = new Measurements();
     private final Version newer = Version.ofThisBuild();
@@ -310,7 +314,7 @@ class UpgradesE2eTest {
                 .containsOnly(0);
     }
 
-    /** The holders run in pods of the release, which resume from their volume with both images. */
+    /** The holders run in pods of the release, and resume their leases with both images. */
     private void replaceSidecarsThatResume(Plugin plugin) {
         List<Leader> holders = workloads.stream().map(Workers::holder).toList();
         List<List<Leader>> owners = workloads.stream().map(Workers::owners).toList();
@@ -327,18 +331,22 @@ class UpgradesE2eTest {
         assertThat(workloads).map(Workers::holder).isEqualTo(holders);
         assertThat(workloads).map(Workers::owners).isEqualTo(owners);
 
-        // A pod of this build may lose its key, because the released image resumes only from a volume.
+        List<String> rollback = new ArrayList<>(List.of(
+                "upgrade",
+                "--keep-holders",
+                ONE_AT_A_TIME,
+                "--image=" + older.sidecar().name()));
+        if (isFormat2) {
+            rollback.add("--accept=keys");
+        }
         assertWorkGoesOn(
                 "kubectl holdfast upgrade to the release",
                 gapOfKeys,
-                () -> plugin.run(
-                                "upgrade",
-                                "--keep-holders",
-                                ONE_AT_A_TIME,
-                                "--accept=keys",
-                                "--image=" + older.sidecar().name())
-                        .orThrow());
+                () -> plugin.run(rollback.toArray(String[]::new)).orThrow());
         assertThat(workloads).map(Workers::holder).isEqualTo(holders);
+        if (!isFormat2) {
+            assertThat(workloads).map(Workers::owners).isEqualTo(owners);
+        }
     }
 
     private void replaceSidecarsThatCannotResume(Plugin plugin) {

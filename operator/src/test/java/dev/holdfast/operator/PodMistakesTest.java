@@ -332,9 +332,10 @@ class PodMistakesTest {
         assertThatThrownBy(() -> debug(pod, "--profile=general")).hasMessageContaining("sidecar of an older version");
     }
 
-    @Test
-    void aDebugCopyWithASidecarOfFormat2IsCreated() throws Exception {
-        Pod pod = Released.version("538a5c76").list(Pod.class).getFirst();
+    @ParameterizedTest
+    @CsvSource({"538a5c76", "fe749976"})
+    void aDebugCopyWithASidecarSinceFormat2IsCreated(String commit) throws Exception {
+        Pod pod = Released.version(commit).list(Pod.class).getFirst();
 
         assertThat(debug(pod, "--profile=general")).contains("so it takes no lock");
     }

@@ -84,7 +84,8 @@ class ReleasedObjectsTest {
     @ParameterizedTest
     @CsvSource({
         "6b8e1d52, orders reports solo workers",
-        "538a5c76, jobs nightly orders parts payments reports solo workers"
+        "538a5c76, jobs nightly orders parts payments reports solo workers",
+        "fe749976, jobs nightly orders parts payments reports solo workers"
     })
     void aSidecarReadsTheLockFilesOfAReleasedVersion(String commit, String names, @TempDir Path mounted)
             throws Exception {

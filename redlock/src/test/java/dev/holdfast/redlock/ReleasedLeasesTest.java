@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.tuple;
 import java.io.IOException;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** After an upgrade in place, today's sidecar must resume the leases that a released one has saved. */
 class ReleasedLeasesTest {
@@ -30,16 +32,40 @@ class ReleasedLeasesTest {
                         tuple("orders/order-7", 1798421498316065L, attempt("o"), 600L, false));
     }
 
-    /** A rollback in place gives the released sidecar what today's has written. */
     @Test
-    void everyLeaseIsWrittenAgainWithTheSameBytes() throws IOException {
-        assertThat(format2.records())
-                .hasSize(5)
+    void everyLeaseInSharedMemoryOpensWithItsTokenAndItsLength() throws IOException {
+        assertThat(new ReleasedLeases("fe749976").leases())
+                .extracting(
+                        SavedLease::lock,
+                        SavedLease::token,
+                        SavedLease::attempt,
+                        lease -> Duration.ofNanos(lease.renewedLease()).toSeconds(),
+                        SavedLease::permanent)
+                .containsExactlyInAnyOrder(
+                        tuple("workers", 1798665421011838L, attemptOfFormat3("7"), 30L, true),
+                        tuple("reports", 1798665421022641L, attemptOfFormat3("8"), 30L, true),
+                        tuple("parts", 1798665423242271L, attemptOfFormat3("c"), 30L, true),
+                        tuple("parts#1", 1798665423259367L, attemptOfFormat3("i"), 30L, true),
+                        tuple("orders/order-11", 1798665481367636L, attemptOfFormat3("s"), 600L, false),
+                        tuple("orders/order-12", 1798665481377753L, attemptOfFormat3("t"), 600L, false),
+                        tuple("orders/order-7", 1798665484475286L, attemptOfFormat3("w"), 600L, false));
+    }
+
+    /** A rollback in place gives the released sidecar what today's has written. */
+    @ParameterizedTest
+    @CsvSource({"538a5c76, 5", "fe749976, 7"})
+    void everyLeaseIsWrittenAgainWithTheSameBytes(String version, int leases) throws IOException {
+        assertThat(new ReleasedLeases(version).records())
+                .hasSize(leases)
                 .allSatisfy(bytes ->
                         assertThat(SavedLease.of(bytes).orElseThrow().toBytes()).isEqualTo(bytes));
     }
 
     private static String attempt(String number) {
         return "RvKr1K2DDwE2TQL0Bpg_Aw." + number + "@keeper-5ffd6f98f9-h6v6q";
+    }
+
+    private static String attemptOfFormat3(String number) {
+        return "dJ6pdkzl4zLqFPy5j6cjbg." + number + "@keeper-5ffd6f98f9-qsdnq";
     }
 }

@@ -12,7 +12,11 @@ import org.junit.jupiter.params.provider.CsvSource;
 class NodeFilesTest {
 
     @ParameterizedTest
-    @CsvSource({"6b8e1d52, 391865e3-e1d9-499e-89ce-1129a7b7ab43", "538a5c76, c3cf05a1-6a59-4afb-9adc-5f2dc03e0864"})
+    @CsvSource({
+        "6b8e1d52, 391865e3-e1d9-499e-89ce-1129a7b7ab43",
+        "538a5c76, c3cf05a1-6a59-4afb-9adc-5f2dc03e0864",
+        "fe749976, f25b0206-e1ef-4aef-afb8-c420de0bacd2"
+    })
     void theUsersOfAReleasedVersionStay(String commit, String uid) {
         Secret stored = Released.version(commit).object(Secret.class, "holdfast-kept-nodes");
 
@@ -27,7 +31,7 @@ class NodeFilesTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"6b8e1d52, fixture-password-4", "538a5c76, fixture-password-6"})
+    @CsvSource({"6b8e1d52, fixture-password-4", "538a5c76, fixture-password-6", "fe749976, fixture-password-6"})
     void theNamespacesAndFunctionsOfAReleasedVersionStay(String commit, String password) {
         Secret stored = Released.version(commit).object(Secret.class, "holdfast-cluster-nodes");
 

@@ -82,6 +82,12 @@ class PodInjectorTest {
     }
 
     @Test
+    void aPodOfFormat3GetsNoSecondSidecar() {
+        assertThat(decideAboutPodsOf(Released.version("fe749976")))
+                .containsOnly(new Skip(Skip.Reason.ALREADY_INJECTED));
+    }
+
+    @Test
     void theRefusalOfACopiedPodOfFormat0SaysWhatToRemove() {
         assertThat(decideAboutPodsOf(Released.version("8c2a253")))
                 .isNotEmpty()

@@ -76,7 +76,7 @@ class ReleasedNodeDataTest {
     }
 
     static List<NodeData> versions() {
-        return List.of(format1(), format2());
+        return List.of(format1(), format2(), format3());
     }
 
     private static NodeData format1() {
@@ -116,6 +116,33 @@ class ReleasedNodeDataTest {
                         entry(1798421468891587L, keeper + "l@keeper-5ffd6f98f9-h6v6q", 4, 30_000),
                         entry(1798421465881811L, keeper + "8@keeper-5ffd6f98f9-h6v6q", 4, 30_000),
                         entry(1798421460878456L, other + "6@keeper-5ffd6f98f9-2r887", 4, 30_000)));
+    }
+
+    private static NodeData format3() {
+        String keeper = "dJ6pdkzl4zLqFPy5j6cjbg.";
+        String other = "fGsbYz4dghldLRWqvs4q-Q.";
+        return new NodeData(
+                "fe749976",
+                "f25b0206-e1ef-4aef-afb8-c420de0bacd2",
+                1_798_677_484_487L - 11_999_009,
+                "keeper-5ffd6f98f9-qsdnq",
+                List.of(
+                        entry(1798665465096521L, "-", 0, 0),
+                        entry(1798665465105500L, "-", 0, 0),
+                        entry(1798665481951858L, "!", 1798751882848L, 86_400_000),
+                        entry(1798665481367636L, keeper + "s@keeper-5ffd6f98f9-qsdnq", 1, 600_000),
+                        entry(1798665481377753L, keeper + "t@keeper-5ffd6f98f9-qsdnq", 1, 600_000),
+                        entry(1798665484475286L, keeper + "w@keeper-5ffd6f98f9-qsdnq", 1, 600_000),
+                        entry(1798665470647171L, "-", 0, 0),
+                        entry(1798665483458085L, "-", 0, 0),
+                        entry(1798665471716089L, "-", 0, 0),
+                        entry(1798665423242271L, keeper + "c@keeper-5ffd6f98f9-qsdnq", 7, 30_000),
+                        entry(1798665423259367L, keeper + "i@keeper-5ffd6f98f9-qsdnq", 7, 30_000),
+                        entry(1798665434462328L, other + "m@keeper-5ffd6f98f9-qtrn4", 6, 30_000),
+                        entry(1798665434457789L, other + "l@keeper-5ffd6f98f9-qtrn4", 6, 30_000),
+                        entry(1798665421022641L, keeper + "8@keeper-5ffd6f98f9-qsdnq", 7, 30_000),
+                        entry(1798665421011838L, keeper + "7@keeper-5ffd6f98f9-qsdnq", 7, 30_000),
+                        entry(1798665423420054L, other + "7@keeper-5ffd6f98f9-qtrn4", 7, 30_000)));
     }
 
     static boolean canReadTheData() throws IOException, InterruptedException {

@@ -28,4 +28,19 @@ class ReleasedKeyNoteTest {
                         Optional.empty(),
                         Optional.empty()));
     }
+
+    @Test
+    void noteOfSeveralKeysOfFormat3OpensWhole() throws IOException {
+        assertThat(KeyNote.parse(new ReleasedLeases("fe749976").note("orders/order-11")))
+                .isEqualTo(new KeyNote(
+                        "s020Nd8-xmuCQA2JsS2QOQ",
+                        new Terms(Duration.ofMinutes(10), Duration.ZERO, false),
+                        Caller.PLAIN,
+                        Instant.ofEpochMilli(1_798_665_481_383L),
+                        Duration.ofMinutes(10),
+                        new Tick(1_830_292_967_714L, 1_830_292_967_849L, 1_830_128_213_087L),
+                        true,
+                        Optional.empty(),
+                        Optional.of(new KeyNote.Group("pBNdLI07ZmHTy_QtUgv0gg", 2))));
+    }
 }
