@@ -12,6 +12,8 @@ import dev.holdfast.sidecar.kubernetes.PodConditions;
 import dev.holdfast.sidecar.mutex.Leases;
 import java.time.Duration;
 import java.util.Collection;
+import java.util.Collections;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -117,8 +119,8 @@ record Shutdown(
 
     /**
      * Begins to hand over, and reads from the API server whether the application has ended. If it has, this process
-     * releases all locks at once. Otherwise it serves the application until the last promise expires, and the
-     * kubelet has killed the application. The nodes know that moment, in case this process ends earlier.
+     * releases all locks at once, unless {@code lockDelay} keeps their validity. Otherwise it serves the application until the last
+     * promise expires, and the kubelet has killed the application. The nodes know that moment, in case this process ends earlier.
      */
     private void handOver(Tick signal) {
         CompletableFuture<Void> killed = new CompletableFuture<>();
@@ -170,10 +172,7 @@ record Shutdown(
      */
     private void serveLastRequests(Tick signal) {
         log.info("promises outlast this pod; its leases end with them, or when the kubelet reports its end");
-        long left = end.lastRequests().toNanos() - environment.now().leastSince(signal);
-        new CompletableFuture<Boolean>()
-                .completeOnTimeout(true, left, TimeUnit.NANOSECONDS)
-                .join();
+        pause(end.lastRequests().minusNanos(environment.now().leastSince(signal)));
     }
 
     private void releaseAll() {
@@ -181,8 +180,31 @@ record Shutdown(
         // Each release blocks, so they run in parallel.
         try (ExecutorService closing = Executors.newThreadPerTaskExecutor(
                 Thread.ofVirtual().name("release").factory())) {
-            locks.all().forEach(lock -> closing.execute(lock::release));
+            locks.all().forEach(lock -> closing.execute(() -> release(lock)));
         }
+    }
+
+    private static void release(ServedLock lock) {
+        lock.elections().stream()
+                .map(Shutdown::keptFor)
+                .max(Comparator.naturalOrder())
+                .ifPresent(Shutdown::pause);
+        lock.release();
+    }
+
+    /**
+     * The application has ended without resigning, so a query that it has sent may still run and rely on its validity. The
+     * whole {@code lockDelay}, as after a holder that vanished, could stop the work for minutes in each rollout.
+     */
+    private static Duration keptFor(Election election) {
+        return Collections.min(
+                List.of(election.promisedFor(), election.settings().lockDelay()));
+    }
+
+    private static void pause(Duration time) {
+        new CompletableFuture<Boolean>()
+                .completeOnTimeout(true, time.toNanos(), TimeUnit.NANOSECONDS)
+                .join();
     }
 
     /** When a Job has finished, the signal may come before its status reaches the API server. */

@@ -158,8 +158,7 @@ final class LockReconciliation {
         if (nodes instanceof LockNodes.Ready ready && ready.quorum() && set.isPresent()) {
             tools.ended
                     .take(lock.getMetadata().getNamespace(), name)
-                    .forEach(ended -> tools.bars.release(
-                            set.get(), ready.nodes(), name, ended.pod(), ended.tokens(), ended.hasVanished()));
+                    .forEach(ended -> tools.bars.release(set.get(), ready.nodes(), name, ended.pod(), ended.tokens()));
         }
     }
 

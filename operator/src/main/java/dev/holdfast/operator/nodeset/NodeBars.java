@@ -103,21 +103,16 @@ public final class NodeBars {
                 hasShards ? LockBar.ofShards(lock, successor, environment) : new LockBar(lock, successor, environment));
     }
 
-    /** See {@link EndedLeases#release}. Returns at once, because a silent node must not delay the next holder's Service. */
-    public void release(
-            RedisNodeSet set,
-            LockFile.Nodes told,
-            String lock,
-            String pod,
-            Map<Integer, Long> tokens,
-            boolean hasVanished) {
+    /**
+     * See {@link EndedLeases#release}. The next holder waits for {@code lockDelay}, because a query may still rely on a validity that the
+     * sidecar could not wait for. Returns at once, because a silent node must not delay the next holder's Service.
+     */
+    public void release(RedisNodeSet set, LockFile.Nodes told, String lock, String pod, Map<Integer, Long> tokens) {
         String holder = told.sharing()
                 .map(sharing -> Sharing.holder(pod, sharing.cluster()))
                 .orElse(pod);
         NodeSet on = nodes.shared(set, credentials.apply(set), it -> nodesOf(it, told));
-        Thread.ofVirtual()
-                .name("release-ended")
-                .start(() -> EndedLeases.release(on, lock, holder, tokens, hasVanished));
+        Thread.ofVirtual().name("release-ended").start(() -> EndedLeases.release(on, lock, holder, tokens, true));
     }
 
     /** Lets pods acquire a lock again. Returns whether all nodes have confirmed that. */

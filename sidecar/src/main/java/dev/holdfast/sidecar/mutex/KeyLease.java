@@ -341,7 +341,9 @@ public final class KeyLease implements Grant {
         if (kept.toMillis() > 0) {
             return end(why, true, () -> lease.releaseAndKeep(kept));
         }
+        // A query of an application that has ended may still run, and rely on a validity that this release cuts short.
         boolean isVanished = isSupervised
+                || (why == Ending.STOPPED && lease.promisedFor().isPositive())
                 || why == Ending.EXPIRED
                 || why == Ending.LOST
                 || why == Ending.ABANDONED

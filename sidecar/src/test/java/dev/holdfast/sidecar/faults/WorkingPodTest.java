@@ -9,6 +9,7 @@ import dev.holdfast.sidecar.kubernetes.TestApiServer;
 import dev.holdfast.sidecar.kubernetes.TestPod;
 import io.vertx.core.json.JsonObject;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -20,6 +21,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** The lock goes to a pod that can work. Uses real sidecars, nodes and an API server, and plays the kubelet. */
 @Tag("slice-2")
@@ -51,6 +54,21 @@ class WorkingPodTest {
         Map<String, String> environment = new HashMap<>(pod.environment(server.host(), server.port()));
         environment.put("HOLDFAST_START", start);
         return sidecar("shop-0", environment);
+    }
+
+    private SidecarProcess inPodWith(Duration lockDelay) throws Exception {
+        JsonObject settings = SidecarProcess.config(
+                        "payments",
+                        "Leader",
+                        LEASE,
+                        cluster.set(),
+                        cluster.set().nodes())
+                .put("lockDelay", lockDelay.toSeconds() + "s");
+        Files.writeString(
+                Files.createDirectories(pod.directory().resolve("locks")).resolve("payments.json"), settings.encode());
+        SidecarProcess holder = inPod("Always");
+        awaitCondition("True/");
+        return holder;
     }
 
     private SidecarProcess sidecar(String name, Map<String, String> environment) throws IOException {
@@ -123,6 +141,33 @@ class WorkingPodTest {
         assertThat(next.holds()).isTrue();
         await().until(() ->
                 next.metrics().contains("holdfast_lock_handover_duration_seconds_count{lock=\"payments\"} 1"));
+    }
+
+    /** The kubelet signals the sidecar of a deleted pod when the application has exited, but a query of it may still run. */
+    @ParameterizedTest
+    @ValueSource(ints = {0, 2, 300})
+    void podThatEndsKeepsItsLastValidityForLockDelayAtMost(int seconds) throws Exception {
+        Duration lockDelay = Duration.ofSeconds(seconds);
+        SidecarProcess holder = inPodWith(lockDelay);
+        SidecarProcess next = follower();
+        pod.deleteWithin(Duration.ofSeconds(30));
+        long asked;
+        Duration validity;
+        do { // Just after a renewal, the validity is much longer than a hand-over.
+            asked = System.nanoTime();
+            validity = Duration.ofMillis(holder.state().orElseThrow().getLong("validForMs"));
+        } while (validity.toSeconds() < 7);
+        long signal = System.nanoTime();
+
+        holder.signal("TERM");
+
+        token(next);
+        long began = System.nanoTime();
+        if (lockDelay.compareTo(validity) < 0) {
+            assertThat(began).isBetween(signal + lockDelay.toNanos(), asked + validity.toNanos());
+        } else {
+            assertThat(began).isGreaterThan(asked + validity.toNanos());
+        }
     }
 
     @Test

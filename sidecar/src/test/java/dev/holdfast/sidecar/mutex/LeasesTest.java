@@ -86,6 +86,36 @@ class LeasesTest {
         }
     }
 
+    /** The application has ended without a release, but a query of it may still run. */
+    @Test
+    void lockDelayFollowsAKeyWhoseValidityIsCutShortByThePodsEnd() throws Exception {
+        Lock lock = new Lock("orders", LEASE, Duration.ofSeconds(2), Optional.empty(), true);
+        Key key = new Key("1");
+        try (RedisCluster cluster = new RedisCluster(3, LEASE);
+                Redlock first = cluster.client("first");
+                Redlock second = cluster.client("second")) {
+            Leases leases = new Leases(new SystemEnvironment(), Clock.systemUTC(), (_, _) -> {});
+            Outcome held = new Mutex(first, lock, leases, LeaseTiming.LONGEST)
+                    .acquire(key, TERMS, Caller.PLAIN)
+                    .get(10, TimeUnit.SECONDS);
+            assertThat(((Outcome.Acquired) held).lease().promise()).isGreaterThan(lock.lockDelay());
+            long ended = System.nanoTime();
+
+            leases.close();
+
+            first.drain().get(10, TimeUnit.SECONDS);
+            Outcome next = new Mutex(
+                            second,
+                            lock,
+                            new Leases(new SystemEnvironment(), Clock.systemUTC(), (_, _) -> {}),
+                            LeaseTiming.LONGEST)
+                    .acquire(key, TERMS, Caller.PLAIN)
+                    .get(10, TimeUnit.SECONDS);
+            assertThat(next).isInstanceOf(Outcome.Acquired.class);
+            assertThat(Duration.ofNanos(System.nanoTime() - ended)).isGreaterThanOrEqualTo(lock.lockDelay());
+        }
+    }
+
     /** Another thread of the application may still rely on the earlier answer. */
     @Test
     void shorterRenewalKeepsEarlierPromises() throws Exception {

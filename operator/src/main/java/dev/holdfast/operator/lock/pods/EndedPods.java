@@ -3,17 +3,15 @@ package dev.holdfast.operator.lock.pods;
 import dev.holdfast.contract.CandidateReport.Cause;
 import dev.holdfast.contract.LockFile;
 import io.fabric8.kubernetes.api.model.Pod;
-import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.TreeMap;
 
 /**
- * Remembers the leases of pods that end, until their kubelet reports that no container runs any more. No promise binds after that, but
- * the sidecar has ended too. What this class misses or forgets only expires later. Thread-safe.
+ * Remembers the leases of pods that end, until their kubelet reports that no container runs any more. The application cannot work after
+ * that, but the sidecar has ended too. What this class misses or forgets only expires later. Thread-safe.
  */
 public final class EndedPods {
     private static final int MOST = 256;
@@ -21,18 +19,14 @@ public final class EndedPods {
     /** The oldest first. */
     private final LinkedHashMap<Id, LastLeases> known = new LinkedHashMap<>();
 
-    /** If holdfast-run has not released such a lease, its program was killed. */
-    private final Set<Id> supervised = new HashSet<>();
-
     private record Id(String namespace, String lock, String podUid) {}
 
     /**
      * What a pod held last. Its sidecar has usually released it.
      *
      * @param tokens by slot or shard
-     * @param hasVanished whether the sidecar ended without a report
      */
-    public record LastLeases(String pod, Map<Integer, Long> tokens, boolean hasEnded, boolean hasVanished) {}
+    public record LastLeases(String pod, Map<Integer, Long> tokens, boolean hasEnded) {}
 
     public synchronized void onUpdate(Pod before, Pod now) {
         if (!before.getMetadata().getUid().equals(now.getMetadata().getUid()) || LockHolders.hasStopped(before)) {
@@ -49,22 +43,12 @@ public final class EndedPods {
                         now.getMetadata().getUid());
                 Map<Integer, Long> tokens = tokens(lock, before);
                 Optional.ofNullable(known.get(id)).ifPresent(earlier -> earlier.tokens.forEach(tokens::putIfAbsent));
-                if (LockHolders.isSupervised(lock, before)) {
-                    supervised.add(id);
-                }
                 if (!tokens.isEmpty()) {
-                    known.putLast(
-                            id,
-                            new LastLeases(
-                                    now.getMetadata().getName(),
-                                    tokens,
-                                    LockHolders.hasStopped(now),
-                                    !isStopping || supervised.contains(id)));
+                    known.putLast(id, new LastLeases(now.getMetadata().getName(), tokens, LockHolders.hasStopped(now)));
                 }
                 if (known.size() > MOST) {
                     known.pollFirstEntry();
                 }
-                supervised.retainAll(known.keySet());
             }
         }
     }

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.client.utils.Serialization;
 import java.util.Map;
-import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -34,27 +33,8 @@ class EndedPodsTest {
         assertThat(ended.take("other", "pay")).isEmpty();
         assertThat(ended.take("shop", "pay"))
                 .hasSize(released)
-                .allMatch(new EndedPods.LastLeases("a", Map.of(0, 7L), true, false)::equals);
+                .allMatch(new EndedPods.LastLeases("a", Map.of(0, 7L), true)::equals);
         assertThat(ended.take("shop", "pay")).isEmpty();
-    }
-
-    @Test
-    void leaseThatHoldfastRunHasNotReleasedNeedsLockDelay() {
-        EndedPods ended = new EndedPods();
-        Pod stopping = pod("Running", STOPPING, RUNS, RUNS);
-
-        ended.onUpdate(
-                pod(
-                        "Running",
-                        "status: 'True', message: 'with holdfast-run, holds pay with fencing token 7'",
-                        RUNS,
-                        RUNS),
-                stopping);
-        ended.onUpdate(
-                stopping,
-                pod("Failed", STOPPING, "terminated: {finishedAt: '2026-01-01T12:00:00Z'}", "terminated: {}"));
-
-        assertThat(ended.take("shop", "pay")).containsExactly(new EndedPods.LastLeases("a", Map.of(0, 7L), true, true));
     }
 
     private static Pod pod(String phase, String holds, String sidecar, String application) {
