@@ -9,7 +9,8 @@ info:
     before each guarded action, and send `fencingToken` to the resource.
 
     `validForMs` is the validity: no other pod holds the lock before it has passed, however the lock changes hands. Only you can end it
-    earlier, by `resign` with the token, or by releasing a key.
+    earlier, by `resign` with the token, by releasing a key, or by ending with your pod. In the last case, the next holder waits at least for
+    the rest of the validity or for the lock's `lockDelay`, whichever is shorter. That protects a query that outlives your process.
 
     At most 2000 connections are open at once. For a new one, the oldest connection that is idle or has an unfinished request is closed.
     A call that runs, waits or streams keeps its connection. If all have such a call, the new one is closed. A connection that is idle
