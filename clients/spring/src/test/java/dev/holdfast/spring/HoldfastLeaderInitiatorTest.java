@@ -50,7 +50,7 @@ class HoldfastLeaderInitiatorTest {
 
         Pod(String name, RedisCluster cluster) throws IOException {
             sidecar = new SidecarProcess(
-                    name, "reports", LEASE, cluster.set(), cluster.set().nodes(), Map.of(), List.of());
+                    name, "reports", cluster.set().maxLease(), cluster.set(), cluster.set().nodes(), Map.of(), List.of());
             application = start();
         }
 
@@ -116,10 +116,11 @@ class HoldfastLeaderInitiatorTest {
         }
     }
 
+    /** It must be back within its validity, so its lease is longer than the start of a JVM. */
     @Tag("slice-1")
     @Test
     void restartedApplicationStillLeads() throws Exception {
-        try (RedisCluster cluster = new RedisCluster(3, LEASE);
+        try (RedisCluster cluster = new RedisCluster(3, Duration.ofSeconds(15));
                 Pod a = new Pod("pod-a", cluster);
                 Pod b = new Pod("pod-b", cluster)) {
             Pod leader = next("OnGrantedEvent", a, b).pod();
