@@ -87,10 +87,14 @@ class SupervisorTest {
     }
 
     private Process run(String lock, String script) throws IOException {
+        return run(sidecar, lock, script);
+    }
+
+    private Process run(SidecarProcess pod, String lock, String script) throws IOException {
         var builder =
                 new ProcessBuilder(("target/holdfast-run --once --grace 0s " + lock + " -- sh -c").split(" ", -1));
         builder.command().add(script);
-        builder.environment().put("HOLDFAST_URL", sidecar.base());
+        builder.environment().put("HOLDFAST_URL", pod.base());
         supervisors.add(builder.start());
         return supervisors.getLast();
     }
@@ -124,6 +128,29 @@ class SupervisorTest {
         assertThat(run("--key k orders", "true").waitFor(6, TimeUnit.SECONDS)).isFalse();
         assertThat(leader.isAlive()).isTrue();
         assertThat(nodes.server(0).heldBy("pod")).hasSize(2);
+    }
+
+    @Test
+    void standbyTakesOverFromAFrozenContainer() throws Exception {
+        start("lockDelay", "1s");
+        Process frozen = run("reports", "echo $$; exec sleep 100");
+        String processes = frozen.pid() + " " + frozen.inputReader(UTF_8).readLine();
+        try (var other = new SidecarProcess(
+                "other",
+                "reports",
+                LEASE,
+                nodes.set(),
+                nodes.set().nodes(),
+                Map.of("HOLDFAST_CONFIG", folder.toString()),
+                List.of())) {
+            Process standby = run(other, "reports", "true");
+
+            Shell.run(folder, "kill -STOP " + processes);
+
+            assertThat(standby.waitFor()).isZero();
+            Shell.run(folder, "kill -CONT " + processes);
+            assertThat(frozen.waitFor()).isEqualTo(75);
+        }
     }
 
     @Test

@@ -50,7 +50,13 @@ class HoldfastLeaderInitiatorTest {
 
         Pod(String name, RedisCluster cluster) throws IOException {
             sidecar = new SidecarProcess(
-                    name, "reports", cluster.set().maxLease(), cluster.set(), cluster.set().nodes(), Map.of(), List.of());
+                    name,
+                    "reports",
+                    cluster.set().maxLease(),
+                    cluster.set(),
+                    cluster.set().nodes(),
+                    Map.of(),
+                    List.of());
             application = start();
         }
 
@@ -129,6 +135,22 @@ class HoldfastLeaderInitiatorTest {
             leader.application = leader.start();
 
             next("OnGrantedEvent", leader);
+        }
+    }
+
+    @Tag("slice-1")
+    @Test
+    void frozenApplicationLosesTheLockToItsStandby() throws Exception {
+        try (RedisCluster cluster = new RedisCluster(3, LEASE);
+                Pod a = new Pod("pod-a", cluster);
+                Pod b = new Pod("pod-b", cluster)) {
+            Pod leader = next("OnGrantedEvent", a, b).pod();
+
+            signal(leader.application, "STOP");
+
+            next("OnGrantedEvent", leader == a ? b : a);
+            signal(leader.application, "CONT");
+            next("OnRevokedEvent", leader);
         }
     }
 
