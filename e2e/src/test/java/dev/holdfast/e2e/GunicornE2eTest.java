@@ -95,7 +95,10 @@ class GunicornE2eTest extends EachInItsNamespace {
         List<Leader> crash = failover("a process is killed", worker -> signal("KILL", worker))
                 .leaders()
                 .inOrder();
-        assertThat(crash).hasSize(2).extracting(Leader::token).containsOnly(crash.getFirst().token());
+        assertThat(crash)
+                .hasSize(2)
+                .extracting(Leader::token)
+                .containsOnly(crash.getFirst().token());
 
         WorkLog freeze = failover("a process is frozen", worker -> signal("STOP", worker));
         assertThat(freeze.longestGap()).isLessThan(LEASE.plusSeconds(2));
@@ -124,7 +127,9 @@ class GunicornE2eTest extends EachInItsNamespace {
     private void assertOneWorker() {
         List<Leader> workers = log().leaders().inOrder();
         assertThat(workers).as(Leaders.BROKEN).doesNotHaveDuplicates();
-        assertThat(workers.stream().map(Leader::token).toList()).as(Leaders.BROKEN).isSorted();
+        assertThat(workers.stream().map(Leader::token).toList())
+                .as(Leaders.BROKEN)
+                .isSorted();
     }
 
     /** The process that does the next step, as {@code POD/PID}. */
@@ -149,7 +154,10 @@ class GunicornE2eTest extends EachInItsNamespace {
     }
 
     private void awaitRollout() {
-        await("the rollout").atMost(PATIENCE).until(() -> kubectl("rollout", "status", "deployment/web", "--timeout=20s").succeeded());
+        await("the rollout")
+                .atMost(PATIENCE)
+                .until(() -> kubectl("rollout", "status", "deployment/web", "--timeout=20s")
+                        .succeeded());
         await("three pods").atMost(PATIENCE).until(() -> kube.pods("app", "web").size() == 3);
     }
 

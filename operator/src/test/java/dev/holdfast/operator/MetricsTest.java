@@ -191,7 +191,9 @@ class MetricsTest {
         namespace.awaitLock(lock, "Degraded", "HolderWithoutWorker");
         assertThat(namespace.lockCondition(lock, "Degraded").getMessage()).contains("web-1", "delete the pod");
         assertThat(namespace.lockCondition(lock, "Held").getStatus()).isEqualTo("True");
-        assertThat(Objects.requireNonNull(namespace.lock(lock).getStatus().holder()).fencingToken()).isEqualTo(token);
+        assertThat(Objects.requireNonNull(namespace.lock(lock).getStatus().holder())
+                        .fencingToken())
+                .isEqualTo(token);
         await().atMost(SOON).until(() -> get("/metrics").body().contains("\nholdfast_locks_without_worker 1.0\n"));
 
         pods.report("web-1", lock, "Held", SupervisorMark.addTo(holds));

@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException
 
 import dev.holdfast.client.Sidecar.Answer.Held;
 import java.time.Duration;
-import java.util.concurrent.CompletableFuture;
 import java.util.Random;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
@@ -57,7 +57,8 @@ class InMemoryShardsTest extends ShardsContract {
                 int owners = 0;
                 for (int number = 0; number < of; number++) {
                     Held held = new Held("", 1, number, Duration.ZERO, Duration.ofMinutes(1), false);
-                    Shard shard = new Shard(pod.newLease("outbox", held, System.nanoTime(), _ -> new CompletableFuture<>()), of, "");
+                    Shard shard = new Shard(
+                            pod.newLease("outbox", held, System.nanoTime(), _ -> new CompletableFuture<>()), of, "");
                     owners += (shard.owns(hash) ? 1 : 0) + (shard.owns("customer-" + hash) ? 100 : 0);
                     if (Integer.bitCount(of) == 1) {
                         assertThat((long) shard.numberOf(hash)).isEqualTo(hash & (of - 1));

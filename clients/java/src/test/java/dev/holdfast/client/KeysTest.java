@@ -9,9 +9,9 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.concurrent.CompletableFuture;
 import java.util.List;
 import java.util.Random;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 
 class KeysTest {
@@ -58,7 +58,10 @@ class KeysTest {
 
     private static Lease lease(Holdfast client, String name, int slot) {
         return client.newLease(
-                name, new Held("", 1, slot, Duration.ZERO, Duration.ofMinutes(1), false), System.nanoTime(), _ -> new CompletableFuture<>());
+                name,
+                new Held("", 1, slot, Duration.ZERO, Duration.ofMinutes(1), false),
+                System.nanoTime(),
+                _ -> new CompletableFuture<>());
     }
 
     @Test
