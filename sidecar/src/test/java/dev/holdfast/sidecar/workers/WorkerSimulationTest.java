@@ -48,7 +48,6 @@ class WorkerSimulationTest {
     void plantedFaultIsFound(WorkersFault fault, Kind kind, WorkerRule rule) {
         assertThat(LongStream.rangeClosed(1, 1_000)
                         .filter(seed -> brokenRule(kind, seed, fault).equals(Optional.of(rule)))
-                        .peek(seed -> System.out.println("FOUND " + fault + " " + seed))
                         .findFirst())
                 .as("a seed that breaks %s", rule)
                 .isPresent();

@@ -145,15 +145,19 @@ final class ModelWorker {
             }
         });
         isLate = false;
+        boolean hasNews = false;
         for (ModelTerm term : List.copyOf(lock.held)) {
             if (response.validity().containsKey(term)) {
                 Work it = work.computeIfAbsent(term, _ -> new Work());
                 it.validUntil = lock.millis + response.validity().get(term).toMillis();
                 if (term.isHandingOver()) {
                     stop(it);
-                    pollAt = tokens.contains(term.token) ? pollAt : lock.millis;
+                    hasNews |= !tokens.contains(term.token);
                 }
             }
+        }
+        if (hasNews) {
+            poll(sidecar); // A hand-over waits only for a worker that has named its token.
         }
     }
 }
