@@ -165,6 +165,30 @@ final class TrainingRun implements AutoCloseable {
         }
         // Waits for one or two renewals.
         Thread.sleep(LEASE);
+        work(port);
+    }
+
+    /** Leads and resigns as the clients do. */
+    private void work(int port) throws IOException, InterruptedException {
+        String path = "/v1/locks/payments";
+        get(port, path + "?until=held&timeout=20s");
+        try (InputStream events = client.send(asWorker(port, path + "/events").build(), BodyHandlers.ofInputStream())
+                .body()) {
+            events.skipNBytes(1);
+            String token = String.valueOf(new JsonObject(send(asWorker(port, path))).getLong("fencingToken"));
+            send(asWorker(port, path).header("Holdfast-Tokens", token));
+            send(asWorker(port, path + "/resign")
+                    .POST(BodyPublishers.ofString("{\"fencingToken\":" + token + ",\"standDown\":\"1ms\"}")));
+            get(port, path + "?until=held&timeout=20s");
+        }
+    }
+
+    private static HttpRequest.Builder asWorker(int port, String path) {
+        return HttpRequest.newBuilder(uri(port, path)).header("Holdfast-Worker", "training");
+    }
+
+    private String send(HttpRequest.Builder request) throws IOException, InterruptedException {
+        return client.send(request.build(), BodyHandlers.ofString()).body();
     }
 
     /** Returns when the first event begins. */
