@@ -35,8 +35,11 @@ func (s *apiServer) compareWithReleases(t *testing.T) {
 	}
 }
 
-// compareWithRelease gives the released plugin the address without a prefix, which that of 538a5c76 needs with some versions of kubectl.
 func (s *apiServer) compareWithRelease(t *testing.T, commit string) {
+	released := "released "
+	if commit == "538a5c76" { // With some versions of kubectl, it needs the address without a prefix.
+		released += "-s " + s.address + " "
+	}
 	s.expect(t, "mkdir $T/"+commit+" && git -C ../.. archive "+commit+" clients/kubectl | tar -xC $T/"+commit+
 		" && go build -C $T/"+commit+"/clients/kubectl -buildvcs=false -o $T/released", 0)
 	for _, command := range regexp.MustCompile(`(?m)^  ([a-z-]+)  `).FindAllStringSubmatch(s.expect(t, "released help", 0, "\n  upgrade  "), -1) {
@@ -53,7 +56,7 @@ func (s *apiServer) compareWithRelease(t *testing.T, commit string) {
 		"resume pay --as ann --as-group system:masters --as-uid 1 --cache-dir $T --cluster prod --context prod --kubeconfig $T/config --request-timeout 1m " +
 			"--tls-server-name x --token secret --user admin --insecure-skip-tls-verify --certificate-authority= --client-key= --client-certificate=": 0,
 	} {
-		before, now := s.expect(t, "released -s "+s.address+" "+line, code), s.expect(t, "kubectl-holdfast "+line, code)
+		before, now := s.expect(t, released+line, code), s.expect(t, "kubectl-holdfast "+line, code)
 		if strings.HasSuffix(line, "json") {
 			assertKept(t, line, edited[any](json.RawMessage(before)), edited[any](json.RawMessage(now)))
 		}
