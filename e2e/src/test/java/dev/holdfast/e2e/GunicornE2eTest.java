@@ -27,40 +27,6 @@ class GunicornE2eTest extends EachInItsNamespace {
     private static final Duration PATIENCE = Duration.ofMinutes(3);
     private static final Duration LEASE = Duration.ofSeconds(10);
 
-    private static final String MANIFESTS = """
-            apiVersion: holdfast.dev/v1alpha1
-            kind: DistributedLock
-            metadata: {name: reports}
-            spec: {}
-            ---
-            apiVersion: apps/v1
-            kind: Deployment
-            metadata: {name: web}
-            spec:
-              replicas: 3
-              selector: {matchLabels: {app: web}}
-              template:
-                metadata:
-                  labels: {app: web, holdfast.dev/inject: "true"}
-                  annotations: {holdfast.dev/locks: reports}
-                spec:
-                  containers:
-                    - name: web
-                      image: %1$s
-                      imagePullPolicy: IfNotPresent
-                      command: [%2$s/bin/gunicorn, --workers=3, --bind=:8000, --chdir=/steps, "web:app"]
-                      env: [{name: PYTHONPATH, value: /client}, {name: PYTHONDONTWRITEBYTECODE, value: "1"}]
-                      readinessProbe: {httpGet: {port: 8000}, periodSeconds: 2}
-                      volumeMounts:
-                        - {name: python, mountPath: %2$s, readOnly: true}
-                        - {name: client, mountPath: /client, readOnly: true}
-                        - {name: steps, mountPath: /steps}
-                  volumes:
-                    - {name: python, hostPath: {path: %2$s}}
-                    - {name: client, hostPath: {path: %3$s/clients/python/src}}
-                    - {name: steps, hostPath: {path: %4$s}}
-            """;
-
     /** All machines share this computer's files and clock. */
     private final Path folder;
 
@@ -84,7 +50,7 @@ class GunicornE2eTest extends EachInItsNamespace {
         Files.createFile(folder.resolve("log"));
         Files.copy(root().resolve("e2e/src/test/resources/dev/holdfast/e2e/web.py"), folder.resolve("web.py"));
         in("gunicorn");
-        kube.apply(MANIFESTS.formatted(Images.app(), python, root(), folder));
+        kube.apply(manifests(python));
         awaitRollout();
 
         failover("a rollout", _ -> {
@@ -109,6 +75,42 @@ class GunicornE2eTest extends EachInItsNamespace {
         Instant thawed = Instant.now();
         await().atMost(PATIENCE).until(() -> log().goesOnAfter(thawed.plus(LEASE.dividedBy(2))));
         assertOneWorker();
+    }
+
+    private String manifests(String python) {
+        return """
+                apiVersion: holdfast.dev/v1alpha1
+                kind: DistributedLock
+                metadata: {name: reports}
+                spec: {}
+                ---
+                apiVersion: apps/v1
+                kind: Deployment
+                metadata: {name: web}
+                spec:
+                  replicas: 3
+                  selector: {matchLabels: {app: web}}
+                  template:
+                    metadata:
+                      labels: {app: web, holdfast.dev/inject: "true"}
+                      annotations: {holdfast.dev/locks: reports}
+                    spec:
+                      containers:
+                        - name: web
+                          image: %1$s
+                          imagePullPolicy: IfNotPresent
+                          command: [%2$s/bin/gunicorn, --workers=3, --bind=:8000, --chdir=/steps, "web:app"]
+                          env: [{name: PYTHONPATH, value: /client}, {name: PYTHONDONTWRITEBYTECODE, value: "1"}]
+                          readinessProbe: {httpGet: {port: 8000}, periodSeconds: 2}
+                          volumeMounts:
+                            - {name: python, mountPath: %2$s, readOnly: true}
+                            - {name: client, mountPath: /client, readOnly: true}
+                            - {name: steps, mountPath: /steps}
+                      volumes:
+                        - {name: python, hostPath: {path: %2$s}}
+                        - {name: client, hostPath: {path: %3$s/clients/python/src}}
+                        - {name: steps, hostPath: {path: %4$s}}
+                """.formatted(Images.app(), python, root(), folder);
     }
 
     /** Returns the log from the event until another process works. */
