@@ -113,11 +113,20 @@ final class ShardKeeper {
             moves = new ShardMoves(elections);
             if (moves.owns() != 0) {
                 presence.asked(environment.now(), presence.takes(), lease.get());
+            } else if (hasWorker()) {
+                // Its shards are leaving. Only a pod in the roster can keep them while that worker stops.
+                presence.asked(environment.now(), false, lease.get());
             }
             hasNews = true;
             schedule();
         }
         roster.watch(this::lookSoon);
+    }
+
+    private boolean hasWorker() {
+        return elections.stream()
+                .flatMap(election -> election.term().stream())
+                .anyMatch(term -> !term.worker().isEmpty());
     }
 
     Participation participation() {
