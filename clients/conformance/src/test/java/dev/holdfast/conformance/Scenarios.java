@@ -33,8 +33,8 @@ abstract class Scenarios {
     static final int LAST = Integer.MAX_VALUE;
 
     Testbed bed;
+    List<String> options;
     private Map<String, List<String>> drivers;
-    private List<String> options;
     private Path folder;
 
     /** The options of the JVM of pod a's sidecar. Pod b always has the current one. */
