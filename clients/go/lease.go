@@ -30,7 +30,8 @@ func (l Lease) Fence() string { return l.fence }
 // Slot tells several holders of one lock apart, from 0.
 func (l Lease) Slot() int { return l.slot }
 
-// ValidFor returns how long no other process can hold the lock, even if the work must already stop.
+// ValidFor returns how long no other process can hold the lock, even if the work must already stop. If this process
+// or its pod ends, that time may be cut short.
 func (l Lease) ValidFor() time.Duration { return l.term.validFor() }
 
 // Check returns an error that wraps [ErrLost] if the work must stop. It reads the clock, so it is also right just

@@ -10,7 +10,10 @@ export interface Lease {
   readonly signal: AbortSignal;
   /** Throws the reason if the work must stop. It reads the clock, so it is also right after a blocked event loop. */
   readonly check: () => void;
-  /** Returns how long no other process can hold the lock, even if the work must already stop. */
+  /**
+   * Returns how long no other process can hold the lock, even if the work must already stop. If this process or its pod
+   * ends, that time may be cut short.
+   */
   readonly validForMs: () => number;
 }
 

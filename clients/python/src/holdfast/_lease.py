@@ -143,7 +143,10 @@ class Lease:
     """Tells several holders of one lock apart, from 0."""
 
     def valid_for(self) -> float:
-        """Returns for how many seconds no other process can hold the lock, even if the work must already stop."""
+        """Returns for how many seconds no other process can hold the lock, even if the work must already stop.
+
+        If this process or its pod ends, that time may be cut short.
+        """
         return self._term.valid_for()
 
     def check(self) -> None:

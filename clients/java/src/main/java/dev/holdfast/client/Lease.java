@@ -152,7 +152,7 @@ public final class Lease implements AutoCloseable {
 
     /**
      * Returns how long no other process can hold the lock, even if the work must already stop. Returns zero after the
-     * lease is closed.
+     * lease is closed. If this process or its pod ends, that time may be cut short.
      */
     public Duration validFor() {
         return isClosed.get() ? Duration.ZERO : Duration.ofNanos(Math.max(0, deadline - System.nanoTime()));
