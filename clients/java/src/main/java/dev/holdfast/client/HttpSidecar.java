@@ -45,7 +45,7 @@ final class HttpSidecar implements Sidecar {
 
     private final HttpClient client;
     private final AtomicBoolean hasWarned;
-    private final @Nullable Worker worker;
+    private final @Nullable WorkerState worker;
 
     HttpSidecar(URI address) {
         String scheme = address.getScheme();
@@ -63,7 +63,7 @@ final class HttpSidecar implements Sidecar {
         this.worker = null;
     }
 
-    private HttpSidecar(HttpSidecar ofPod, Worker worker) {
+    private HttpSidecar(HttpSidecar ofPod, WorkerState worker) {
         this.address = ofPod.address;
         this.client = ofPod.client;
         this.hasWarned = ofPod.hasWarned;
@@ -71,7 +71,7 @@ final class HttpSidecar implements Sidecar {
     }
 
     @Override
-    public Sidecar of(Worker caller) {
+    public Sidecar of(WorkerState caller) {
         return new HttpSidecar(this, caller);
     }
 

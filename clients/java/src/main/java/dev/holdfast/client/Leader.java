@@ -58,7 +58,7 @@ public final class Leader {
     /** One call of {@link #run}. */
     private final class Run implements AutoCloseable {
 
-        private final Worker worker = new Worker();
+        private final WorkerState worker = new WorkerState();
         private final Sidecar sidecar = ofPod.of(worker);
         private final Runnable disconnect = sidecar.follow(lock, worker::wake);
 

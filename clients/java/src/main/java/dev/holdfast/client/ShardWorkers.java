@@ -19,13 +19,13 @@ final class ShardWorkers {
     private final String lock;
     private final Holdfast holdfast;
     private final Sidecar sidecar;
-    private final Worker caller;
+    private final WorkerState caller;
 
     /** The last worker of each shard. One that has ended still knows its token and its failures. */
     private final Map<Integer, ShardWorker> last;
 
     /** @param last outlasts this object, because the next call of {@code run} must not use a token again */
-    ShardWorkers(String lock, Holdfast holdfast, Sidecar sidecar, Worker caller, Map<Integer, ShardWorker> last) {
+    ShardWorkers(String lock, Holdfast holdfast, Sidecar sidecar, WorkerState caller, Map<Integer, ShardWorker> last) {
         this.lock = lock;
         this.holdfast = holdfast;
         this.sidecar = sidecar;

@@ -29,7 +29,7 @@ public final class ShardedLock {
     private final Sidecar ofPod;
     private final Map<Integer, ShardWorker> last = new HashMap<>();
     private final AtomicBoolean isRunning = new AtomicBoolean();
-    private volatile @Nullable Worker current;
+    private volatile @Nullable WorkerState current;
     private volatile boolean wantsMore = true;
 
     ShardedLock(String lock, Holdfast holdfast, Sidecar ofPod) {
@@ -92,7 +92,7 @@ public final class ShardedLock {
 
     /** Makes {@link #run} ask the sidecar now. */
     void wake() {
-        Worker worker = current;
+        WorkerState worker = current;
         if (worker != null) {
             worker.wake();
         }
@@ -106,7 +106,7 @@ public final class ShardedLock {
     private final class Run {
 
         private final ShardWork work;
-        private final Worker worker = new Worker();
+        private final WorkerState worker = new WorkerState();
         private final Sidecar sidecar = ofPod.of(worker);
         private final ShardWorkers workers = new ShardWorkers(lock, holdfast, sidecar, worker, last);
         private final Runnable disconnect = sidecar.follow(lock, worker::wake);

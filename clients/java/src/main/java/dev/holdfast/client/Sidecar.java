@@ -15,7 +15,7 @@ import java.util.concurrent.ThreadLocalRandom;
 interface Sidecar {
 
     /** Returns the same sidecar, whose requests come from this worker. */
-    default Sidecar of(Worker worker) {
+    default Sidecar of(WorkerState worker) {
         return this;
     }
 

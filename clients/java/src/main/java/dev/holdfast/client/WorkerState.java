@@ -9,7 +9,7 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 
 /** One call of {@link Leader#run} or {@link ShardedLock#run}. The sidecar gives each term to one worker of its pod. Thread-safe. */
-final class Worker {
+final class WorkerState {
 
     private final String id = UUID.randomUUID().toString();
     private final Set<Lease> leases = ConcurrentHashMap.newKeySet();
