@@ -52,6 +52,7 @@ final class PodEnd {
 
     private Fate fate = new Fate.Stays();
     private @Nullable String image;
+    private boolean hasNewImage;
     private boolean isReplaced;
     private boolean hasFinished;
 
@@ -104,7 +105,8 @@ final class PodEnd {
         fate = view.fate();
         hasFinished = view.containers() == Containers.FINISHED;
         image = image == null ? view.sidecarImage() : image;
-        isReplaced = fate instanceof Fate.Stays && !view.sidecarImage().equals(image) && view.canResume();
+        hasNewImage = !view.sidecarImage().equals(image);
+        isReplaced = fate instanceof Fate.Stays && hasNewImage && view.canResume();
         Duration lasts = switch (fate) {
             case Fate.Deleted(var grace, var mayOverrun) -> grace.plus(mayOverrun ? PROMISED_AFTER_HOOK : LATE);
             case Fate.Gone _ -> SHORTEST_GRACE.plus(LATE);
@@ -131,6 +133,14 @@ final class PodEnd {
         return fate() instanceof Fate.Stays
                 ? pod.read().thenApply(view -> isReplaced() || (hasAsked && view.fate() instanceof Fate.Stays))
                 : CompletableFuture.completedFuture(false);
+    }
+
+    /**
+     * Whether a new image may be the cause of SIGTERM. Then the signal does not prove that the application has ended, even if
+     * the pod has been deleted meanwhile.
+     */
+    synchronized boolean mayBeSignalForNewImage() {
+        return hasNewImage && !hasFinished;
     }
 
     /** Whether the API server has shown that the pod ends, so that no sidecar follows this one. */

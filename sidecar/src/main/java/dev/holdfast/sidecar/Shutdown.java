@@ -126,8 +126,9 @@ record Shutdown(
         CompletableFuture<Void> killed = new CompletableFuture<>();
         CompletableFuture<Void> gone = locks.stop(election -> election.stop(killed));
         CompletableFuture<Void> keysEnded = leases.stop();
-        CompletableFuture<Boolean> hasEnded =
-                conditions.map(PodConditions::stop).orElseGet(() -> CompletableFuture.completedFuture(false));
+        CompletableFuture<Boolean> hasEnded = conditions
+                .map(pod -> pod.stop().thenApply(isSo -> isSo && !end.mayBeSignalForNewImage()))
+                .orElseGet(() -> CompletableFuture.completedFuture(false));
         if (isTrueInTime(hasEnded.copy(), signal)) {
             releaseAll();
         } else {

@@ -207,6 +207,24 @@ class ReplacedSidecarTest {
         }
     }
 
+    /** The kubelet stops a sidecar for its new image while the application runs, even if the pod is deleted just then. */
+    @Test
+    void deletionDuringAReplacementDoesNotCutTheValidityShort() throws Exception {
+        SidecarProcess sidecar = start(Duration.ofSeconds(6), state);
+        patchImage();
+        pod.resource().withGracePeriod(30).delete();
+        long askedAt = System.nanoTime();
+        long validFor = sidecar.state().orElseThrow().getLong("validForMs");
+
+        sidecar.signal("TERM");
+
+        try (Redlock next = cluster.client("shop-1")) {
+            assertThat(next.acquire(Lock.named("payments", PATIENCE), PATIENCE))
+                    .isInstanceOf(Acquisition.Acquired.class);
+        }
+        assertThat(Duration.ofNanos(System.nanoTime() - askedAt)).isGreaterThan(Duration.ofMillis(validFor));
+    }
+
     @Test
     void slowSidecarStillLeavesItsLeaseToTheNextProcess() throws Exception {
         SidecarProcess sidecar = start(PATIENCE, state);
