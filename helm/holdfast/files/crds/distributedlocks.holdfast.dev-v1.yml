@@ -192,8 +192,8 @@ spec:
                     \ <= duration('10m'))"
               lockDelay:
                 default: "0s"
-                description: "Extra time without a holder after the last one vanished\
-                  \ or became unhealthy."
+                description: "Extra time without a holder after the last one vanished,\
+                  \ became unhealthy, or ended with its pod before its validity."
                 maxLength: 24
                 type: "string"
                 x-kubernetes-validations:

@@ -100,7 +100,8 @@ public record DistributedLockSpec(
                 message = "leaseDuration must be from 1s to 10m")
         Duration leaseDuration,
 
-        @JsonPropertyDescription("Extra time without a holder after the last one vanished or became unhealthy.")
+        @JsonPropertyDescription(
+                "Extra time without a holder after the last one vanished, became unhealthy, or ended with its pod before its validity.")
         @SchemaFrom(type = String.class)
         @DurationField
         @ValidationRule(value = "duration(self) <= duration('10m')", message = "lockDelay must be at most 10m")
