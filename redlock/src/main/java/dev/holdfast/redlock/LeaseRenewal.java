@@ -29,6 +29,9 @@ final class LeaseRenewal {
     /** In nanoseconds. By how much all rounds so far were early, less how much they were late. */
     private long ahead;
 
+    /** For each node, the renewals that it has not answered yet. Each one gets a reply, if only that of a timeout. */
+    private final int[] unanswered;
+
     private boolean atRisk;
     private boolean overdue;
 
@@ -53,6 +56,7 @@ final class LeaseRenewal {
         this.witness = witness;
         this.owner = owner;
         this.roundAt = state.heldSince();
+        this.unanswered = new int[engine.nodes()];
         this.seat = engine.rounds.seat(round -> step(engine.now(), round));
     }
 
@@ -201,7 +205,10 @@ final class LeaseRenewal {
         }
     }
 
-    /** All nodes in a round. Between two rounds, only the nodes that have not acknowledged the last one. */
+    /**
+     * All nodes in a round. Between two rounds, only the nodes that have missed the last one. A reply that is merely late
+     * causes no retry, because that would triple the renewals of a process that lacks CPU.
+     */
     private BitSet nodesToRenew(Tick now, @Nullable Gathering round) {
         BitSet nodes = new BitSet();
         if (!isToBeRenewed()) {
@@ -214,7 +221,8 @@ final class LeaseRenewal {
         }
         long lately = engine.rules.validity(state.timing) - state.timing.renewEvery();
         for (int node = 0; node < engine.nodes(); node++) {
-            nodes.set(node, round != null || claim.remainingOn(node, now) < lately);
+            boolean mayRetry = catchingUp || unanswered[node] == 0;
+            nodes.set(node, round != null || (mayRetry && claim.remainingOn(node, now) < lately));
         }
         return nodes;
     }
@@ -226,6 +234,7 @@ final class LeaseRenewal {
         }
         Round round = new Round(nodes.cardinality(), onDecided);
         long leaseMillis = state.nextLeaseMillis(round.sent);
+        nodes.stream().forEach(node -> unanswered[node]++);
         nodes.stream()
                 .forEach(node -> engine.ask(
                         node,
@@ -269,6 +278,7 @@ final class LeaseRenewal {
 
         void onReply(int node, Reply reply) {
             Tick now = engine.now();
+            unanswered[node]--;
             switch (reply) {
                 case Reply.Done() -> renewed += acknowledge(node, sent, now, sentWith) ? 1 : 0;
                 case Reply.Held held -> {

@@ -11,7 +11,7 @@ import java.time.Duration;
 public enum Standing {
     /** Its application works. Waiters of versions without standings count as this. */
     WORKS(0, 3),
-    /** Its application has given no sign of life yet. */
+    /** Its application has given no sign of life yet, or its process lacks CPU. */
     STARTING(4, 1),
     /** Its application cannot start, or crashes again and again. */
     FAILING(6, 0),

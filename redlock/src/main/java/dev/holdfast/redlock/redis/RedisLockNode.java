@@ -25,10 +25,10 @@ import redis.clients.jedis.exceptions.JedisDataException;
  *
  * <p>While few answers are outstanding, a request is sent at once, on its caller's thread. Otherwise it waits for an
  * answer, and then leaves together with all other queued requests. So a single caller needs no switch between threads,
- * and many callers share round trips.
+ * and many callers share round trips. Renewals leave first.
  *
  * <p>Answers are matched to calls by their order. If a request is not answered in time, only that request fails. The
- * connection ends when the node has been silent for half a second.
+ * connection ends when the node has been silent for half a second. Time in which this process cannot run does not count.
  */
 final class RedisLockNode implements LockNode {
 
@@ -40,6 +40,15 @@ final class RedisLockNode implements LockNode {
 
     /** In nanoseconds. The connection ends when a node that owes answers has been silent for this long. */
     private static final long SILENCE = 500_000_000;
+
+    /**
+     * Each such end doubles all timeouts, up to this factor. A node that is only overloaded would otherwise get the
+     * handshakes, subscriptions and retries of all its clients, again and again.
+     */
+    private static final int GREATEST_BACKOFF = 4;
+
+    /** In nanoseconds. This long after the last such end, the timeouts are as at first. */
+    private static final long BACKOFF_LASTS = 60_000_000_000L;
 
     /** In nanoseconds. How often unanswered requests are checked. A timeout may be noticed this much later. */
     private static final long CHECK_EVERY = 50_000_000;
@@ -67,6 +76,8 @@ final class RedisLockNode implements LockNode {
     private volatile Runnable changed = () -> {};
 
     // Only tasks use these fields.
+    private final ArrayDeque<Pending> renewals = new ArrayDeque<>();
+    /** All other requests. */
     private final ArrayDeque<Pending> queued = new ArrayDeque<>();
     /** Calls that leave before all queued requests. These are subscriptions, and calls that are sent again. */
     private final ArrayDeque<NodeCall> urgent = new ArrayDeque<>(1);
@@ -82,10 +93,10 @@ final class RedisLockNode implements LockNode {
     private long pause = FIRST_PAUSE;
 
     private boolean started;
-    private Tick silentSince;
+    private final Stopwatch silence;
     private boolean checkIsDue;
-    /** The last check came late, so the reader got time to read what had arrived. The next check decides. */
-    private boolean gaveReaderTime;
+    private int backoff = 1;
+    private Tick backedOffAt;
 
     RedisLockNode(NodeSet set, int node, Environment environment, ReplyReader reader) {
         this.set = set;
@@ -96,7 +107,8 @@ final class RedisLockNode implements LockNode {
         this.reader = reader;
         this.tasks = new Serial(environment);
         this.deliveries = new Serial(environment);
-        this.silentSince = environment.now();
+        this.backedOffAt = environment.now();
+        this.silence = new Stopwatch(backedOffAt);
     }
 
     @Override
@@ -207,9 +219,9 @@ final class RedisLockNode implements LockNode {
         connection = null;
         marker = null;
         downReason = reason;
-        inFlight.forEach(call -> call.requests.forEach(pending -> answer(pending, new Reply.Unreachable(reason))));
         urgent.forEach(call -> call.requests.forEach(pending -> answer(pending, new Reply.Unreachable(reason))));
-        queued.forEach(pending -> answer(pending, new Reply.Unreachable(reason)));
+        forEachPending(pending -> answer(pending, new Reply.Unreachable(reason)));
+        renewals.clear();
         inFlight.clear();
         urgent.clear();
         queued.clear();
@@ -253,7 +265,7 @@ final class RedisLockNode implements LockNode {
             answer(pending, new Reply.Unreachable(downReason == null ? "closed" : downReason));
             return;
         }
-        queued.add(pending);
+        (pending.request instanceof Request.Renew ? renewals : queued).add(pending);
         start();
         checkLater();
     }
@@ -278,7 +290,8 @@ final class RedisLockNode implements LockNode {
 
     private void write() {
         while (connection != null
-                && ((!urgent.isEmpty() && inFlight.size() < MOST) || (!queued.isEmpty() && inFlight.size() < FEW))) {
+                && ((!urgent.isEmpty() && inFlight.size() < MOST)
+                        || (!nextQueue().isEmpty() && inFlight.size() < FEW))) {
             NodeCall call = urgent.isEmpty() ? nextCall() : urgent.remove();
             if (call != null) {
                 write(connection.commands(), call);
@@ -288,7 +301,7 @@ final class RedisLockNode implements LockNode {
 
     private void write(NodeConnection to, NodeCall call) {
         if (inFlight.isEmpty()) {
-            silentSince = environment.now();
+            silence.restart(environment.now());
         }
         checkLater();
         try {
@@ -304,16 +317,26 @@ final class RedisLockNode implements LockNode {
         }
     }
 
+    private ArrayDeque<Pending> nextQueue() {
+        return renewals.isEmpty() ? queued : renewals;
+    }
+
+    private void forEachPending(Consumer<Pending> action) {
+        inFlight.forEach(call -> call.requests.forEach(action));
+        renewals.forEach(action);
+        queued.forEach(action);
+    }
+
     /** As many queued requests as one call can carry; null if the node has no vote on them. */
     private @Nullable NodeCall nextCall() {
-        List<Pending> requests = new ArrayList<>(Math.min(queued.size(), MOST));
-        Pending first = queued.remove();
+        List<Pending> requests = new ArrayList<>(Math.min(renewals.size() + queued.size(), MOST));
+        Pending first = nextQueue().remove();
         requests.add(first);
         if (first.request instanceof Request.OnLock) {
-            Pending next = queued.peek();
+            Pending next = nextQueue().peek();
             while (next != null && next.request instanceof Request.OnLock && requests.size() < MOST) {
-                requests.add(queued.remove());
-                next = queued.peek();
+                requests.add(nextQueue().remove());
+                next = nextQueue().peek();
             }
             if (marker == null) {
                 requests.forEach(pending -> answer(pending, new Reply.NoVote(handshake.objection())));
@@ -328,7 +351,7 @@ final class RedisLockNode implements LockNode {
         if (from != connection) {
             return; // That connection has ended.
         }
-        silentSince = environment.now();
+        silence.restart(environment.now());
         try {
             received.run();
         } catch (RuntimeException | Error e) {
@@ -426,35 +449,43 @@ final class RedisLockNode implements LockNode {
     private void check(Tick setAt) {
         checkIsDue = false;
         Tick now = environment.now();
-        // A late check means that this process was frozen, or had no CPU. The reader then first gets time to read the
-        // answers that arrived meanwhile.
-        gaveReaderTime = !gaveReaderTime && now.mostSince(setAt) > 3 * CHECK_EVERY;
-        if (!gaveReaderTime && !isReaderBehind(now)) {
-            String reason = connection == null ? "no connection in time" : "no answer in time";
-            inFlight.forEach(call -> answerLate(call.requests, reason, now));
-            answerLate(queued, reason, now);
-            queued.removeIf(pending -> pending.answered);
-            if (!inFlight.isEmpty() && now.mostSince(silentSince) >= SILENCE) {
-                disconnect(reason);
-            }
+        long late = now.mostSince(setAt) - CHECK_EVERY;
+        if (late > 2 * CHECK_EVERY) { // This process was frozen, or had no CPU. That is not the node's fault.
+            silence.skip(late, now);
+            forEachPending(pending -> pending.age.skip(late, now));
         }
-        if (!inFlight.isEmpty() || !queued.isEmpty()) {
+        if (now.leastSince(backedOffAt) >= BACKOFF_LASTS) {
+            backoff = 1;
+        }
+        if (!isReaderBehind(now)) {
+            failOverdue(now);
+        }
+        if (!inFlight.isEmpty() || !nextQueue().isEmpty()) {
             checkLater();
+        }
+    }
+
+    private void failOverdue(Tick now) {
+        String reason = connection == null ? "no connection in time" : "no answer in time";
+        int factor = connection == null ? 1 : backoff; // A node that has gone must not delay its callers.
+        forEachPending(pending -> {
+            if (pending.age.elapsed(now) >= factor * pending.request.timeout().toNanos()) {
+                answer(pending, new Reply.Unreachable(reason));
+            }
+        });
+        renewals.removeIf(pending -> pending.answered);
+        queued.removeIf(pending -> pending.answered);
+        if (!inFlight.isEmpty() && silence.elapsed(now) >= backoff * SILENCE) {
+            backoff = Math.min(2 * backoff, GREATEST_BACKOFF);
+            backedOffAt = now;
+            disconnect(reason);
         }
     }
 
     /** On a busy machine, the reader may get no CPU while the timers do. A node whose reply waits to be read is not silent. */
     private boolean isReaderBehind(Tick now) {
-        long silence = now.mostSince(silentSince);
-        return connection != null && silence > CHECK_EVERY && silence < LONGEST_READ_DELAY && connection.hasUnread();
-    }
-
-    private void answerLate(Iterable<Pending> requests, String reason, Tick now) {
-        for (Pending pending : requests) {
-            if (now.mostSince(pending.sent) >= pending.request.timeout().toNanos()) {
-                answer(pending, new Reply.Unreachable(reason));
-            }
-        }
+        long silent = silence.elapsed(now);
+        return connection != null && silent > CHECK_EVERY && silent < LONGEST_READ_DELAY && connection.hasUnread();
     }
 
     // Notifications.
@@ -482,13 +513,13 @@ final class RedisLockNode implements LockNode {
     private static final class Pending {
         private Request request;
         private final BiConsumer<Reply, Optional<Voter>> reply;
-        private final Tick sent;
+        private final Stopwatch age;
         private boolean answered;
 
         Pending(Request request, BiConsumer<Reply, Optional<Voter>> reply, Tick sent) {
             this.request = request;
             this.reply = reply;
-            this.sent = sent;
+            this.age = new Stopwatch(sent);
         }
     }
 

@@ -1,0 +1,44 @@
+package dev.holdfast.redlock;
+
+import static dev.holdfast.redlock.Asking.ask;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** Counts the renewals that one node gets until just before the second round. */
+class LeaseRenewalTest {
+    private static final Duration LEASE = Duration.ofSeconds(12);
+    private static final Duration BEFORE_SECOND_ROUND = Duration.ofMillis(7900);
+
+    private final FakeNodes nodes = new FakeNodes(LEASE);
+    private final List<Request> requests = new ArrayList<>();
+
+    @BeforeEach
+    void acquire() {
+        ask(nodes.client("holder"), Lock.named("payments", LEASE), Duration.ZERO);
+        nodes.time.pass(FakeNodes.ROUND_TRIP.multipliedBy(20));
+        nodes.server(0).onCall(requests::addAll);
+    }
+
+    @Test
+    void renewalThatHasTimedOutIsRepeated() {
+        nodes.server(0).reachable(false);
+
+        nodes.time.pass(BEFORE_SECOND_ROUND);
+
+        assertThat(requests).filteredOn(Request.Renew.class::isInstance).hasSize(3);
+    }
+
+    @Test
+    void renewalWhoseReplyIsStillAwaitedIsNot() {
+        nodes.delayRequests(true);
+
+        nodes.time.pass(BEFORE_SECOND_ROUND);
+
+        assertThat(requests).filteredOn(Request.Renew.class::isInstance).hasSize(1);
+    }
+}
