@@ -24,11 +24,10 @@ func (c *Client) Lead(ctx context.Context, lock string, work func(context.Contex
 	w.connect(ctx)
 	for {
 		// Only an older sidecar waits with its response.
-		r, err := c.state(ctx, lock, "Leader", w.get("?until=held&timeout=30s"), 30*time.Second+requestTimeout)
+		r, err := w.poll(ctx, "Leader", w.get("?until=held&timeout=30s"), 30*time.Second+requestTimeout)
 		if err != nil {
 			return err
 		}
-		w.onPoll(r)
 		if r.FencingToken == 0 {
 			sleep(ctx, cmp.Or(w.pollAfter(), retryDelay), w.changes)
 		} else if isDone, err := w.leadOnce(ctx, r, work); isDone {

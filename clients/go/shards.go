@@ -62,10 +62,9 @@ func (c *Client) RunShards(ctx context.Context, lock string, work func(context.C
 	defer cancel(nil)
 	run := shardRun{w, work, map[int]*shardTask{}}
 	for ctx.Err() == nil {
-		if r, err := c.state(ctx, lock, "Shards", run.poll(""), requestTimeout); err != nil {
+		if r, err := w.poll(ctx, "Shards", run.nextPoll(""), requestTimeout); err != nil {
 			cancel(err)
 		} else {
-			w.onPoll(r)
 			run.update(ctx, r)
 			sleep(ctx, run.interval(), run.changes)
 		}
@@ -96,7 +95,7 @@ func (s *shardRun) running() (tasks []*shardTask) {
 	return tasks
 }
 
-func (s *shardRun) poll(query string) request {
+func (s *shardRun) nextPoll(query string) request {
 	var terms []*term
 	for _, each := range s.running() {
 		terms = append(terms, each.shard.term)
@@ -165,7 +164,7 @@ func (s *shardRun) drain(ended context.Context) {
 		}
 	}
 	for ; len(s.running()) > 0; sleep(context.Background(), retryDelay, s.changes) {
-		send(s.poll("?more=false"))
+		send(s.nextPoll("?more=false"))
 	}
 	send(s.resignation(map[string]any{}))
 	for len(s.running()) > 0 {

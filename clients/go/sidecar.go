@@ -80,7 +80,9 @@ func (c *Client) open(ctx context.Context, r request) (*http.Response, error) {
 		sent.Header.Set(supervision.Header, report.Value())
 	}
 	received, err := transport.RoundTrip(sent)
-	if err != nil {
+	if err != nil && ctx.Err() != nil && !errors.Is(context.Cause(ctx), context.Canceled) {
+		return nil, fmt.Errorf("%w at %s; it may lack CPU, see kubectl holdfast why: %v", ErrUnavailable, c.url, err)
+	} else if err != nil {
 		return nil, fmt.Errorf("%w at %s; does this pod have the label holdfast.dev/inject? %v", ErrUnavailable, c.url, err)
 	}
 	return received, nil

@@ -12,6 +12,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/holdfast-dev/holdfast/clients/go/internal/clock"
 )
 
 // A candidate is this process's part in a lock of mode Leader or Shards. An older sidecar cannot tell two workers of a
@@ -94,6 +96,20 @@ func (w *worker) resignation(body map[string]any) request {
 	r := w.get("/resign")
 	r.method, r.body = http.MethodPost, body
 	return r
+}
+
+// poll retries until the sidecar responds. A response that arrives after the next poll is due has used up much of its
+// validity, so new work would lose its term at once. Unless work runs, one more poll replaces it.
+func (w *worker) poll(ctx context.Context, mode string, poll request, timeout time.Duration) (response, error) {
+	r, err := w.client.state(ctx, w.lock, mode, poll, timeout)
+	isLate := r.PollAfterMs > 0 && (clock.Now()-r.sentAt).Milliseconds() > r.PollAfterMs
+	if err == nil && isLate && poll.header.Get("Holdfast-Tokens") == "" {
+		r, err = w.client.state(ctx, w.lock, mode, poll, timeout)
+	}
+	if err == nil {
+		w.onPoll(r)
+	}
+	return r, err
 }
 
 // onPoll takes the response to a poll.

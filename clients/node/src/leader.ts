@@ -8,9 +8,7 @@ export async function lead<T>(worker: Worker, work: Work<Lease, T>, signal?: Abo
   const { sidecar, lock } = worker;
   worker.connect();
   for (;;) {
-    // Only an older sidecar waits with its response.
-    const response = await sidecar.state(lock, "Leader", signal, worker.get("?until=held&timeout=30s"), 30_000);
-    worker.onPoll(response);
+    const response = await worker.poll("Leader", signal);
     if (!response.fencingToken) {
       await worker.sleeper.sleep(worker.pollAfterMs || RETRY_MS, signal);
       continue;

@@ -28,9 +28,7 @@ export class ShardRun {
     worker.connect();
     try {
       for (;;) {
-        const response = await worker.sidecar.state(worker.lock, "Shards", signal, worker.get("", this.#running.values()));
-        worker.onPoll(response);
-        this.#update(response);
+        this.#update(await worker.poll("Shards", signal, [...this.#running.values()]));
         const intervals = [...this.#running.values()].map((term) => term.intervalMs(POLLS_PER_LEASE, worker.pollAfterMs));
         await worker.sleeper.sleep(Math.min(worker.pollAfterMs || 1000, ...intervals), signal);
       }

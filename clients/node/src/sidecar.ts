@@ -80,7 +80,8 @@ export class Sidecar {
         resolve(Object.assign(body, { status, sentAt }));
       };
       const fail = (error: Error): void => {
-        const advice = "does this pod have the label holdfast.dev/inject?";
+        const isLate = error.message === "timeout";
+        const advice = isLate ? "it may lack CPU, see kubectl holdfast why" : "does this pod have the label holdfast.dev/inject?";
         finish(0, { detail: `no sidecar responds at ${this.url} (${error.message}); ${advice}` });
       };
       const onTimeout = async (): Promise<void> => {

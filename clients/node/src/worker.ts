@@ -67,6 +67,21 @@ export class Worker {
     return ["POST", `${lockPath(this.lock)}/resign`, body, { "Holdfast-Worker": this.#id }];
   }
 
+  /**
+   * Retries until the sidecar responds. A response that arrives after the next poll is due has used up much of its
+   * validity, so new work would lose its term at once. Unless work runs, one more poll replaces it.
+   */
+  async poll(mode: "Leader" | "Shards", signal: AbortSignal | undefined, running: Term[] = []): Promise<Response> {
+    // Only an older sidecar waits with its response.
+    const [suffix, waitMs] = mode === "Leader" ? ["?until=held&timeout=30s", 30_000] : ["", 0];
+    const send = (): Promise<Response> => this.sidecar.state(this.lock, mode, signal, this.get(suffix, running), waitMs);
+    const first = await send();
+    const isLate = performance.now() - first.sentAt > (first.pollAfterMs ?? Infinity);
+    const response = isLate && running.length === 0 ? await send() : first;
+    this.onPoll(response);
+    return response;
+  }
+
   onPoll({ pollAfterMs = 0 }: Response): void {
     this.pollAfterMs = pollAfterMs;
     if (pollAfterMs === 0 && !this.candidate.hasWarned) {

@@ -1,8 +1,11 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { readFileSync } from "node:fs";
+import { createServer } from "node:net";
 import { test } from "node:test";
 import { fenceName, keyName } from "../dist/formats.js";
 import { Holdfast, HoldfastError, LeaseLostError, shardOf } from "../dist/index.js";
+import { Sidecar } from "../dist/sidecar.js";
 import { Term } from "../dist/term.js";
 
 test("the formats match the vectors", () => {
@@ -28,4 +31,16 @@ test("check reads the clock while the event loop is blocked", () => {
   assert.equal(signal.aborted, false);
   assert.throws(check, LeaseLostError);
   assert.equal(signal.aborted, true);
+});
+
+test("only a missing sidecar is blamed on the label", async () => {
+  const silent = createServer((socket) => socket.resume()).listen(0, "127.0.0.1");
+  await once(silent, "listening");
+  const sidecar = new Sidecar(`http://127.0.0.1:${silent.address().port}`);
+
+  const late = await sidecar.send(["GET", "/"], 50);
+  silent.close();
+
+  assert.match(late.detail, /it may lack CPU/);
+  assert.match((await sidecar.send(["GET", "/"])).detail, /the label holdfast.dev\/inject/);
 });

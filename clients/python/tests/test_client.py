@@ -6,6 +6,7 @@ import json
 import os
 import pathlib
 import random
+import socket
 import threading
 import time
 
@@ -13,7 +14,8 @@ import pytest
 
 import holdfast
 from holdfast._formats import fence_name, key_name
-from holdfast._sidecar import parse
+from holdfast._runtime import Threads, run_blocking
+from holdfast._sidecar import Request, Sidecar, parse
 
 
 class Granting(http.server.BaseHTTPRequestHandler):
@@ -106,3 +108,11 @@ def test_outer_timeout_stays_a_timeout_on_each_event_loop(url):
     for _ in range(2):
         with pytest.raises(TimeoutError):
             asyncio.run(main())
+
+
+def test_only_a_missing_sidecar_is_blamed_on_the_label():
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        sidecar = Sidecar(f"http://127.0.0.1:{silent.getsockname()[1]}", Threads())
+        assert "it may lack CPU" in run_blocking(sidecar.send(Request("GET", "/"), 0.05)).body["detail"]
+
+    assert "the label holdfast.dev/inject" in run_blocking(sidecar.send(Request("GET", "/"))).body["detail"]

@@ -19,8 +19,7 @@ async def await_leadership(worker: Worker) -> Term:
     worker.changed = sidecar.runtime.event()  # The polls of the last term may still clear the old one.
     while True:
         # Only an older sidecar waits with its response.
-        response = await sidecar.state(worker.lock, "Leader", worker.get("?until=held&timeout=30s"), 30)
-        worker.on_poll(response)
+        response = await worker.poll("Leader", "?until=held&timeout=30s", wait=30)
         if token := response.body.get("fencingToken"):
             term = Term(sidecar, response.body, response.sent_at, worker.resignation({"fencingToken": token}))
             if worker.may_start(0, term):

@@ -38,10 +38,7 @@ class ShardRun:
         worker.connect()
         try:
             while True:
-                poll = worker.get(running=self._running.copy().values())
-                response = await self._sidecar.state(self._lock, "Shards", poll)
-                worker.on_poll(response)
-                self._update(response)
+                self._update(await worker.poll("Shards", running=self._running.copy().values()))
                 terms = self._running.copy().values()
                 intervals = (term.interval(POLLS_PER_LEASE, worker.poll_after) for term in terms)
                 await pause(min(intervals, default=worker.poll_after or 1), self._changed)

@@ -133,8 +133,10 @@ class Sidecar:
             return Response(*parsed, sent_at)
         except (OSError, ValueError) as error:
             _close_all(self._idle)
-            detail = f"no sidecar responds at {self.url} ({error!r}); does this pod have the label holdfast.dev/inject?"
-            return Response(0, {"detail": detail}, sent_at)
+            advice = "does this pod have the label holdfast.dev/inject?"
+            if isinstance(error, TimeoutError):
+                advice = "it may lack CPU, see kubectl holdfast why"
+            return Response(0, {"detail": f"no sidecar responds at {self.url} ({error!r}); {advice}"}, sent_at)
         finally:
             if sock:
                 sock.close()

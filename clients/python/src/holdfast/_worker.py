@@ -4,7 +4,8 @@ import contextlib
 import os
 import socket
 import threading
-from collections.abc import Iterable, Iterator
+import time
+from collections.abc import Collection, Iterable, Iterator
 
 from ._errors import NestedError
 from ._lease import Term
@@ -53,6 +54,19 @@ class Worker:
 
     def resignation(self, body: Json | None = None) -> Request:
         return self.get("/resign")._replace(method="POST", body=body)
+
+    async def poll(self, mode: str, suffix: str = "", running: Collection[Term] = (), wait: float = 0) -> Response:
+        """Retries until the sidecar responds.
+
+        A response that arrives after the next poll is due has used up much of its validity, so new work would lose its
+        term at once. Unless work runs, one more poll replaces it.
+        """
+        response = await self.sidecar.state(self.lock, mode, self.get(suffix, running), wait)
+        self.on_poll(response)
+        if not running and 0 < self.poll_after < time.monotonic() - response.sent_at:
+            response = await self.sidecar.state(self.lock, mode, self.get(suffix), wait)
+            self.on_poll(response)
+        return response
 
     def on_poll(self, response: Response) -> None:
         self.poll_after = response.body.get("pollAfterMs", 0) / 1000

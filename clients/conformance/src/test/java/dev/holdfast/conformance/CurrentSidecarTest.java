@@ -9,14 +9,49 @@ import io.vertx.core.json.JsonObject;
 import java.io.IOException;
 import java.util.List;
 import java.util.Random;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 @Tag("thorough")
 class CurrentSidecarTest extends ClientContract {
     @Override
     boolean hasWorkers() {
         return true;
+    }
+
+    /** A sidecar that lacks CPU reads a request late. A resignation would cost it even more. */
+    @ParameterizedTest
+    @ValueSource(strings = {"leader", "shards"})
+    void lateResponseWithANewTermCausesNoResignation(String kind) {
+        bed.run(each -> {
+            AtomicBoolean hasTerm = new AtomicBoolean();
+            List<String> resignations = new CopyOnWriteArrayList<>();
+            each.proxy().requests = (head, body) -> {
+                if (head.contains("/resign")) {
+                    resignations.add(body);
+                } else if (head.contains("Holdfast-Worker") && !head.contains("/events") && !hasTerm.get()) {
+                    Thread.sleep(LEASE);
+                }
+                return body;
+            };
+
+            each.proxy().responses = (head, body) -> {
+                if (head.contains("Holdfast-Worker") && body.contains("validForMs")) {
+                    hasTerm.set(true);
+                }
+                return body;
+            };
+
+            Holder holder = holder(each, kind, "hold");
+            Thread.sleep(LEASE.dividedBy(2));
+
+            assertThat(resignations).isEmpty();
+            assertUninterrupted(List.of(holder));
+        });
     }
 
     @Test

@@ -18,6 +18,7 @@ import java.net.http.HttpRequest;
 import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse.BodyHandler;
 import java.net.http.HttpResponse.BodySubscribers;
+import java.net.http.HttpTimeoutException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
@@ -276,9 +277,11 @@ final class HttpSidecar implements Sidecar {
         sent.whenComplete((answer, failure) -> {
             if (failure != null) {
                 Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
-                result.completeExceptionally(new IOException(
-                        "no sidecar answers at " + address + "; does this pod have the label holdfast.dev/inject?",
-                        cause));
+                String advice = cause instanceof HttpTimeoutException
+                        ? "it may lack CPU, see kubectl holdfast why"
+                        : "does this pod have the label holdfast.dev/inject?";
+                result.completeExceptionally(
+                        new IOException("no sidecar answers at " + address + "; " + advice, cause));
             }
         });
         result.whenComplete((answer, failure) -> {

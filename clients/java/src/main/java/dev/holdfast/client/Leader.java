@@ -64,7 +64,7 @@ public final class Leader {
 
         /** Returns whether the work has run, and has ended by itself. */
         <E extends Exception> boolean leadOnce(Work<E> work) throws E, InterruptedException {
-            TimedAnswer reply = holdfast.keepAsking(lock, () -> sidecar.lead(lock, LONGEST_RESPONSE));
+            TimedAnswer reply = worker.poll(holdfast, lock, () -> sidecar.lead(lock, LONGEST_RESPONSE));
             if (!(reply.answer() instanceof Held held)) {
                 worker.await(worker.pollAfter());
                 return false;

@@ -123,7 +123,7 @@ public final class ShardedLock {
             try {
                 String reported = "";
                 while (true) {
-                    TimedAnswer reply = holdfast.keepAsking(lock, () -> sidecar.shards(lock, wantsMore));
+                    TimedAnswer reply = worker.poll(holdfast, lock, () -> sidecar.shards(lock, wantsMore));
                     Share share = (Share) reply.answer();
                     if (!share.obstacle().isEmpty() && !share.obstacle().equals(reported)) {
                         LOG.log(Level.WARNING, "{0}: {1}", lock, share.obstacle());

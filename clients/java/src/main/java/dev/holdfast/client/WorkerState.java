@@ -1,12 +1,16 @@
 package dev.holdfast.client;
 
+import dev.holdfast.client.Holdfast.TimedAnswer;
+import dev.holdfast.client.Sidecar.Answer;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
 import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 
 /** One call of {@link Leader#run} or {@link ShardedLock#run}. The sidecar gives each term to one worker of its pod. Thread-safe. */
 final class WorkerState {
@@ -28,6 +32,17 @@ final class WorkerState {
     List<Long> tokens() {
         leases.removeIf(Lease::isClosed);
         return leases.stream().map(Lease::fencingToken).toList();
+    }
+
+    /**
+     * Retries until the sidecar responds. A response that arrives after the next poll is due has used up much of its validity,
+     * so new work would lose its term at once. Unless work runs, one more poll replaces it.
+     */
+    TimedAnswer poll(Holdfast holdfast, String lock, Supplier<CompletableFuture<Answer>> request)
+            throws InterruptedException {
+        TimedAnswer reply = holdfast.keepAsking(lock, request);
+        boolean isLate = !isIgnored() && System.nanoTime() - reply.asked() > pollAfter.toNanos();
+        return isLate && tokens().isEmpty() ? holdfast.keepAsking(lock, request) : reply;
     }
 
     /** Takes the time until the next poll from a response; zero if it has none. */
