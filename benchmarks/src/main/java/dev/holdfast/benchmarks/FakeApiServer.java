@@ -17,7 +17,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
 
-/** Answers every patch of a pod over TLS, as an API server does. */
+/** Answers every patch of a pod over TLS, with an RSA key as most API servers have. */
 record FakeApiServer(HttpsServer server, KeyStore keys, AtomicInteger patches) implements AutoCloseable {
     private static final String PASSWORD = "changeit";
 
@@ -58,7 +58,7 @@ record FakeApiServer(HttpsServer server, KeyStore keys, AtomicInteger patches) i
                         "-alias",
                         "api",
                         "-keyalg",
-                        "EC",
+                        "RSA",
                         "-dname",
                         "CN=benchmark",
                         "-ext",

@@ -52,7 +52,7 @@ final class FakeApiServer implements AutoCloseable {
 
     private static KeyStore selfSigned(Path directory)
             throws IOException, InterruptedException, GeneralSecurityException {
-        String options = "-genkeypair -alias api -keyalg EC -dname CN=api -ext SAN=ip:127.0.0.1 -keystore keys.p12"
+        String options = "-genkeypair -alias api -keyalg RSA -dname CN=api -ext SAN=ip:127.0.0.1 -keystore keys.p12"
                 + " -storepass " + PASSWORD;
         ProcessBuilder keytool =
                 new ProcessBuilder(System.getProperty("java.home") + "/bin/keytool").directory(directory.toFile());

@@ -15,12 +15,14 @@ import io.vertx.core.json.DecodeException;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import io.vertx.core.net.ClientSSLOptions;
+import io.vertx.core.net.JdkSSLEngineOptions;
 import io.vertx.core.net.PemTrustOptions;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
+import javax.net.ssl.SSLException;
 
 /**
  * Patches this pod's status in the API server, and uses only the verb {@code patch} on {@code pods/status}. The pod's
@@ -45,12 +47,22 @@ final class PodStatus {
     private final HttpClient client;
     private final RequestOptions options;
 
+    /**
+     * Otherwise Java also computes a key for P-256, which few servers use. The first one takes a fifth of the CPU time of the
+     * whole start, on the event loop. Only the event loop uses this field.
+     */
+    private boolean offersOnlyX25519 = true;
+
     PodStatus(Cluster.Pod pod, Vertx vertx) {
         this.pod = pod;
         this.vertx = vertx;
         this.context = vertx.getOrCreateContext();
         this.client = vertx.createHttpClient(
-                new HttpClientOptions().setSsl(true).setConnectTimeout((int) TIMEOUT.toMillis()),
+                new HttpClientOptions()
+                        .setSsl(true)
+                        // A handshake takes much CPU, and a new leader begins one just when its application asks.
+                        .setSslEngineOptions(new JdkSSLEngineOptions().setUseWorkerThread(true))
+                        .setConnectTimeout((int) TIMEOUT.toMillis()),
                 new PoolOptions().setHttp1MaxSize(CONNECTIONS).setCleanerPeriod((int) CLOSE_UNUSED.toMillis()));
         this.options = new RequestOptions()
                 .setMethod(HttpMethod.PATCH)
@@ -89,7 +101,8 @@ final class PodStatus {
                         _ -> answer.complete(new Answer.Failed(
                                 Answer.NONE, "no answer within " + TIMEOUT.toSeconds() + " s", true)));
                 answer.thenRun(() -> vertx.cancelTimer(timer));
-                open().onSuccess(request -> send(request, body, answer))
+                open().recover(this::openWithAllGroups)
+                        .onSuccess(request -> send(request, body, answer))
                         .onFailure(
                                 failure -> answer.complete(new Answer.Failed(Answer.NONE, describe(failure), false)));
             });
@@ -109,10 +122,22 @@ final class PodStatus {
             ClientSSLOptions tls = new ClientSSLOptions()
                     .setHostnameVerificationAlgorithm("HTTPS")
                     .setTrustOptions(new PemTrustOptions().addCertValue(authority));
+            if (offersOnlyX25519) {
+                tls.addKeyExchangeGroup("x25519");
+            }
             return client.request(new RequestOptions(options)
                     .setSslOptions(tls)
                     .putHeader("Authorization", "Bearer " + token.toString().strip()));
         });
+    }
+
+    /** An API server in FIPS mode refuses X25519. */
+    private Future<HttpClientRequest> openWithAllGroups(Throwable failure) {
+        if (!offersOnlyX25519 || !(failure instanceof SSLException)) {
+            return Future.failedFuture(failure);
+        }
+        offersOnlyX25519 = false;
+        return open();
     }
 
     private Future<Buffer> read(Path file) {

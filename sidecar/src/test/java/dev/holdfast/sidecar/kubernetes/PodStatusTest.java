@@ -9,16 +9,20 @@ import dev.holdfast.sidecar.config.SidecarConfig.Cluster;
 import dev.holdfast.sidecar.kubernetes.PodStatus.Answer;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
+import io.vertx.core.http.HttpServerConfig;
 import io.vertx.core.http.HttpServerOptions;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import io.vertx.core.net.PemKeyCertOptions;
+import io.vertx.core.net.ServerSSLOptions;
 import java.net.InetAddress;
 import java.net.NetworkInterface;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -47,6 +51,34 @@ class PodStatusTest {
     void distinguishesADeletedPodFromTemporaryErrors(int status, String body, String expected) {
         Answer answer = PodStatus.answer(status, Optional.empty(), Buffer.buffer(body));
         assertThat(answer.getClass().getSimpleName()).isEqualTo(expected);
+    }
+
+    /** The first server refuses X25519, as one in FIPS mode does. The second needs the curve of its certificate. */
+    @ParameterizedTest
+    @CsvSource({"TLSv1.3, secp384r1", "TLSv1.2, secp384r1 secp256r1 x25519", "TLSv1.3, x25519"})
+    void firstRequestReachesAnApiServerWithAnyKeyExchange(String protocol, String groups, @TempDir Path folder)
+            throws Exception {
+        TestCertificates tls = TestCertificates.make();
+        ServerSSLOptions ssl = new ServerSSLOptions()
+                .setKeyCertOptions(new PemKeyCertOptions()
+                        .setCertPath(tls.certificate().toString())
+                        .setKeyPath(tls.key().toString()));
+        ssl.setEnabledSecureTransportProtocols(Set.of(protocol)).setKeyExchangeGroups(List.of(groups.split(" ", -1)));
+        Vertx vertx = Vertx.vertx();
+        try {
+            int port = vertx.createHttpServer(new HttpServerConfig(), ssl)
+                    .requestHandler(request -> request.response().end("{}"))
+                    .listen(0, "127.0.0.1")
+                    .await()
+                    .actualPort();
+            Path token = Files.writeString(folder.resolve("token"), "token");
+            var status = new PodStatus(
+                    new Cluster.Pod("shop", "pod", "uid", "127.0.0.1", port, token, tls.certificate()), vertx);
+
+            assertThat(status.patch(new JsonArray(), new JsonObject()).get()).isInstanceOf(Answer.Patched.class);
+        } finally {
+            vertx.close().await();
+        }
     }
 
     @ParameterizedTest
