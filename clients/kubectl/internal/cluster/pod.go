@@ -238,6 +238,12 @@ func (p Pod) LacksWorker(lock string) bool {
 	return strings.Contains(p.Report(lock).Message, "without a worker, ")
 }
 
+// LacksCPU reports whether the sidecar says that it waits too long for a processor. The words are those of CpuMark in the
+// contract.
+func (p Pod) LacksCPU(lock string) bool {
+	return strings.Contains(p.Report(lock).Message, "short of CPU, ")
+}
+
 // TakesPart reports whether the pod holds a lock or shards of it, or waits for that.
 func (p Pod) TakesPart(lock string) bool {
 	return p.Campaigns(lock) || p.Report(lock).Status == "True"

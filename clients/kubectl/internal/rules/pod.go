@@ -33,13 +33,19 @@ var order = []State{Holds, Ready, Waits, Paused, Starts, Cannot, Off, Ended}
 const (
 	// timeToStart is how long a new pod, sidecar or lock may need without a fault.
 	timeToStart = time.Minute
+	// timeToReport is how long a running sidecar may need for its first report. It usually needs two seconds.
+	timeToReport = 20 * time.Second
 	// timeToShow is how long the operator may need to show a new holder.
 	timeToShow = 10 * time.Second
 	// portInUse is an exit code of the sidecar.
 	portInUse = 3
 )
 
-const noWorker = "all its workers have ended or are silent"
+const (
+	noWorker = "all its workers have ended or are silent"
+	moreCPU  = "set the annotation holdfast.dev/sidecar-cpu-request to 100m or more, and raise any CPU limit"
+	noCPU    = "its sidecar lacks CPU; " + moreCPU
+)
 
 // Verdict is the state of a pod, and the reason.
 type Verdict struct {
@@ -134,10 +140,10 @@ func (j judged) leftOut() (Verdict, bool) {
 func (j judged) reported() Verdict {
 	report, logs := j.pod.Report(j.lock.Metadata.Name), j.logs(cluster.Sidecar)
 	switch {
-	case report.Type == "" && j.now.Sub(j.pod.SidecarStatus().State.Running.StartedAt) < timeToStart:
+	case report.Type == "" && j.now.Sub(j.pod.SidecarStatus().State.Running.StartedAt) < timeToReport:
 		return Verdict{State: Starts, Why: "its sidecar has not reported yet"}
 	case report.Type == "":
-		return cannot("its sidecar does not report, and may not reach the API server", logs)
+		return cannot("its sidecar does not report, and may not reach the API server; if it lacks CPU, "+moreCPU, logs)
 	case report.Reason == "Superseded" || j.lock.Supersedes(j.pod.Token(j.lock.Metadata.Name)):
 		return cannot("another pod has taken the lock, and its sidecar has not reported since", logs)
 	case report.Status == "True" && j.now.Sub(report.LastTransitionTime) < timeToShow:
@@ -148,6 +154,8 @@ func (j judged) reported() Verdict {
 			why = "shards " + why
 		}
 		return Verdict{State: Holds, Why: why, NeedsPerson: true, Next: "kubectl holdfast check -n " + j.pod.Metadata.Namespace}
+	case j.pod.LacksCPU(j.lock.Metadata.Name):
+		return j.unlessStuck(cannot(noCPU, logs))
 	case j.lock.IsShards() && (report.Reason == "Campaigning" || report.Reason == "NotHeld" && report.Message != "stopping"):
 		return j.withoutShard(report)
 	case (j.lock.Spec.Suspend || len(j.lock.PausedBy()) > 0) && (report.Reason == "Suspended" || report.Reason == "Campaigning"):
@@ -181,6 +189,9 @@ func (j judged) holds(since time.Time) Verdict {
 		held.Why = Shards(j.lock.ShardsOf(j.pod.Metadata.Name))
 	}
 	fault, next := j.stuck()
+	if fault == "" && j.pod.LacksCPU(j.lock.Metadata.Name) {
+		fault, next = noCPU, j.logs(cluster.Sidecar)
+	}
 	lacksWorker := j.pod.LacksWorker(j.lock.Metadata.Name)
 	if fault == "" && lacksWorker {
 		fault, next = noWorker+", and no other pod takes over; read its log, then delete the pod", j.kubectl("logs "+j.pod.Metadata.Name)

@@ -32,8 +32,11 @@ import { ago, withDetail } from "./words.js";
 export const TIME_TO_START = 60_000;
 /** How long the operator may need to show a new holder. */
 export const TIME_TO_SHOW = 10_000;
+/** How long a running sidecar may need for its first report. */
+const TIME_TO_REPORT = 20_000;
 
 const NO_WORKER = "all its workers have ended or are silent";
+const MORE_CPU = "set the annotation holdfast.dev/sidecar-cpu-request to 100m or more, and raise any CPU limit";
 
 /** @param {Lock} lock @param {Pod} pod @param {number} now @returns {Verdict} */
 export function judge(lock, pod, now) {
@@ -103,9 +106,9 @@ function reported(judged) {
   const { type, status, reason, message = "", lastTransitionTime } = report(pod, lock);
   const next = logs(pod, SIDECAR);
   if (!type) {
-    return now - time(sidecarStatus(pod).state?.running?.startedAt) < TIME_TO_START
+    return now - time(sidecarStatus(pod).state?.running?.startedAt) < TIME_TO_REPORT
       ? { state: "starts", why: "its sidecar has not reported yet" }
-      : cannot({ why: "its sidecar does not report, and may not reach the API server", next });
+      : cannot({ why: `its sidecar does not report, and may not reach the API server; if it lacks CPU, ${MORE_CPU}`, next });
   }
   const token = status === "True" ? /fencing token (\d+)/.exec(message)?.[1] : undefined;
   if (reason === "Superseded" || Number(token) < (elsewhere(lock)?.fencingToken ?? 0))
@@ -115,6 +118,8 @@ function reported(judged) {
     const why = withDetail(`${isShards(lock) ? "shards " : ""}by its own report, which the lock's status does not show`, message);
     return { state: "holds", why, next: `kubectl holdfast check -n ${pod.metadata.namespace}`, needsPerson: true };
   }
+  const shortage = lackOfCpu(lock, pod);
+  if (shortage) return unlessStuck(pod, cannot(shortage));
   if (isShards(lock) && (reason === "Campaigning" || (reason === "NotHeld" && message !== "stopping")))
     return withoutShard(judged);
   // An older sidecar campaigns during a pause, and the nodes refuse it.
@@ -161,7 +166,7 @@ function holds({ lock, pod, now }, since) {
     if (now - time(end) >= TIME_TO_START) fault = { why: `the pod should have ended ${ago(end, now)} ago`, next: describe(pod) };
     else if (!lacksWorker(lock, pod)) return { state: "holds", why: `${held}, until the deleted pod has ended` };
   }
-  fault ??= stuck(pod);
+  fault ??= stuck(pod) ?? lackOfCpu(lock, pod);
   if (!fault && lacksWorker(lock, pod)) {
     const why = `${NO_WORKER}, and no other pod takes over; read its log, then delete the pod`;
     fault = { why, next: kubectl(pod, `logs ${pod.metadata.name}`) };
@@ -189,6 +194,12 @@ function unhealthy(judged) {
 
 /** The words are those of NoWorkerMark in the contract. @param {Lock} lock @param {Pod} pod */
 const lacksWorker = (lock, pod) => (report(pod, lock).message ?? "").includes("without a worker, ");
+
+/** The words are those of CpuMark in the contract. @param {Lock} lock @param {Pod} pod @returns {Reason | undefined} */
+function lackOfCpu(lock, pod) {
+  if (!report(pod, lock).message?.includes("short of CPU, ")) return undefined;
+  return { why: `its sidecar lacks CPU; ${MORE_CPU}`, next: logs(pod, SIDECAR) };
+}
 
 /** A failing pod still campaigns. It would do no work with the lock. @param {Pod} pod @param {Finding} finding */
 function unlessStuck(pod, finding) {

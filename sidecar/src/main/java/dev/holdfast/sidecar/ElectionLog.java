@@ -4,6 +4,7 @@ import dev.holdfast.redlock.Acquisition.Holder;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.ElectionEvent;
 import dev.holdfast.redlock.election.Leadership;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -11,7 +12,7 @@ import org.slf4j.event.Level;
 import org.slf4j.spi.LoggingEventBuilder;
 
 /** Logs each event of an election. */
-record ElectionLog(Election election) implements Consumer<ElectionEvent> {
+record ElectionLog(Election election, BooleanSupplier lacksCpu) implements Consumer<ElectionEvent> {
 
     private static final Logger log = LoggerFactory.getLogger("election");
 
@@ -62,6 +63,10 @@ record ElectionLog(Election election) implements Consumer<ElectionEvent> {
     }
 
     private LoggingEventBuilder at(Level level) {
-        return log.atLevel(level).addKeyValue("lock", election.lock());
+        LoggingEventBuilder event = log.atLevel(level).addKeyValue("lock", election.lock());
+        // Otherwise the timeouts would look like faults of Redis.
+        return level == Level.WARN && lacksCpu.getAsBoolean()
+                ? event.addKeyValue("cause", "this sidecar lacks CPU")
+                : event;
     }
 }

@@ -14,7 +14,7 @@ import java.util.Optional;
  */
 final class QuorumWait {
 
-    /** An outage of Redis must not stop a rollout. The kubelet restarts a sidecar that has not started after a minute. */
+    /** An outage of Redis must not stop a rollout. */
     private static final Duration TIMEOUT = Duration.ofSeconds(15);
 
     private final Environment environment;

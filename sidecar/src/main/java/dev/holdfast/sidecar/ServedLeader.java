@@ -8,6 +8,7 @@ import dev.holdfast.redlock.election.ActiveTerm;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Election.Condition;
 import dev.holdfast.sidecar.config.LockConfig;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -127,6 +128,11 @@ final class ServedLeader implements ServedLock {
         priority.onWorkers(haveGone);
     }
 
+    /** Lets pods with enough CPU go first. Never blocks. */
+    void onStarved(boolean isStarved) {
+        priority.onStarved(isStarved);
+    }
+
     /** Does nothing if this pod does not lead with the token of the request. */
     void handOver(ResignRequest request) {
         String successor = successor(request);
@@ -159,10 +165,18 @@ final class ServedLeader implements ServedLock {
     private final class Priority {
         private Standing ofPod = Standing.WORKS;
         private boolean lacksWorker;
+        private boolean lacksCpu;
 
         synchronized void onPod(Standing now) {
             ofPod = now;
-            election.stand(lacksWorker && !startsWhenHeld && now != Standing.LEAVING ? Standing.FAILING : now);
+            Standing best =
+                    lacksWorker && !startsWhenHeld ? Standing.FAILING : lacksCpu ? Standing.STARTING : Standing.WORKS;
+            election.stand(Collections.max(List.of(now, best)));
+        }
+
+        synchronized void onStarved(boolean isStarved) {
+            lacksCpu = isStarved;
+            onPod(ofPod);
         }
 
         synchronized void onWorkers(boolean haveGone) {

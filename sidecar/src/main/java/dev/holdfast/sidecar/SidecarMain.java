@@ -86,6 +86,7 @@ public final class SidecarMain {
     private final Vertx vertx;
     private final SidecarMetrics metrics;
     private final Optional<PodConditions> conditions;
+    private final CpuWatch cpu;
     private final PodEnd end;
     private final Optional<UnstartedHolder> unstarted;
     private final Runnable onSignOfLife;
@@ -101,6 +102,8 @@ public final class SidecarMain {
         this.vertx = startVertx(transport);
         this.state = new SavedState(config, Clock.systemUTC());
         this.conditions = conditions(config.cluster());
+        this.cpu = new CpuWatch(environment, CpuWatch::waitedByThisThread, this::onStarved);
+        metrics.addStarvation(cpu::starvedSeconds);
         this.leases = new Leases(environment, Clock.systemUTC(), metrics::ended);
         this.locks = new ServedLocks(config.locks().stream().map(this::open).toList(), Map.copyOf(nodeSets));
         List<Election> elections = locks.leaders();
@@ -201,7 +204,7 @@ public final class SidecarMain {
         Election election = new Election(nodes(lock.nodeSet()), lock.lock());
         conditions.ifPresent(kept -> kept.keep(election));
         metrics.add(election);
-        election.observe(new ElectionLog(election));
+        election.observe(new ElectionLog(election, cpu::isStarved));
         return election;
     }
 
@@ -278,6 +281,7 @@ public final class SidecarMain {
         // Last, because TLS takes the event loop's time from the first callers.
         conditions.ifPresent(PodConditions::start);
         watch.start();
+        cpu.start();
     }
 
     private ApiServer apiServer() {
@@ -295,7 +299,7 @@ public final class SidecarMain {
 
     private ApiServer.WorkerSettings workerSettings() {
         SeenWorkers seen = new SeenWorkers(state.seenWorkers());
-        return new ApiServer.WorkerSettings(startsWhenHeld(), seen.locks(), (lock, status) -> {
+        return new ApiServer.WorkerSettings(startsWhenHeld(), seen.locks(), cpu::isStarved, (lock, status) -> {
             seen.add(lock);
             locks.onWorkers(lock, status != Workers.Status.PRESENT);
             conditions.ifPresent(kept -> kept.reportWorkers(lock, status == Workers.Status.ABSENT));
@@ -332,6 +336,11 @@ public final class SidecarMain {
                     api.whenObserved(lock, () -> locks.handOver(lock, request));
                 },
                 () -> locks.handOver(lock, request));
+    }
+
+    private void onStarved(boolean isStarved) {
+        locks.only(ServedLeader.class).forEach(lock -> lock.onStarved(isStarved));
+        conditions.ifPresent(kept -> kept.reportCpu(isStarved));
     }
 
     /** Hands over the keys that this process renews, while no container of the application runs. */

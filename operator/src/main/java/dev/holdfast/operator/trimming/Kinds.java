@@ -246,7 +246,7 @@ final class Kinds {
     private static Fields podStatus() {
         Fields condition = fields().with(text(80), "type")
                 .with(start(32), "status", "reason", "lastTransitionTime")
-                // A HoldReport with all marks is shorter, and a CandidateReport has the causes that matter here at its
+                // No sidecar's HoldReport is longer, and a CandidateReport has the causes that matter here at its
                 // start.
                 .with(start(160), "message");
         Shape conditions = items(PodContract.MOST_LOCKS + 4, condition)

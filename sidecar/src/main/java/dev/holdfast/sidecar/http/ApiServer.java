@@ -19,6 +19,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.BiConsumer;
+import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 
 /** The API for the application, in a pod on loopback only. */
@@ -50,8 +51,11 @@ public final class ApiServer {
      * @param onStatus receives the name of a lock and each change, on the event loop
      */
     public record WorkerSettings(
-            boolean startsWhenHeld, Set<String> locksWithWorkers, BiConsumer<String, Workers.Status> onStatus) {
-        static final WorkerSettings DEFAULT = new WorkerSettings(false, Set.of(), (_, _) -> {});
+            boolean startsWhenHeld,
+            Set<String> locksWithWorkers,
+            BooleanSupplier lacksCpu,
+            BiConsumer<String, Workers.Status> onStatus) {
+        static final WorkerSettings DEFAULT = new WorkerSettings(false, Set.of(), () -> false, (_, _) -> {});
     }
 
     /**

@@ -47,7 +47,7 @@ final class EventStream {
         this.response = call.response();
         this.source = source;
         this.patience = patience.toMillis();
-        this.ticker = vertx.setPeriodic(COMMENT_EVERY, _ -> tick());
+        this.ticker = source.needsComments() ? vertx.setPeriodic(COMMENT_EVERY, _ -> tick()) : -1;
     }
 
     /** The state that a stream shows, and the names of its changes. */
@@ -68,6 +68,11 @@ final class EventStream {
          * @return empty if the change is not worth an event
          */
         Optional<String> event(@Nullable State before, State now);
+
+        /** Whether the reader takes silence for a fault, or the state may change without a call of {@link #poke}. */
+        default boolean needsComments() {
+            return true;
+        }
 
         /** Whether one change may need several events. */
         default boolean mayHaveMore() {

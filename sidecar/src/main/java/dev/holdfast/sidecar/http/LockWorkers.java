@@ -17,6 +17,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -31,7 +32,14 @@ final class LockWorkers implements Workers.Host {
     /** After a resignation, other pods go first for this long. This pod's other workers may be about to end as well. */
     private static final Duration HEAD_START = Duration.ofMillis(500);
 
+    /**
+     * Workers fall silent in a pod that lacks CPU, and two such pods would pass their locks back and forth, which takes all
+     * their CPU. So for this many checks, one each second, such a pod hands over only to one that has enough.
+     */
+    private static final int CHECKS_WHILE_STARVED = 30;
+
     private final Context context;
+    private final BooleanSupplier lacksCpu;
     private final Supplier<List<Election>> elections;
     private final Consumer<Workers.Status> onStatus;
     private final Election first;
@@ -39,6 +47,7 @@ final class LockWorkers implements Workers.Host {
     private final Workers workers;
     private final Set<EventStream> streams = new HashSet<>();
     private long wakeUps;
+    private int standbyChecks;
     private long timer = -1;
     private long timerAt = Long.MAX_VALUE;
 
@@ -48,9 +57,11 @@ final class LockWorkers implements Workers.Host {
             Workers.Kind kind,
             Supplier<List<Election>> elections,
             boolean hadWorkers,
+            BooleanSupplier lacksCpu,
             Consumer<Workers.Status> onStatus) {
         this.context = context;
         this.elections = elections;
+        this.lacksCpu = lacksCpu;
         this.onStatus = onStatus;
         this.first = elections.get().getFirst();
         this.origin = first.now().monotonic();
@@ -205,11 +216,16 @@ final class LockWorkers implements Workers.Host {
 
     @Override
     public void checkForStandby(Consumer<Boolean> result) {
-        first.isBetterWaiting(Standing.FAILING).thenAccept(isWaiting -> later(() -> result.accept(isWaiting)));
+        boolean waitsForOwn = lacksCpu.getAsBoolean() && standbyChecks++ < CHECKS_WHILE_STARVED;
+        first.isBetterWaiting(waitsForOwn ? Standing.STARTING : Standing.FAILING)
+                .thenAccept(isWaiting -> later(() -> result.accept(isWaiting)));
     }
 
     @Override
     public void onStatus(Workers.Status status) {
+        if (status == Workers.Status.PRESENT) {
+            standbyChecks = 0;
+        }
         onStatus.accept(status);
     }
 
@@ -230,6 +246,12 @@ final class LockWorkers implements Workers.Host {
         @Override
         public Optional<String> event(@Nullable State before, State now) {
             return now.equals(before) ? Optional.empty() : Optional.of("poll");
+        }
+
+        /** A worker's polls show that the sidecar lives, and comments would wake both processes nearly as often again. */
+        @Override
+        public boolean needsComments() {
+            return false;
         }
     }
 }

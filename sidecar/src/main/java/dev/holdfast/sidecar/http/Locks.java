@@ -40,6 +40,7 @@ record Locks(Map<String, LeaderLock> leaders, Map<String, Mutex> mutexes, Map<St
                     settings.startsWhenHeld() ? Workers.Kind.WHEN_HELD : Workers.Kind.LEADER,
                     () -> List.of(election),
                     settings.locksWithWorkers().contains(name),
+                    settings.lacksCpu(),
                     status -> settings.onStatus().accept(name, status));
             workers.follow(election);
             locks.leaders.put(name, new LeaderLock(election, new LockEvents(election), workers));

@@ -42,7 +42,8 @@ final class ShardState {
     ShardState(Context context, Shards shards) {
         this.shards = shards;
         this.events = new ShardEvents(shards);
-        this.workers = new LockWorkers(context, Workers.Kind.SHARDS, shards::elections, false, this::onWorkers);
+        this.workers =
+                new LockWorkers(context, Workers.Kind.SHARDS, shards::elections, false, () -> false, this::onWorkers);
         shards.forEachElection((election, _) -> workers.follow(election));
         shards.observe(this::checkJoined);
     }

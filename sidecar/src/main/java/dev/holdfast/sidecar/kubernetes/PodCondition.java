@@ -1,7 +1,9 @@
 package dev.holdfast.sidecar.kubernetes;
 
 import dev.holdfast.contract.CandidateReport;
+import dev.holdfast.contract.CandidateReport.Cause;
 import dev.holdfast.contract.ConditionReasons;
+import dev.holdfast.contract.CpuMark;
 import dev.holdfast.contract.HoldReport;
 import dev.holdfast.contract.NoWorkerMark;
 import dev.holdfast.contract.PodContract;
@@ -39,17 +41,23 @@ record PodCondition(
         int slot,
         @Nullable ShardReport shards) {
 
+    /** Operators read no more, and a holder's token is at the end. */
+    private static final int LONGEST_READ_MESSAGE = 160;
+
     PodCondition(String lock, boolean held, String reason, String message, long fencingToken, int slot) {
         this(lock, held, reason, message, fencingToken, slot, null);
     }
 
-    static PodCondition of(Election election, boolean lacksWorker) {
-        PodCondition plain = ofLeadership(election);
+    static PodCondition of(Election election, boolean lacksWorker, boolean lacksCpu) {
+        PodCondition plain = ofLeadership(election).shortOfCpu(lacksCpu);
         if (!plain.held && !plain.reason.equals(ConditionReasons.CAMPAIGNING)) {
             return plain;
         }
         String message = lacksWorker ? NoWorkerMark.addTo(plain.message) : plain.message;
         message = election.isSupervised() ? SupervisorMark.addTo(message) : message;
+        if (lacksCpu && plain.held && message.length() > LONGEST_READ_MESSAGE) {
+            return of(election, lacksWorker, false);
+        }
         return new PodCondition(plain.lock, plain.held, plain.reason, message, plain.fencingToken, plain.slot);
     }
 
@@ -144,6 +152,17 @@ record PodCondition(
     /** What replaces this condition when the process stops. It removes the same annotation. */
     PodCondition atStop() {
         return shards == null ? stopping(lock) : stopping(lock).withNoneOf(shards.of());
+    }
+
+    /** Released operators know a sidecar that starts or stops by the first word of its message, so that stays. */
+    PodCondition shortOfCpu(boolean isSo) {
+        boolean keepsMessage = !isSo
+                || Cause.of(reason, message)
+                        .filter(cause -> cause == Cause.STARTING || cause == Cause.STOPPING)
+                        .isPresent();
+        return keepsMessage
+                ? this
+                : new PodCondition(lock, held, reason, CpuMark.addTo(message), fencingToken, slot, shards);
     }
 
     /** @param nextShards 0 changes nothing */

@@ -67,6 +67,9 @@ public final class PodConditions implements OwnPod {
     /** After this time, a kubelet has restarted a container for which it waits for the first time. */
     static final Duration SHORTEST_DELAY = Duration.ofSeconds(12);
 
+    /** The least time between two requests of a sidecar that lacks CPU, whose locks may come and go all the time. */
+    static final Duration STARVED_PAUSE = Duration.ofSeconds(2);
+
     private static final Duration FIRST_PAUSE = Duration.ofMillis(250);
     private static final Duration LONGEST_PAUSE = Duration.ofSeconds(15);
     private static final long NEVER = Long.MAX_VALUE;
@@ -101,6 +104,7 @@ public final class PodConditions implements OwnPod {
     private Duration pause = FIRST_PAUSE;
     private long failures;
     private boolean isDown;
+    private boolean lacksCpu;
 
     /** Whether the next request is due even if no condition has changed. */
     private boolean mustSend;
@@ -114,6 +118,7 @@ public final class PodConditions implements OwnPod {
     private long repeatAt;
     private long downSince = NEVER;
     private long seenAt;
+    private long answeredAt;
 
     /** @param api sends conditions and annotations, like {@link PodStatus#patch} */
     PodConditions(
@@ -136,13 +141,15 @@ public final class PodConditions implements OwnPod {
      * Maintains a condition for this election's lock. Call it before {@link #start}, and before the election starts.
      */
     public void keep(Election election) {
-        keep(election.lock(), () -> PodCondition.of(election, withoutWorker.contains(election.lock())));
+        keep(election.lock(), () -> PodCondition.of(election, withoutWorker.contains(election.lock()), lacksCpu));
         election.observe(_ -> onChange(election.lock()));
     }
 
     /** Maintains one condition for all shards of a lock. Call it before {@link #start}, and before the shards start. */
     public void keep(Shards shards) {
-        keep(shards.lock(), () -> PodCondition.of(shards).readyFor(nextShards.getOrDefault(shards.lock(), 0)));
+        keep(
+                shards.lock(),
+                () -> PodCondition.of(shards).shortOfCpu(lacksCpu).readyFor(nextShards.getOrDefault(shards.lock(), 0)));
         shards.observe(() -> onChange(shards.lock()));
         shards.forEachElection((election, _) -> election.observe(event -> {
             if (!(event instanceof ElectionEvent.HolderChanged)) {
@@ -162,6 +169,12 @@ public final class PodConditions implements OwnPod {
         if (haveGone ? withoutWorker.add(lock) : withoutWorker.remove(lock)) {
             onChange(lock);
         }
+    }
+
+    /** Tells users whether this sidecar lacks CPU. While it does, it spends less on requests. */
+    public synchronized void reportCpu(boolean isStarved) {
+        lacksCpu = isStarved;
+        next();
     }
 
     synchronized void keep(String lock, Supplier<PodCondition> source) {
@@ -247,8 +260,8 @@ public final class PodConditions implements OwnPod {
         }
         changed.forEach(this::readLock);
         if (sent != null) {
-            // A lost lock must not wait for an answer that may never come.
-            if (sent.conditions.stream().anyMatch(this::isHeldNoMore)) {
+            // A lost lock must not wait for an answer that may never come. But a new TLS connection takes much CPU.
+            if (!lacksCpu && sent.conditions.stream().anyMatch(this::isHeldNoMore)) {
                 sent.answer.complete(new Answer.Abandoned());
             }
             return;
@@ -258,6 +271,9 @@ public final class PodConditions implements OwnPod {
             repeat(now);
         }
         long due = Math.min(due(now), repeatAt);
+        if (lacksCpu && !mustSend) {
+            due = Math.max(due, answeredAt + STARVED_PAUSE.toNanos());
+        }
         if (due <= now) {
             send();
         } else {
@@ -344,6 +360,7 @@ public final class PodConditions implements OwnPod {
 
     private synchronized void onAnswer(Sent request, Answer answer) {
         sent = null;
+        answeredAt = now();
         request.conditions.forEach(condition -> patched.remove(condition.lock()));
         switch (answer) {
             case Answer.Patched(var application, var pod) -> {

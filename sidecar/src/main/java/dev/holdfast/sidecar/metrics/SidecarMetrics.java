@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.DoubleSupplier;
 import java.util.function.LongSupplier;
 import java.util.function.ToLongFunction;
 
@@ -156,6 +157,14 @@ public final class SidecarMetrics {
                 "holdfast_pod_condition_failures_total",
                 "Requests to the API server for a condition of this pod that failed",
                 callback -> callback.call((double) failures.getAsLong()));
+    }
+
+    /** Adds the time without enough CPU. It is a counter, because a scrape may time out just then. */
+    public void addStarvation(DoubleSupplier seconds) {
+        registry.counter(
+                "holdfast_cpu_starved_seconds_total",
+                "Time in which this sidecar lacked CPU",
+                callback -> callback.call(seconds.getAsDouble()));
     }
 
     /** The current values of all metrics, in the Prometheus text format. */

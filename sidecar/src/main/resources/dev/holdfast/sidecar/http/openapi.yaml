@@ -45,7 +45,7 @@ tags:
       process of a web server. Each term and each shard has one worker, and the pod's other workers wait as standbys. A worker does this:
 
       1. It opens `/events` as its dedicated connection, and opens it again if the sidecar closes it.
-      2. It polls the lock's state at once, after each event, and after `pollAfterMs`. Only a poll gives it validity.
+      2. It polls the lock's state at once, after each event, and after `pollAfterMs`. Only a poll gives it validity. If no work runs yet, it repeats once a poll whose response took longer than `pollAfterMs`.
       3. It names its terms in `Holdfast-Tokens` until their work has stopped. Then it resigns with the token.
       4. It closes its connection only after its work has stopped.
 
@@ -209,7 +209,7 @@ paths:
         - `holder-changed`: another pod holds the lock, or none does.
         - `no-quorum`: too few Redis nodes vote.
 
-        The data is the lock's state as JSON, computed when the event is written. There is a comment line at least every 5 seconds.
+        The data is the lock's state as JSON, computed when the event is written. There is a comment line at least every 5 seconds, except on a worker's connection.
         A slow reader may get some old events before the latest state. After some hours without a reader, the stream ends.
 
         For mode Shards an open stream counts as polling. Each event extends the validity of the shards that it lists, and a comment does not,
@@ -952,7 +952,7 @@ components:
           exclusiveMaximum: 9007199254740992
         validForMs:
           type: integer
-          description: How long no other pod can hold the lock, or your slot of it, at most 10000. 0 if this pod does not hold it.
+          description: How long no other pod can hold the lock, or your slot of it, unless you or your pod end first. At most 10000, and 0 if this pod does not hold it.
           minimum: 0
         handingOver:
           type: boolean
@@ -1032,7 +1032,7 @@ components:
         validForMs:
           type: integer
           minimum: 0
-          description: How long no other pod can own this shard, at most 10000.
+          description: How long no other pod can own this shard, unless you or your pod end first. At most 10000.
         shardSelector:
           type: string
           description: |

@@ -6,7 +6,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.redlock.Lock;
+import dev.holdfast.redlock.Standing;
 import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.election.Leadership;
 import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.redlock.redis.FreePorts;
 import dev.holdfast.sidecar.workers.Workers.Status;
@@ -55,11 +57,13 @@ class WorkerRoutesTest {
         final ApiServer api;
         final HttpServer server;
         final String path;
+        volatile boolean lacksCpu;
 
         LeaderPod(Duration lease) throws Exception {
             election = new Election(pods.cluster.client("pod-c"), Lock.named("lock-" + ++locks, lease));
             path = "/v1/locks/" + election.lock();
-            var settings = new ApiServer.WorkerSettings(false, Set.of(), (_, status) -> statuses.add(status));
+            var settings =
+                    new ApiServer.WorkerSettings(false, Set.of(), () -> lacksCpu, (_, status) -> statuses.add(status));
             api = new ApiServer(pods.vertx, "pod-c", List.of(election), List.of(), List.of(), pods.leases, settings);
             server = join(api.listen(port));
             election.start();
@@ -142,6 +146,23 @@ class WorkerRoutesTest {
                 assertThat(pod.worker("b").poll().getBoolean("held")).isFalse();
                 assertThat(pod.worker("c").poll().getLong("fencingToken")).isEqualTo(token);
             }
+        }
+    }
+
+    @Test
+    void starvedPodWithASilentWorkerHandsOverOnlyToAPodWithEnoughCpu() throws Exception {
+        try (LeaderPod pod = new LeaderPod(Duration.ofSeconds(1));
+                Election other = new Election(pods.cluster.client("pod-d"), pod.election.settings())) {
+            pod.lacksCpu = true;
+            pod.worker("a").lead();
+            other.stand(Standing.STARTING);
+            other.start();
+
+            await().until(() -> pod.statuses.contains(Status.ABSENT));
+            await().during(Duration.ofSeconds(2)).until(() -> pod.election.leadership() instanceof Leadership.Leading);
+            other.stand(Standing.WORKS);
+
+            await().until(() -> other.leadership() instanceof Leadership.Leading);
         }
     }
 

@@ -116,6 +116,54 @@ class PodConditionsTest {
     }
 
     @Test
+    void markOfStarvationLeavesEachMessageReadableForReleasedOperators() {
+        String marked = holds(7).shortOfCpu(true).message();
+        assertThat(marked).isEqualTo("short of CPU, holds payments with fencing token 7");
+        assertThat(HoldReport.inMessage(marked)).contains(new HoldReport(7, 0));
+
+        for (CandidateReport report : List.of(
+                CandidateReport.starting(),
+                CandidateReport.stopping(),
+                CandidateReport.noQuorum(1, 3, 2),
+                CandidateReport.unhealthy().handingOver())) {
+            PodCondition starved = PodCondition.of("payments", report).shortOfCpu(true);
+            assertThat(CandidateReport.Cause.of(starved.reason(), starved.message()))
+                    .contains(report.cause());
+        }
+    }
+
+    @Test
+    void starvedSidecarKeepsItsConnectionAndReportsOnlyTheLastOfManyChanges() {
+        condition = holds(1);
+        start();
+        conditions.reportCpu(true);
+
+        become(FOLLOWS);
+        assertThat(pod.last()).isEqualTo(holds(1));
+        pod.answer(PATCHED);
+        for (int token = 2; token <= 10; token++) {
+            become(FOLLOWS);
+            become(holds(token));
+        }
+        assertThat(pod.patches).hasSize(1);
+        time.pass(PodConditions.STARVED_PAUSE);
+
+        assertThat(pod.last()).isEqualTo(holds(10));
+    }
+
+    @Test
+    void starvedSidecarReadsItsPodAtOnce() {
+        start();
+        conditions.reportCpu(true);
+        pod.answer(PATCHED);
+
+        CompletableFuture<PodView> view = conditions.read();
+        pod.answer(PATCHED);
+
+        assertThat(view).isDone();
+    }
+
+    @Test
     void changeOfAllLocksReadsEachTwiceAndSendsOneRequest() {
         List<String> locks = IntStream.range(0, 50).mapToObj(i -> "lock-" + i).toList();
         AtomicInteger token = new AtomicInteger(1);

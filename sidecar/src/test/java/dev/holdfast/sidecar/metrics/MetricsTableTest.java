@@ -48,6 +48,7 @@ class MetricsTableTest {
         Redlock redlock = cluster.client("pod-a", metrics.observer("default", 3));
         metrics.add("default", redlock);
         metrics.addPodConditionFailures(() -> 0);
+        metrics.addStarvation(() -> 0);
         metrics.addOrphanedKeys(List.of("orders"), _ -> 0);
         try (Election election = new Election(redlock, Lock.named("payments", LEASE));
                 Shards shards = new Shards(redlock, Lock.named("outbox", LEASE), 4, "", new SystemEnvironment())) {

@@ -1,0 +1,46 @@
+package dev.holdfast.sidecar;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+class CpuWatchTest {
+    private final FakeTime time = new FakeTime();
+    private final List<Boolean> changes = new ArrayList<>();
+    private long waited;
+    private final CpuWatch watch = new CpuWatch(time, () -> waited, changes::add);
+
+    private void period(int waitedPercent) {
+        waited += CpuWatch.PERIOD.toNanos() * waitedPercent / 100;
+        time.pass(CpuWatch.PERIOD);
+    }
+
+    @Test
+    void shortWaitsNeverAddUpToStarvation() {
+        watch.start();
+        for (int i = 0; i < 100; i++) {
+            period(10);
+        }
+
+        assertThat(changes).isEmpty();
+        assertThat(watch.starvedSeconds()).isZero();
+    }
+
+    @Test
+    void sidecarNearTheLimitReportsOneStarvationAndOneRecovery() {
+        watch.start();
+        for (int i = 0; i < 10; i++) {
+            period(0);
+            period(80);
+        }
+        time.pass(CpuWatch.RECOVERY.minus(CpuWatch.PERIOD));
+
+        assertThat(watch.isStarved()).isTrue();
+        time.pass(CpuWatch.PERIOD);
+
+        assertThat(changes).containsExactly(true, false);
+        assertThat(watch.starvedSeconds()).isEqualTo(10.0 * CpuWatch.PERIOD.toSeconds());
+    }
+}
