@@ -147,7 +147,8 @@
           </to>
           <container>
             <!-- Java, its options, the jar and the archive of classes are what profile images puts there. -->
-            <entrypoint>/opt/holdfast/java/bin/java,@/app/java.args,dev.holdfast.sidecar.SidecarMain</entrypoint>
+            <entrypoint>/opt/holdfast/java/bin/java,@/app/java.args,@profile.args,dev.holdfast.sidecar.SidecarMain</entrypoint>
+            <workingDirectory>/app/profiles/keys</workingDirectory>
             <mainClass>dev.holdfast.sidecar.SidecarMain</mainClass>
             <ports>
               <port>4041</port>

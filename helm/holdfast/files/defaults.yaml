@@ -43,7 +43,7 @@ sidecar:
   resume: true
   resources:
     requests:
-      cpu: 10m
+      cpu: ""
       memory: 48Mi
     limits:
       memory: 160Mi

@@ -17,7 +17,18 @@ includes this first. */}}
 {{- end -}}
 {{- include "holdfast.duration" (list "webhook.certificate.certManager" $values.webhook.certificate.certManager "duration" "1h" "999999h" "720h for 30 days") -}}
 {{- include "holdfast.duration" (list "monitoring.podMonitors" $values.monitoring.podMonitors "interval" "1s" "1m" "15s or 1m") -}}
+{{- include "holdfast.completeSidecarCpu" . -}}
 {{- include "holdfast.checkTexts" $values -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Sets .AutoCpu. The request becomes the least one, which is also all that an older operator reads. */}}
+{{- define "holdfast.completeSidecarCpu" -}}
+{{- $requests := (.Values.sidecar.resources).requests | default dict -}}
+{{- $modes := dict "" "UNLESS_UPGRADED" "auto" "ALWAYS" -}}
+{{- $_ := set . "AutoCpu" (get $modes (dig "cpu" "none" $requests | toString | lower) | default "NEVER") -}}
+{{- if ne .AutoCpu "NEVER" -}}
+{{- $_ = set $requests "cpu" "10m" -}}
 {{- end -}}
 {{- end -}}
 

@@ -11,4 +11,5 @@ COPY --from=build /holdfast/sidecar/target/image/java /opt/holdfast/java
 COPY --from=build /holdfast/sidecar/target/image/layer/app /app
 USER 65532:65532
 EXPOSE 4041
-ENTRYPOINT ["/opt/holdfast/java/bin/java", "@/app/java.args", "dev.holdfast.sidecar.SidecarMain"]
+WORKDIR /app/profiles/keys
+ENTRYPOINT ["/opt/holdfast/java/bin/java", "@/app/java.args", "@profile.args", "dev.holdfast.sidecar.SidecarMain"]

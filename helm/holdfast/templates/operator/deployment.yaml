@@ -86,6 +86,8 @@ spec:
               value: {{ .Values.sidecar.resume | quote }}
             - name: HOLDFAST_SIDECAR_RESOURCES
               value: {{ .Values.sidecar.resources | default dict | toJson | quote }}
+            - name: HOLDFAST_SIDECAR_AUTO_CPU
+              value: {{ .AutoCpu }}
             {{- if .Values.clusterNodeSet.enabled }}
             - name: HOLDFAST_CLUSTER_NODE_SET
               value: {{ include "holdfast.clusterNodeSet" . | quote }}
@@ -116,7 +118,9 @@ spec:
               path: /livez
               port: http
             periodSeconds: 1
-            failureThreshold: 60
+            {{- /* On a full Kubernetes node the start can take minutes, and a restart would only repeat it. */}}
+            timeoutSeconds: 5
+            failureThreshold: 300
           readinessProbe:
             httpGet:
               path: /readyz

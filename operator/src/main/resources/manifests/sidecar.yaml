@@ -19,16 +19,17 @@ env:
 ports:
   - {name: holdfast-health, containerPort: 4041, protocol: TCP}
 # The application's containers start when this passes. A pod with holdfast.dev/start: Immediately does not get it.
+# The start takes two seconds of CPU, so on a full Kubernetes node it can take minutes. A restart would only repeat it.
 startupProbe:
   httpGet: {path: /startupz, port: 4041}
   periodSeconds: 1
-  timeoutSeconds: 1
-  failureThreshold: 60
-# Slow, because a restart costs the pod its locks.
+  timeoutSeconds: 10
+  failureThreshold: 300
+# A sidecar that lacks CPU can take over ten seconds to respond, and would need minutes to start again.
 livenessProbe:
   httpGet: {path: /livez, port: 4041}
   periodSeconds: 10
-  timeoutSeconds: 3
+  timeoutSeconds: 30
   failureThreshold: 6
 # The kubelet calls this as soon as the pod begins to end. SIGTERM comes only after the application's end. The kubelet ignores the
 # status of the answer, so an image without this route does no harm.

@@ -42,11 +42,12 @@ record SidecarImage(Path parts) {
      * The command of the container, with the folder that replaces {@code /} before every path. It uses the copies that
      * go into the image, because the kernel may map a file that Java has just written in larger pages than a copy.
      */
-    List<String> command() throws IOException {
+    List<String> command(String profile) throws IOException {
         var command = new ArrayList<>(List.of(java().toString()));
         for (var argument : Files.readAllLines(arguments())) {
             command.add(argument.replace("/app/", parts.resolve("layer/app") + "/"));
         }
+        command.add("@" + parts.resolve("layer/app/profiles/" + profile + "/profile.args"));
         command.add("dev.holdfast.sidecar.SidecarMain");
         return command;
     }

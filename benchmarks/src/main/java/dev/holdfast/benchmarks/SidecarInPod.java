@@ -54,7 +54,8 @@ record SidecarInPod(SidecarImage image, Path folder, NodeSet set, FakeApiServer 
     Started start(Testbed testbed, List<String> without)
             throws IOException, InterruptedException, GeneralSecurityException {
         var port = Testbed.freePort();
-        var command = image.command().stream()
+        var hasMutex = Files.exists(folder.resolve("locks/" + MeasuredSidecar.LOCK + ".json"));
+        var command = image.command(hasMutex ? "keys" : "elections").stream()
                 .filter(word -> without.stream().noneMatch(word::startsWith))
                 .toList();
         var builder = new ProcessBuilder(command)

@@ -229,6 +229,21 @@ class ChartTest {
         assertThat(environment(container, "HOLDFAST_SIDECAR_RESUME")).isEqualTo(variable);
     }
 
+    /** After {@code helm upgrade --reuse-values} from an older chart, the value is 10m. */
+    @ParameterizedTest
+    @CsvSource({"'', UNLESS_UPGRADED, 10m", "auto, ALWAYS, 10m", "10m, NEVER, 10m", "0, NEVER, 0", "null, NEVER, ''"})
+    void anAmountOfCpuForSidecarsSwitchesTheAutomaticRequestOff(String value, String autoCpu, String request) {
+        JsonNode container = Rendered.chart("sidecar.resources.requests.cpu", value)
+                .the("Deployment", "holdfast-operator")
+                .at("/spec/template/spec/containers/0");
+
+        assertThat(environment(container, "HOLDFAST_SIDECAR_AUTO_CPU")).isEqualTo(autoCpu);
+        assertThat(Kube.json(environment(container, "HOLDFAST_SIDECAR_RESOURCES"))
+                        .at("/requests/cpu")
+                        .asText())
+                .isEqualTo(request);
+    }
+
     /** Helm has no other way to remove the default requests and limits. */
     @Test
     void sidecarsCanHaveNoRequestsAndLimits() {

@@ -189,6 +189,11 @@ class UpgradesE2eTest {
     @Order(1)
     void upgradeKeepsTheHolders() {
         assertHoldersStay("helm upgrade", this::upgrade);
+
+        assertThat(operator.resource("coordination.k8s.io/v1", "Lease", "holdfast-installation")
+                        .at("/metadata/annotations/holdfast.dev~1upgraded")
+                        .asText())
+                .isEqualTo("true");
     }
 
     /** Sidecars of format 1 do not know {@code suspend}, so only the nodes keep them from the lock. */

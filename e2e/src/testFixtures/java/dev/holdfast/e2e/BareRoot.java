@@ -66,6 +66,8 @@ final class BareRoot implements AutoCloseable {
             command.addAll(List.of("--ro-bind", System.getProperty("java.home"), JAVA_OF_THE_BASE));
             entrypoint.set(0, JAVA_OF_THE_BASE + "/bin/java");
         }
+        command.addAll(
+                List.of("--chdir", "/" + image.config().path("WorkingDir").asText()));
         command.addAll(List.of("--remount-ro", "/", EMULATOR, "-cpu", "Westmere"));
         command.addAll(entrypoint);
         started.add(new ProcessBuilder(command)

@@ -32,7 +32,7 @@ final class LeaderElection implements AutoCloseable {
     /** The length of a lease whose leader has left. */
     static final int RELEASED_SECONDS = 1;
 
-    private static final String LEASE = "holdfast-operator";
+    static final String LEASE = "holdfast-operator";
 
     private static final Logger log = LoggerFactory.getLogger(LeaderElection.class);
 

@@ -9,6 +9,7 @@ import dev.holdfast.operator.nodeset.NodeClient;
 import dev.holdfast.operator.nodeset.NodeSetReconciler;
 import dev.holdfast.operator.webhook.AdmissionHandler;
 import dev.holdfast.operator.webhook.ApiLookup;
+import dev.holdfast.operator.webhook.InjectionSettings.AutoCpu;
 import dev.holdfast.operator.webhook.WebhookServer;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import io.javaoperatorsdk.operator.api.config.LeaderElectionConfiguration;
@@ -28,6 +29,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * All parts of a replica. Each replica serves the webhook and fills the caches of the reconcile loops. Only the leader
@@ -35,11 +38,14 @@ import org.jspecify.annotations.Nullable;
  */
 final class OperatorApp implements AutoCloseable {
 
+    private static final Logger log = LoggerFactory.getLogger(OperatorApp.class);
+
     private static final int PATIENCE_SECONDS = 10;
 
     private final OperatorConfig config;
     private final KubernetesClient client;
     private final NodeClient nodes;
+    private final Installation installation;
     private final OperatorMetrics metrics = new OperatorMetrics();
     private final Vertx vertx = Vertx.vertx(new VertxOptions()
             .setEventLoopPoolSize(1)
@@ -61,12 +67,13 @@ final class OperatorApp implements AutoCloseable {
         this.config = config;
         this.client = client;
         this.nodes = nodes;
+        this.installation = new Installation(client, config.namespace());
         this.webhook = new WebhookServer(
                 vertx,
                 config.webhookPort(),
                 new AdmissionHandler(
                         config.injection(),
-                        new ApiLookup(client, this::hasPodsOnClusterRedis),
+                        new ApiLookup(client, this::hasPodsOnClusterRedis, installation::isUpgraded),
                         metrics::countAdmission));
         this.certificate = certificate(served -> webhook.present(served.chain(), served.key()));
         this.leadership =
@@ -90,6 +97,13 @@ final class OperatorApp implements AutoCloseable {
     }
 
     private Reconciliation loops(KubernetesClient impatient, LeaderElectionConfiguration election) {
+        if (installation.load()
+                && installation.isUpgraded()
+                && config.injection().autoCpu() == AutoCpu.UNLESS_UPGRADED) {
+            log.info(
+                    "sidecars keep a CPU request of 10m, because Holdfast was upgraded, and can starve on a full Kubernetes node;"
+                            + " set the chart's sidecar.resources.requests.cpu to auto, so that the request depends on the pod");
+        }
         Reconciliation loops = new Reconciliation(
                 impatient,
                 nodes,

@@ -5,6 +5,7 @@ import com.fasterxml.jackson.core.type.TypeReference;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.holdfast.contract.DurationText;
 import dev.holdfast.operator.webhook.InjectionSettings;
+import dev.holdfast.operator.webhook.InjectionSettings.AutoCpu;
 import io.fabric8.kubernetes.api.model.ResourceRequirements;
 import java.time.Duration;
 import java.util.Arrays;
@@ -71,7 +72,12 @@ record OperatorConfig(
                                 text -> JSON.readValue(text, ResourceRequirements.class)),
                         names(variables.text("HOLDFAST_WATCH_NAMESPACES", "")),
                         clusterNodeSet.isPresent(),
-                        variables.parse("HOLDFAST_SIDECAR_RESUME", true, "true or false", OperatorConfig::truth)),
+                        variables.parse("HOLDFAST_SIDECAR_RESUME", true, "true or false", OperatorConfig::truth),
+                        variables.parse(
+                                "HOLDFAST_SIDECAR_AUTO_CPU",
+                                AutoCpu.NEVER,
+                                "NEVER, UNLESS_UPGRADED or ALWAYS",
+                                AutoCpu::valueOf)),
                 clusterNodeSet,
                 variables.text("HOLDFAST_WEBHOOK_CERTIFICATE", ""),
                 variables.parse("HOLDFAST_WEBHOOK_PORT", WEBHOOK_PORT, "a free port", Integer::parseInt),

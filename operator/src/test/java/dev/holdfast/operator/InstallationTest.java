@@ -1,132 +1,74 @@
 package dev.holdfast.operator;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.catchThrowable;
-import static org.awaitility.Awaitility.await;
 
-import io.fabric8.kubernetes.api.model.HasMetadata;
-import io.fabric8.kubernetes.api.model.admissionregistration.v1.ValidatingAdmissionPolicyBinding;
+import io.fabric8.kubernetes.api.model.NamespaceBuilder;
+import io.fabric8.kubernetes.api.model.coordination.v1.Lease;
+import io.fabric8.kubernetes.api.model.coordination.v1.LeaseBuilder;
 import io.fabric8.kubernetes.client.KubernetesClient;
-import java.nio.file.Path;
-import java.time.Duration;
-import java.util.Map;
-import org.junit.jupiter.api.AfterEach;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
-import org.junit.jupiter.api.io.TempDir;
 
-/** Runs the command from the chart's notes that checks an installation, with the chart's webhook and policies. */
 @ExtendWith(RealApiServer.class)
-@Tag("thorough")
 class InstallationTest {
-
-    private static final Duration SOON = Duration.ofSeconds(30);
-
-    @TempDir
-    private Path directory;
-
-    private ApiServer server;
-    private TestNamespace namespace;
-    private Chart chart;
+    private KubernetesClient client;
+    private String namespace;
 
     @BeforeEach
-    void install(ApiServer given) {
-        server = given;
-        namespace = TestNamespace.create(server.client());
-        chart = Chart.render(Map.of("watchNamespaces[0]", namespace.name()));
-        chart.install(server.client());
+    void createNamespace(ApiServer server) {
+        client = server.client();
+        namespace = client.resource(new NamespaceBuilder()
+                        .withNewMetadata()
+                        .withGenerateName("installation-")
+                        .endMetadata()
+                        .build())
+                .create()
+                .getMetadata()
+                .getName();
     }
 
-    @AfterEach
-    void uninstall() {
-        chart.uninstall(server.client());
+    private Lease election() {
+        return new LeaseBuilder()
+                .withNewMetadata()
+                .withNamespace(namespace)
+                .withName("holdfast-operator")
+                .endMetadata()
+                .build();
+    }
+
+    /** Does what a replica does at its start, and returns whether it counts as upgraded. */
+    private boolean startReplica() {
+        Installation installation = new Installation(client, namespace);
+        installation.load();
+        client.resource(election()).serverSideApply();
+        return installation.isUpgraded();
     }
 
     @Test
-    void theWebhookRefusesAPodThatNamesNoLock() throws Exception {
-        KubernetesClient client = server.client();
-        client.resource(Webhooks.localService()).serverSideApply();
-        try (OperatorProcess operator = OperatorProcess.start(
-                server, directory, "holdfast-operator-1", Map.of("HOLDFAST_WATCH_NAMESPACES", namespace.name()))) {
-            client.admissionRegistration()
-                    .v1()
-                    .mutatingWebhookConfigurations()
-                    .withName("holdfast")
-                    .edit(configuration -> {
-                        configuration
-                                .getWebhooks()
-                                .getFirst()
-                                .getClientConfig()
-                                .getService()
-                                .setPort(operator.webhookPort());
-                        return configuration;
-                    });
+    void newInstallationStaysNewForAllReplicasAlthoughTheyElectALeader() throws Exception {
+        List<Callable<Boolean>> replicas = Stream.<Callable<Boolean>>generate(() -> this::startReplica)
+                .limit(8)
+                .toList();
 
-            await().atMost(SOON).untilAsserted(() -> assertThat(refusal()).contains("names no lock"));
-        } finally {
-            client.resource(Webhooks.localService()).delete();
+        try (var threads = Executors.newVirtualThreadPerTaskExecutor()) {
+            assertThat(threads.invokeAll(replicas)).map(Future::resultNow).containsOnly(false);
         }
+        assertThat(startReplica()).isFalse();
     }
 
     @Test
-    void thePolicyReportsAWebhookThatDoesNotAnswer() {
-        await().atMost(SOON)
-                .untilAsserted(() -> assertThat(refusal())
-                        .contains("but no Holdfast sidecar", "kubectl -n holdfast-system get deployment"));
-    }
+    void upgradedInstallationStaysUpgradedWithoutItsOldElection() {
+        client.resource(election()).create();
+        assertThat(startReplica()).isTrue();
 
-    /** A policy without a binding has no effect, like one that the API server has not loaded yet. */
-    @Test
-    void aPodWithoutSidecarIsRefusedBeforeThePolicyTakesEffect() {
-        chart.ofKind(ValidatingAdmissionPolicyBinding.class)
-                .forEach(binding -> server.client().resource(binding).delete());
+        client.resource(election()).delete();
 
-        await().atMost(SOON).untilAsserted(() -> assertThat(refusal()).contains("operator-not-ready.holdfast.dev"));
-    }
-
-    private String refusal() {
-        return String.valueOf(catchThrowable(() -> server.kubectl(
-                "-n",
-                namespace.name(),
-                "run",
-                "x",
-                "--image=x",
-                "-l",
-                "holdfast.dev/inject=true",
-                "--dry-run=server")));
-    }
-
-    @Test
-    void afterAnUninstallOnlyPodsThatWouldWorkWithoutAnExistingLockAreRefused() {
-        namespace.apply("apiVersion: v1\nkind: ServiceAccount\nmetadata: {name: default}");
-        namespace.createLockOnCluster("plain", "{}");
-        namespace.createLockOnCluster("gated", "{exposure: {readinessGate: Holder}}");
-
-        chart.ofKind(HasMetadata.class).stream()
-                .filter(object -> !object.getMetadata().getAnnotations().containsKey("helm.sh/resource-policy"))
-                .forEach(object -> server.client().resource(object).delete());
-
-        await().atMost(SOON).untilAsserted(() -> {
-            assertThat(refusal("plain", "Always")).isNull();
-            assertThat(refusal("deleted", "WhenHeld")).isNull();
-            assertThat(refusal("plain", "WhenHeld")).hasMessageContaining("would work without the lock plain");
-            assertThat(refusal("gated", "Always")).hasMessageContaining("would work without the lock gated");
-        });
-    }
-
-    private Throwable refusal(String lock, String start) {
-        return catchThrowable(() -> server.kubectl(
-                "-n",
-                namespace.name(),
-                "run",
-                "x",
-                "--image=x",
-                "-l",
-                "holdfast.dev/inject=true",
-                "--dry-run=server",
-                "--annotations=holdfast.dev/locks=" + lock,
-                "--annotations=holdfast.dev/start=" + start));
+        assertThat(startReplica()).isTrue();
     }
 }

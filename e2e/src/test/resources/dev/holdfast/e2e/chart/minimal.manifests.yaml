@@ -414,6 +414,8 @@ spec:
               value: "true"
             - name: HOLDFAST_SIDECAR_RESOURCES
               value: "{\"limits\":{\"memory\":\"160Mi\"},\"requests\":{\"cpu\":\"10m\",\"memory\":\"48Mi\"}}"
+            - name: HOLDFAST_SIDECAR_AUTO_CPU
+              value: UNLESS_UPGRADED
             - name: HOLDFAST_CLUSTER_NODE_SET
               value: "{\"nodes\":3,\"pods\":1000}"
             - name: HOLDFAST_OWN_NODE_SET
@@ -436,7 +438,8 @@ spec:
               path: /livez
               port: http
             periodSeconds: 1
-            failureThreshold: 60
+            timeoutSeconds: 5
+            failureThreshold: 300
           readinessProbe:
             httpGet:
               path: /readyz

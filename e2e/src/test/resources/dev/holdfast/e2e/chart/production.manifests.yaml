@@ -2346,7 +2346,7 @@ data:
           ],
           "gridPos": {
             "h": 7,
-            "w": 6,
+            "w": 4,
             "x": 0,
             "y": 73
           }
@@ -2404,8 +2404,66 @@ data:
           ],
           "gridPos": {
             "h": 7,
-            "w": 6,
-            "x": 6,
+            "w": 5,
+            "x": 4,
+            "y": 73
+          }
+        },
+        {
+          "id": 52,
+          "type": "timeseries",
+          "title": "Lack of CPU",
+          "description": "The share of time in which a sidecar lacked CPU. Raise its pod's annotation holdfast.dev/sidecar-cpu-request.",
+          "datasource": {
+            "type": "prometheus",
+            "uid": "${datasource}"
+          },
+          "fieldConfig": {
+            "defaults": {
+              "unit": "percentunit",
+              "custom": {
+                "drawStyle": "line",
+                "lineWidth": 1,
+                "fillOpacity": 10,
+                "showPoints": "auto",
+                "spanNulls": false,
+                "stacking": {
+                  "mode": "none",
+                  "group": "A"
+                }
+              },
+              "min": 0
+            },
+            "overrides": []
+          },
+          "options": {
+            "legend": {
+              "displayMode": "list",
+              "placement": "bottom",
+              "showLegend": true
+            },
+            "tooltip": {
+              "mode": "multi",
+              "sort": "desc"
+            }
+          },
+          "targets": [
+            {
+              "refId": "A",
+              "datasource": {
+                "type": "prometheus",
+                "uid": "${datasource}"
+              },
+              "expr": "sum by (cluster, namespace, pod) (rate(holdfast_cpu_starved_seconds_total{namespace=~\"$namespace\"}[$__rate_interval]))",
+              "legendFormat": "{{namespace}}/{{pod}} {{cluster}}",
+              "format": "time_series",
+              "range": true
+            }
+          ],
+          "gridPos": {
+            "h": 7,
+            "w": 5,
+            "x": 9,
             "y": 73
           }
         },
@@ -2462,8 +2520,8 @@ data:
           ],
           "gridPos": {
             "h": 7,
-            "w": 6,
-            "x": 12,
+            "w": 5,
+            "x": 14,
             "y": 73
           }
         },
@@ -2520,8 +2578,8 @@ data:
           ],
           "gridPos": {
             "h": 7,
-            "w": 6,
-            "x": 18,
+            "w": 5,
+            "x": 19,
             "y": 73
           }
         },
@@ -3564,6 +3622,8 @@ spec:
               value: "true"
             - name: HOLDFAST_SIDECAR_RESOURCES
               value: "{\"limits\":{\"cpu\":\"200m\",\"memory\":\"160Mi\"},\"requests\":{\"cpu\":\"10m\",\"memory\":\"48Mi\"}}"
+            - name: HOLDFAST_SIDECAR_AUTO_CPU
+              value: UNLESS_UPGRADED
             - name: HOLDFAST_CLUSTER_NODE_SET
               value: "{\"image\":\"registry.example/valkey@sha256:2222222222222222222222222222222222222222222222222222222222222222\",\"imagePullSecrets\":[{\"name\":\"registry\"}],\"nodes\":3,\"pods\":5000,\"scheduling\":{\"priorityClassName\":\"platform\",\"spread\":\"Required\"},\"storage\":{\"size\":\"1Gi\"},\"tls\":\"On\"}"
             - name: HOLDFAST_OWN_NODE_SET
@@ -3586,7 +3646,8 @@ spec:
               path: /livez
               port: http
             periodSeconds: 1
-            failureThreshold: 60
+            timeoutSeconds: 5
+            failureThreshold: 300
           readinessProbe:
             httpGet:
               path: /readyz

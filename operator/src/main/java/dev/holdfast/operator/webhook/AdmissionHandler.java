@@ -222,6 +222,11 @@ public final class AdmissionHandler {
             return false;
         }
 
+        /** Whether Holdfast was first installed in a version that had other defaults. Does not block. */
+        default boolean isUpgraded() {
+            return false;
+        }
+
         /** The LimitRanges of a namespace. May block. */
         default List<LimitRange> limitRanges(String namespace) {
             return List.of();

@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.BiPredicate;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -27,9 +28,12 @@ public final class ApiLookup implements AdmissionHandler.Lookup {
 
     private final KubernetesClient client;
     private final BiPredicate<String, String> podsOnClusterRedis;
+    private final BooleanSupplier upgraded;
 
-    /** @param podsOnClusterRedis answers {@link #hasPodsOnClusterRedis} */
-    public ApiLookup(KubernetesClient client, BiPredicate<String, String> podsOnClusterRedis) {
+    /** The last two arguments answer {@link #hasPodsOnClusterRedis} and {@link #isUpgraded}. */
+    public ApiLookup(
+            KubernetesClient client, BiPredicate<String, String> podsOnClusterRedis, BooleanSupplier upgraded) {
+        this.upgraded = upgraded;
         this.client = client;
         this.podsOnClusterRedis = podsOnClusterRedis;
     }
@@ -43,6 +47,11 @@ public final class ApiLookup implements AdmissionHandler.Lookup {
     @Override
     public boolean hasPodsOnClusterRedis(String namespace, String lock) {
         return podsOnClusterRedis.test(namespace, lock);
+    }
+
+    @Override
+    public boolean isUpgraded() {
+        return upgraded.getAsBoolean();
     }
 
     @Override

@@ -2,6 +2,7 @@ package dev.holdfast.operator.webhook;
 
 import dev.holdfast.contract.PodContract;
 import io.fabric8.kubernetes.api.model.Quantity;
+import io.fabric8.kubernetes.api.model.ResourceRequirements;
 import java.math.BigDecimal;
 import java.math.RoundingMode;
 import java.util.Map;
@@ -12,7 +13,7 @@ import org.jspecify.annotations.Nullable;
 
 /** A resource of the sidecar. Amounts of CPU are thousandths of a core, and amounts of memory are bytes. */
 enum ComputeResource {
-    /** With less than the least limit, the sidecar's start comes near the minute that its startup probe allows. */
+    /** With less than the least limit, the sidecar needs a minute to start. */
     CPU("cpu", PodContract.CPU_REQUEST_ANNOTATION, PodContract.CPU_LIMIT_ANNOTATION, 1, 50, 100, 16_000),
     /** An idle sidecar has 60 MiB, and one at all its limits 130 MiB. */
     MEMORY(
@@ -68,6 +69,17 @@ enum ComputeResource {
     /** This resource's amount in a list of requests or limits. */
     Optional<Long> in(@Nullable Map<String, Quantity> list) {
         return text(list).flatMap(this::parse);
+    }
+
+    /** Kubernetes takes the limit for a missing request. */
+    Optional<Long> requestIn(@Nullable ResourceRequirements requirements) {
+        return Optional.ofNullable(requirements)
+                .flatMap(given -> in(given.getRequests()))
+                .or(() -> limitIn(requirements));
+    }
+
+    Optional<Long> limitIn(@Nullable ResourceRequirements requirements) {
+        return Optional.ofNullable(requirements).flatMap(given -> in(given.getLimits()));
     }
 
     /** This resource's entry in a list of ratios, in thousandths. */

@@ -13,6 +13,7 @@ import java.util.Set;
  * @param namespaces the namespaces whose pods can get a sidecar; empty for all
  * @param hasClusterRedis whether there are nodes for locks that name no node set
  * @param sidecarsResume whether sidecars save their leases, to resume them after a restart
+ * @param autoCpu whether the CPU request depends on the pod. That in {@code resources} is then the least one
  */
 public record InjectionSettings(
         String sidecarImage,
@@ -21,7 +22,15 @@ public record InjectionSettings(
         ResourceRequirements resources,
         Set<String> namespaces,
         boolean hasClusterRedis,
-        boolean sidecarsResume) {
+        boolean sidecarsResume,
+        AutoCpu autoCpu) {
+
+    /** Higher requests affect quotas, scheduling and autoscalers, so an upgrade alone does not bring them. */
+    public enum AutoCpu {
+        NEVER,
+        UNLESS_UPGRADED,
+        ALWAYS
+    }
 
     public InjectionSettings {
         namespaces = Set.copyOf(namespaces);

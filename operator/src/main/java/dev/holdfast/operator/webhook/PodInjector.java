@@ -20,6 +20,7 @@ import io.fabric8.kubernetes.api.model.Container;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.PodReadinessGate;
 import io.fabric8.kubernetes.api.model.PodSpec;
+import io.fabric8.kubernetes.api.model.ResourceRequirements;
 import io.fabric8.kubernetes.api.model.Secret;
 import io.fabric8.kubernetes.api.model.Volume;
 import java.time.Duration;
@@ -129,9 +130,15 @@ final class PodInjector {
         if (wanted.stream().anyMatch(WantedLock::isSharded)) {
             sidecar = SidecarContainer.withMachine(sidecar);
         }
+        int elections =
+                wanted.stream().mapToInt(lock -> Math.max(1, lock.shards())).sum();
+        if (wanted.stream().noneMatch(WantedLock::isMutex)) {
+            sidecar = SidecarContainer.forElections(sidecar, elections);
+        }
         // A sidecar that is there keeps its resources, because an autoscaler's webhook may have chosen them.
         if (SidecarContainer.in(pod.getSpec()).isEmpty()) {
-            sidecar.setResources(SidecarResources.of(pod, settings.resources(), lookup.limitRanges(namespace)));
+            sidecar.setResources(
+                    SidecarResources.of(pod, configuredResources(pod, elections), lookup.limitRanges(namespace)));
         }
         List<Volume> volumes = new ArrayList<>(SidecarVolumes.of(wanted, credentials, start));
         SidecarContainer.in(pod.getSpec()).flatMap(SidecarVolumes::stateOf).ifPresent(volumes::add);
@@ -148,6 +155,17 @@ final class PodInjector {
                         sidecar, wanted.stream().mapToInt(WantedLock::shards).sum())
                 .ifPresent(warnings::add);
         return patch.isEmpty() ? new Skip(Skip.Reason.ALREADY_INJECTED) : new Inject(patch, warnings);
+    }
+
+    private ResourceRequirements configuredResources(Pod pod, int elections) {
+        boolean isAuto = switch (settings.autoCpu()) {
+            case NEVER -> false;
+            case UNLESS_UPGRADED -> !lookup.isUpgraded();
+            case ALWAYS -> true;
+        };
+        return isAuto
+                ? SidecarResources.withAutoCpu(pod.getSpec(), elections, settings.resources())
+                : settings.resources();
     }
 
     /**

@@ -17,6 +17,7 @@ import java.util.Optional;
 final class SidecarContainer {
     private static final long ROOT = 0;
     private static final long USER = 65_532;
+    private static final int MANY_ELECTIONS = 10;
 
     // Change only copies of it.
     private static final Container SIDECAR = Serialization.unmarshal(
@@ -75,6 +76,16 @@ final class SidecarContainer {
                 .withNewFieldRef("v1", "spec.nodeName")
                 .endValueFrom()
                 .endEnv()
+                .build();
+    }
+
+    /**
+     * A sidecar with the Java options for a pod without keys. The working directory selects them, because older images ignore
+     * that, and Java would announce a variable with a line in the log that is not JSON.
+     */
+    static Container forElections(Container sidecar, int elections) {
+        return new ContainerBuilder(sidecar)
+                .withWorkingDir("/app/profiles/" + (elections < MANY_ELECTIONS ? "elections" : "many-elections"))
                 .build();
     }
 

@@ -9,13 +9,16 @@ import io.fabric8.kubernetes.api.model.ResourceRequirements;
 import io.fabric8.kubernetes.api.model.ResourceRequirementsBuilder;
 import java.util.List;
 import java.util.Optional;
-import org.jspecify.annotations.Nullable;
+import java.util.stream.Stream;
 
 /**
  * Chooses the sidecar's request and limit of one resource. What the pod's annotations ask for is used or refused. The
  * rest starts from the chart's values, and gives way until the API server accepts it.
  */
 final class SidecarResources {
+    /** In millicores. With this much, a sidecar starts within half a minute even if it gets no more than its request. */
+    private static final long GREATEST_AUTO_CPU = 100;
+
     private final PodSpec pod;
     private final ComputeResource resource;
     private final Bounds bounds;
@@ -41,6 +44,33 @@ final class SidecarResources {
             new SidecarResources(pod, Bounds.of(resource, ranges), configured).choose(chosen);
         }
         return chosen.build();
+    }
+
+    /**
+     * Raises the configured CPU request to a tenth of the pod's, or to 1m for each election. The kernel divides a pod's CPU
+     * by the requests of its containers, so a busy application leaves its sidecar only that share.
+     *
+     * @param elections the pod's locks and shards
+     */
+    static ResourceRequirements withAutoCpu(PodSpec pod, int elections, ResourceRequirements configured) {
+        ComputeResource cpu = ComputeResource.CPU;
+        long ofPod = cpu.requestIn(pod.getResources())
+                .orElseGet(() -> Stream.concat(
+                                pod.getContainers().stream(),
+                                pod.getInitContainers().stream().filter(SidecarResources::runsAlways))
+                        .mapToLong(container ->
+                                cpu.requestIn(container.getResources()).orElse(0L))
+                        .sum());
+        long request = Math.min(GREATEST_AUTO_CPU, Math.max(ofPod / 10, elections));
+        return request <= cpu.in(configured.getRequests()).orElse(0L)
+                ? configured
+                : new ResourceRequirementsBuilder(configured)
+                        .addToRequests(cpu.key, new Quantity(cpu.format(request)))
+                        .build();
+    }
+
+    private static boolean runsAlways(Container init) {
+        return "Always".equals(init.getRestartPolicy());
     }
 
     private static Optional<Asked> asked(Optional<Setting> annotation, Bounds bounds) throws Refusal {
@@ -71,7 +101,7 @@ final class SidecarResources {
     private void choose(ResourceRequirementsBuilder chosen) throws Refusal {
         Optional<Long> wanted = askedRequest
                 .map(Asked::amount)
-                .or(() -> requestIn(configured)
+                .or(() -> resource.requestIn(configured)
                         .or(() -> askedLimit.map(Asked::amount))
                         .or(() -> bounds.ratio().map(_ -> resource.usualLimit))
                         .map(amount -> Math.min(amount, roomInPod())));
@@ -102,7 +132,7 @@ final class SidecarResources {
             throw Refusals.tooNarrow(bounds, resource);
         }
         return ofChart.or(() -> demandedLimit(request)).map(wanted -> {
-            long limit = Math.min(wanted, limitIn(pod.getResources()).orElse(wanted));
+            long limit = Math.min(wanted, resource.limitIn(pod.getResources()).orElse(wanted));
             if (askedRequest.isPresent()) {
                 // Not below the least limit, so that requireFit names the request.
                 long greatest = Math.max(resource.leastLimit, bounds.greatestLimit(request));
@@ -141,14 +171,14 @@ final class SidecarResources {
 
     /** What the containers leave of the pod's own {@code spec.resources}. Their requests must not add up to more. */
     private long roomInPod() {
-        Optional<Long> whole = requestIn(pod.getResources());
+        Optional<Long> whole = resource.requestIn(pod.getResources());
         if (whole.isEmpty()) {
             return ComputeResource.ENDLESS;
         }
         long always = 0;
         long most = pod.getContainers().stream().mapToLong(this::requestOf).sum();
         for (Container init : pod.getInitContainers()) {
-            if ("Always".equals(init.getRestartPolicy())) {
+            if (runsAlways(init)) {
                 always += requestOf(init);
             } else {
                 most = Math.max(most, requestOf(init));
@@ -158,18 +188,7 @@ final class SidecarResources {
     }
 
     private long requestOf(Container container) {
-        return requestIn(container.getResources()).orElse(0L);
-    }
-
-    /** Kubernetes takes the limit for a missing request. */
-    private Optional<Long> requestIn(@Nullable ResourceRequirements requirements) {
-        return Optional.ofNullable(requirements)
-                .flatMap(given -> resource.in(given.getRequests()))
-                .or(() -> limitIn(requirements));
-    }
-
-    private Optional<Long> limitIn(@Nullable ResourceRequirements requirements) {
-        return Optional.ofNullable(requirements).flatMap(given -> resource.in(given.getLimits()));
+        return resource.requestIn(container.getResources()).orElse(0L);
     }
 
     /** Warns of a CPU limit under which a new sidecar misses the timeouts of so many shards. */

@@ -48,8 +48,15 @@ class InjectionOnApiServerTest {
     private static final String SERVICE = "holdfast-webhook";
     private static final String CONFIGURATION = "holdfast";
 
-    private static final InjectionSettings SETTINGS =
-            new InjectionSettings("sidecar", "IfNotPresent", "", SidecarResourcesTest.OF_CHART, Set.of(), true, true);
+    private static final InjectionSettings SETTINGS = new InjectionSettings(
+            "sidecar",
+            "IfNotPresent",
+            "",
+            SidecarResourcesTest.OF_CHART,
+            Set.of(),
+            true,
+            true,
+            InjectionSettings.AutoCpu.NEVER);
 
     private final Vertx vertx = Vertx.vertx();
     private final List<String> counted = Collections.synchronizedList(new ArrayList<>());
@@ -64,7 +71,7 @@ class InjectionOnApiServerTest {
                 0,
                 new AdmissionHandler(
                         SETTINGS,
-                        new ApiLookup(client, (_, _) -> false),
+                        new ApiLookup(client, (_, _) -> false, () -> false),
                         (decision, reason) -> counted.add(decision + ' ' + reason)));
         this.certificates = certificates();
     }

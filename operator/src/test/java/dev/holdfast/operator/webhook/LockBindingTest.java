@@ -27,7 +27,14 @@ class LockBindingTest {
                 {"kind": {"group": "holdfast.dev", "kind": "DistributedLock"}, "operation": "CREATE",
                  "namespace": "team", "object": {"metadata": {"name": "payments"}, "spec": {}}}""");
         var settings = new InjectionSettings(
-                "sidecar", "Always", "", new ResourceRequirements(), Set.of(), hasClusterRedis, true);
+                "sidecar",
+                "Always",
+                "",
+                new ResourceRequirements(),
+                Set.of(),
+                hasClusterRedis,
+                true,
+                InjectionSettings.AutoCpu.NEVER);
 
         assertThat(LockBinding.decide(request, settings, new WithOldPods())).contains(binding);
     }

@@ -9,6 +9,8 @@ import dev.holdfast.operator.Released;
 import dev.holdfast.operator.webhook.Injection.Deny;
 import dev.holdfast.operator.webhook.Injection.Inject;
 import dev.holdfast.operator.webhook.Injection.Skip;
+import dev.holdfast.operator.webhook.InjectionSettings.AutoCpu;
+import io.fabric8.kubernetes.api.model.Container;
 import io.fabric8.kubernetes.api.model.EnvVar;
 import io.fabric8.kubernetes.api.model.HasMetadata;
 import io.fabric8.kubernetes.api.model.Pod;
@@ -18,12 +20,16 @@ import io.fabric8.kubernetes.api.model.PodSpecBuilder;
 import io.fabric8.kubernetes.api.model.Quantity;
 import io.fabric8.kubernetes.api.model.ResourceRequirements;
 import io.fabric8.kubernetes.api.model.ResourceRequirementsBuilder;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Cases that need other settings than the scenarios. */
 class PodInjectorTest {
@@ -133,7 +139,8 @@ class PodInjectorTest {
     @Test
     void withoutTheClustersRedisALockMustNameANodeSet() {
         GivenLocks locks = GivenLocks.parse("kind: DistributedLock\nmetadata: {name: payments}\nspec: {}");
-        InjectionSettings without = new InjectionSettings("sidecar", "Always", "", RESOURCES, Set.of(), false, true);
+        InjectionSettings without =
+                new InjectionSettings("sidecar", "Always", "", RESOURCES, Set.of(), false, true, AutoCpu.NEVER);
 
         assertThat(new PodInjector(settings(Set.of()), locks).decide(pod, "shop"))
                 .isInstanceOf(Inject.class);
@@ -148,7 +155,8 @@ class PodInjectorTest {
     void imagePullPolicyLogLevelAndResourcesComeFromTheSettings() {
         // When
         var container = SidecarContainer.of(
-                new InjectionSettings("example.com/sidecar:7", "Always", "DEBUG", RESOURCES, Set.of(), true, true),
+                new InjectionSettings(
+                        "example.com/sidecar:7", "Always", "DEBUG", RESOURCES, Set.of(), true, true, AutoCpu.NEVER),
                 Start.Always,
                 pod.getSpec());
 
@@ -162,7 +170,8 @@ class PodInjectorTest {
     /** {@code kubectl drain} refuses pods with an emptyDir. */
     @Test
     void aSidecarResumesFromSharedMemoryUnlessThatIsDisabled() {
-        InjectionSettings without = new InjectionSettings("sidecar", "Always", "", RESOURCES, Set.of(), true, false);
+        InjectionSettings without =
+                new InjectionSettings("sidecar", "Always", "", RESOURCES, Set.of(), true, false, AutoCpu.NEVER);
 
         assertThat(new PodInjector(settings(Set.of()), LOCKS).decide(pod, "shop"))
                 .asString()
@@ -172,6 +181,40 @@ class PodInjectorTest {
                 .isInstanceOf(Inject.class)
                 .asString()
                 .doesNotContain("HOLDFAST_SHARED_MEMORY");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"NEVER, false, 10m", "UNLESS_UPGRADED, false, 85m", "UNLESS_UPGRADED, true, 10m", "ALWAYS, true, 85m"})
+    void upgradedInstallationKeepsItsCpuRequestUntilItAsks(AutoCpu autoCpu, boolean isUpgraded, String request) {
+        var settings = new InjectionSettings(
+                "sidecar", "Always", "", SidecarResourcesTest.OF_CHART, Set.of(), true, true, autoCpu);
+        var lookup = new AdmissionHandler.Lookup() {
+            @Override
+            public <T extends HasMetadata> Optional<T> find(Class<T> kind, String namespace, String name) {
+                return LOCKS.find(kind, namespace, name);
+            }
+
+            @Override
+            public boolean isUpgraded() {
+                return isUpgraded;
+            }
+        };
+        Pod busy = TestPod.of("", "resources: {requests: {cpu: 850m}}", "").model();
+
+        assertThat(new PodInjector(settings, lookup).decide(busy, "shop"))
+                .asString()
+                .contains("cpu=" + request);
+    }
+
+    /** Java would not start in another folder. */
+    @ParameterizedTest
+    @CsvSource({"9, elections", "10, many-elections"})
+    void eachProfileExistsInTheImage(int elections, String profile) {
+        var sidecar = SidecarContainer.forElections(new Container(), elections);
+
+        assertThat(sidecar.getWorkingDir()).isEqualTo("/app/profiles/" + profile);
+        assertThat(Path.of("../sidecar/src/image/profiles", profile, "profile.args"))
+                .isRegularFile();
     }
 
     /** The kubelet would refuse to start it as the pod's user, which is root. */
@@ -194,6 +237,6 @@ class PodInjectorTest {
     }
 
     private static InjectionSettings settings(Set<String> namespaces) {
-        return new InjectionSettings("sidecar", "IfNotPresent", "", RESOURCES, namespaces, true, true);
+        return new InjectionSettings("sidecar", "IfNotPresent", "", RESOURCES, namespaces, true, true, AutoCpu.NEVER);
     }
 }

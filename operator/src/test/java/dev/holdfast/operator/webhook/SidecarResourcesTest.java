@@ -98,6 +98,40 @@ class SidecarResourcesTest {
         assertThat(chosen(pod, OF_CHART, null)).isEqualTo(result);
     }
 
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+                               |                         |                                                   | 1   |                  | 10m -
+                               | requests: {cpu: 100m}   |                                                   | 1   |                  | 10m -
+                               | requests: {cpu: 850m}   |                                                   | 1   |                  | 85m -
+                               | limits: {cpu: 500m}     |                                                   | 1   |                  | 50m -
+                               | requests: {cpu: 8}      |                                                   | 1   |                  | 100m -
+                               | requests: {cpu: 200m}   |                                                   | 50  |                  | 50m -
+                               |                         |                                                   | 256 |                  | 100m -
+                               | requests: {cpu: 200m}   | initContainers: [{resources: {requests: {cpu: 4}}}] | 1 |                  | 20m -
+                               | requests: {cpu: 200m}   | initContainers: [{restartPolicy: Always, resources: {requests: {cpu: 100m}}}] | 1 | | 30m -
+                               |                         | resources: {requests: {cpu: 700m}}                | 1   |                  | 70m -
+                               | requests: {cpu: 680m}   | resources: {requests: {cpu: 700m}}                | 1   |                  | 20m -
+            @cpu-request: 15m  | requests: {cpu: 850m}   |                                                   | 1   |                  | 15m -
+            @cpu-limit: 60m    | requests: {cpu: 850m}   |                                                   | 1   |                  | 60m 60m
+                               | requests: {cpu: 850m}   |                                                   | 1   | default: {cpu: 70m} | 70m 70m
+                               | requests: {cpu: 850m}   |                                                   | 1   | min: {cpu: 200m} | 200m -
+            """)
+    void automaticCpuRequestFollowsThePodAndGivesWayToAllRules(
+            @Nullable String annotations,
+            @Nullable String resources,
+            @Nullable String spec,
+            int elections,
+            @Nullable String range,
+            String cpu)
+            throws Refusal {
+        TestPod pod = TestPod.of(annotations, "resources: {" + Objects.toString(resources, "") + "}", spec);
+
+        ResourceRequirements configured =
+                SidecarResources.withAutoCpu(pod.model().getSpec(), elections, OF_CHART);
+
+        assertThat(chosen(pod, configured, range)).isEqualTo(cpu + " 96Mi 160Mi");
+    }
+
     @Test
     void withoutValuesOfTheChartKubernetesChooses() throws Refusal {
         ResourceRequirements none = new ResourceRequirements();

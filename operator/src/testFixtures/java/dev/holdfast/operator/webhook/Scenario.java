@@ -31,7 +31,8 @@ record Scenario(Path folder) {
                     .build(),
             Set.of(),
             true,
-            true);
+            true,
+            InjectionSettings.AutoCpu.NEVER);
     /** With {@code -Dgolden.update}, the results replace the expected files. Check the diff. */
     private static final boolean UPDATE = System.getProperty("golden.update") != null;
 

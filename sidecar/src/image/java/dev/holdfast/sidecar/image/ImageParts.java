@@ -34,6 +34,7 @@ final class ImageParts {
 
         StagedImage layer = new StagedImage(parts.resolve("layer"));
         layer.stage(jar);
+        layer.stageProfiles(options.resolveSibling("profiles"));
         Files.copy(archive, layer.root().resolve(StagedImage.ARCHIVE));
         List<String> inContainer = new ArrayList<>(image.arguments(options, ""));
         inContainer.addFirst("-XX:AOTCache=/" + StagedImage.ARCHIVE);

@@ -7,6 +7,7 @@ import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.FileTime;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 
 /**
  * The files of the image, in a folder that replaces {@code /} of the container. Java accepts the archive of classes
@@ -28,6 +29,19 @@ record StagedImage(Path root) {
         Files.createDirectories(staged.getParent());
         Files.copy(jar, staged, StandardCopyOption.REPLACE_EXISTING);
         Files.setLastModifiedTime(staged, JIBS_TIME);
+    }
+
+    void stageProfiles(Path profiles) throws IOException {
+        try (Stream<Path> folders = Files.list(profiles)) {
+            for (Path folder : folders.toList()) {
+                Path staged =
+                        Files.createDirectories(root.resolve("app/profiles").resolve(folder.getFileName()));
+                Files.copy(
+                        folder.resolve("profile.args"),
+                        staged.resolve("profile.args"),
+                        StandardCopyOption.REPLACE_EXISTING);
+            }
+        }
     }
 
     /**

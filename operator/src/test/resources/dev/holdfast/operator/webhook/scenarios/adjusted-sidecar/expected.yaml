@@ -88,7 +88,7 @@ spec:
         path: "/livez"
         port: 7071
       periodSeconds: 10
-      timeoutSeconds: 3
+      timeoutSeconds: 30
     name: "holdfast"
     ports:
     - containerPort: 7071
@@ -126,6 +126,7 @@ spec:
     - mountPath: "/etc/holdfast-locks"
       name: "holdfast-locks"
       readOnly: true
+    workingDir: "/app/profiles/elections"
   volumes:
   - name: "holdfast"
     projected:

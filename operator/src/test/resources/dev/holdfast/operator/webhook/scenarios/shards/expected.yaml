@@ -74,7 +74,7 @@ spec:
         path: "/livez"
         port: 4041
       periodSeconds: 10
-      timeoutSeconds: 3
+      timeoutSeconds: 30
     name: "holdfast"
     ports:
     - containerPort: 4041
@@ -94,12 +94,12 @@ spec:
       seccompProfile:
         type: "RuntimeDefault"
     startupProbe:
-      failureThreshold: 60
+      failureThreshold: 300
       httpGet:
         path: "/startupz"
         port: 4041
       periodSeconds: 1
-      timeoutSeconds: 1
+      timeoutSeconds: 10
     terminationMessagePolicy: "FallbackToLogsOnError"
     volumeMounts:
     - mountPath: "/etc/holdfast"

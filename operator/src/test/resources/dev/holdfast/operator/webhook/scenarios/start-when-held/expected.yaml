@@ -74,7 +74,7 @@ spec:
         path: "/livez"
         port: 4041
       periodSeconds: 10
-      timeoutSeconds: 3
+      timeoutSeconds: 30
     name: "holdfast"
     ports:
     - containerPort: 4041
@@ -108,6 +108,7 @@ spec:
     - mountPath: "/etc/holdfast-locks"
       name: "holdfast-locks"
       readOnly: true
+    workingDir: "/app/profiles/elections"
   volumes:
   - name: "holdfast"
     projected:

@@ -75,7 +75,7 @@ spec:
         path: "/livez"
         port: 4041
       periodSeconds: 10
-      timeoutSeconds: 3
+      timeoutSeconds: 30
     name: "holdfast"
     ports:
     - containerPort: 4041
@@ -109,6 +109,7 @@ spec:
     - mountPath: "/etc/holdfast-locks"
       name: "holdfast-locks"
       readOnly: true
+    workingDir: "/app/profiles/elections"
   volumes:
   - name: "holdfast"
     projected:

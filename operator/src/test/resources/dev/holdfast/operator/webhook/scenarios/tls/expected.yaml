@@ -68,7 +68,7 @@ spec:
         path: "/livez"
         port: 4041
       periodSeconds: 10
-      timeoutSeconds: 3
+      timeoutSeconds: 30
     name: "holdfast"
     ports:
     - containerPort: 4041
@@ -88,12 +88,12 @@ spec:
       seccompProfile:
         type: "RuntimeDefault"
     startupProbe:
-      failureThreshold: 60
+      failureThreshold: 300
       httpGet:
         path: "/startupz"
         port: 4041
       periodSeconds: 1
-      timeoutSeconds: 1
+      timeoutSeconds: 10
     terminationMessagePolicy: "FallbackToLogsOnError"
     volumeMounts:
     - mountPath: "/etc/holdfast"
@@ -102,6 +102,7 @@ spec:
     - mountPath: "/etc/holdfast-locks"
       name: "holdfast-locks"
       readOnly: true
+    workingDir: "/app/profiles/elections"
   volumes:
   - name: "holdfast"
     projected:
