@@ -1,4 +1,4 @@
-// Command elector is the application in the pods of the rows "failover" and "elections". It takes part in elections with
+// Command elector is the application in the pods of the rows on a cluster. It takes part in elections with
 // Holdfast or with client-go. While it leads, it appends lines of "MILLISECONDS ELECTION POD" to a log that all pods share.
 package main
 

@@ -39,6 +39,19 @@ final class BenchmarkCluster implements AutoCloseable {
                 .toList();
     }
 
+    /** Waits until the namespaces of earlier rows have gone. */
+    void awaitNoPods() throws Exception {
+        var kubectl = kubectl("default");
+        await("the end of earlier pods", () -> !kubectl.run("get", "namespaces").contains("Terminating"));
+    }
+
+    /** Waits until all Redis nodes vote, each on its own Kubernetes node. */
+    void awaitRedis() throws IOException, InterruptedException {
+        var system = kubectl("holdfast-system");
+        system.run("wait", "redisnodesets", "--all", "--for=condition=NodesSpread", "--timeout=5m");
+        system.run("wait", "redisnodesets", "--all", "--for=jsonpath={.status.voting}=3", "--timeout=5m");
+    }
+
     static String commandLine(ProcessHandle process) {
         return process.info().commandLine().orElse("");
     }

@@ -16,12 +16,13 @@ record BenchmarkOptions(
         Optional<Path> report,
         Path home) {
     /** These rows look at one part in detail, and have reports of their own. */
-    private static final Set<String> ON_REQUEST = Set.of("clients", "busy", "tuning", "pod");
+    private static final Set<String> ON_REQUEST =
+            Set.of("clients", "busy", "tuning", "pod", "failover", "contention", "elections");
 
     static final String USAGE = """
             usage: benchmarks/run [--quick] [--only ROW]... [--contestant NAME]... [--redis-server PATH] [--report FILE]
               ROW    pair, callers, http, clients, busy, hand-over, waiters, renewals, take-over, application-dies, footprint,
-                     tuning, operator, pod, failover or elections
+                     tuning, operator, pod, failover, contention or elections
               NAME   as in the report, or the start of it""";
 
     static BenchmarkOptions parse(List<String> arguments) {

@@ -2,6 +2,7 @@ package dev.holdfast.benchmarks;
 
 import java.util.List;
 import java.util.Locale;
+import java.util.stream.Stream;
 
 /** Draws groups of bars as SVG, all to one scale. It has its own background, so that it is readable on light and dark pages. */
 record Chart(String title, List<Bar> bars) {
@@ -11,6 +12,10 @@ record Chart(String title, List<Bar> bars) {
     private static final int HEIGHT = 16;
 
     record Bar(String group, String contestant, double seconds) {}
+
+    Chart with(List<Bar> more) {
+        return new Chart(title, Stream.concat(bars.stream(), more.stream()).toList());
+    }
 
     String svg() {
         var contestants = bars.stream().map(Bar::contestant).distinct().toList();

@@ -50,6 +50,7 @@ final class Contestants {
                 new Tuning(this, image),
                 new PodCost(this),
                 new Failover(cluster),
+                new CpuContention(cluster),
                 new ManyElections(cluster));
     }
 

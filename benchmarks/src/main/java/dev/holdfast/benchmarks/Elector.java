@@ -6,6 +6,10 @@ import java.util.Optional;
 /** The ways in which the program in {@code benchmarks/elector} elects a leader. */
 record Elector(String name, String namespace, String timings) implements Contestant {
     static final Elector HOLDFAST = new Elector("Holdfast", "benchmark-holdfast", "");
+
+    /** Its sidecar has the CPU request of an upgraded installation. */
+    static final Elector SMALL_REQUEST = new Elector("Holdfast, 10m", "benchmark-small", "");
+
     static final Elector DEFAULTS = new Elector(
             "client-go, its defaults", "benchmark-defaults", "-lease=15s -renew-deadline=10s -retry-period=2s");
 
@@ -14,6 +18,10 @@ record Elector(String name, String namespace, String timings) implements Contest
             "client-go, equal timings", "benchmark-equal", "-lease=10s -renew-deadline=5s -retry-period=3333ms");
 
     static final List<Contestant> ALL = List.of(DEFAULTS, EQUAL, HOLDFAST);
+
+    boolean hasSidecar() {
+        return timings.isEmpty();
+    }
 
     @Override
     public Optional<String> missing() {

@@ -19,7 +19,7 @@ record ElectorPods(Elector elector, Kubectl kubectl, BenchmarkCluster cluster) {
         Executables.shell(cluster.home, "CGO_ENABLED=0 go build -C elector -trimpath -o ../target/elector");
         var kubectl = cluster.kubectl(elector.namespace() + "-" + row);
         kubectl.run("create", "namespace", kubectl.namespace());
-        if (!elector.equals(Elector.HOLDFAST)) {
+        if (!elector.hasSidecar()) {
             kubectl.run("create", "role", "leases", "--verb=get,create,update", "--resource=leases");
             kubectl.run(
                     "create",
@@ -35,7 +35,17 @@ record ElectorPods(Elector elector, Kubectl kubectl, BenchmarkCluster cluster) {
 
     /** @param step how often a leader logs */
     void deploy(String name, List<String> elections, Duration step) throws IOException, InterruptedException {
-        var hasSidecar = elector.equals(Elector.HOLDFAST);
+        deploy(name, elections, step, "0", "");
+    }
+
+    /**
+     * @param cpu the request of the application
+     * @param before shell commands that run before the program
+     */
+    void deploy(String name, List<String> elections, Duration step, String cpu, String before)
+            throws IOException, InterruptedException {
+        var hasSidecar = elector.hasSidecar();
+        var request = elector.equals(Elector.SMALL_REQUEST) ? ", holdfast.dev/sidecar-cpu-request: 10m" : "";
         if (hasSidecar) {
             kubectl.create(elections.stream()
                     .map(election -> LOCK.replace("NAME", election))
@@ -62,16 +72,19 @@ record ElectorPods(Elector elector, Kubectl kubectl, BenchmarkCluster cluster) {
                   containers:
                     - name: app
                       image: holdfast-e2e/debian:local
-                      command: [sh, -c, 'trap exit TERM; until [ -e %6$s ]; do sleep 1; done; exec /shared/elector %5$s -log=%6$s %7$s']
+                      command: [sh, -c, 'trap exit TERM; until [ -e %6$s ]; do sleep 1; done; %9$s exec /shared/elector %5$s -log=%6$s %7$s']
+                      resources: {requests: {cpu: '%8$s'}}
                       volumeMounts: [{name: shared, mountPath: /shared}]
             """.formatted(
                         name,
                         hasSidecar ? ", holdfast.dev/inject: 'true'" : "",
-                        hasSidecar ? "holdfast.dev/locks: '" + String.join(",", elections) + "'" : "",
+                        hasSidecar ? "holdfast.dev/locks: '" + String.join(",", elections) + "'" + request : "",
                         logFile().getParent(),
                         options,
                         "/shared/" + logFile().getFileName(),
-                        String.join(" ", elections)));
+                        String.join(" ", elections),
+                        cpu,
+                        before));
     }
 
     /** The programs wait for their log, because no more pods could start once they overload the API server. */
@@ -88,6 +101,13 @@ record ElectorPods(Elector elector, Kubectl kubectl, BenchmarkCluster cluster) {
 
     void awaitRollouts() throws IOException, InterruptedException {
         kubectl.run("rollout", "status", "deployments", "--timeout=5m");
+    }
+
+    /** The status of a pod is out of date just after a fault, so this also counts the processes. */
+    void awaitStandby() throws Exception {
+        BenchmarkCluster.await(
+                "two candidates of " + elector.name(), () -> programs().size() == 2);
+        awaitRollouts();
     }
 
     private Path logFile() {
@@ -116,6 +136,11 @@ record ElectorPods(Elector elector, Kubectl kubectl, BenchmarkCluster cluster) {
 
     String machineOf(String pod) throws IOException, InterruptedException {
         return kubectl.run("get", "pod", pod, "--output=jsonpath={.spec.nodeName}");
+    }
+
+    /** Returns the names of the pods, without waiting for their end. */
+    String deletePods(String which) throws IOException, InterruptedException {
+        return kubectl.run("delete", "pod", which, "--wait=false", "--output=name");
     }
 
     void delete() throws IOException, InterruptedException {

@@ -7,14 +7,13 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Random;
 import java.util.stream.Stream;
 
 /** Measures on real pods for how long no leader works after an event, with Holdfast and with client-go. */
 record Failover(BenchmarkCluster cluster) implements Row {
-    private static final Duration STEP = Duration.ofMillis(20);
+    static final Duration STEP = Duration.ofMillis(20);
     private static final Duration OUTAGE = Duration.ofMinutes(1);
 
     /** After this time, the status of the node set shows a fault, even if that has hit the operator too. */
@@ -68,11 +67,10 @@ record Failover(BenchmarkCluster cluster) implements Row {
                 for (var contestant : present) {
                     var gaps = runs.stream()
                             .map(run -> run.get(present.indexOf(contestant)))
-                            .sorted()
                             .toList();
-                    var median = Statistics.median(gaps, Double::doubleValue);
-                    line.add(String.format(Locale.ROOT, "%.2f (%.2f–%.2f)", median, gaps.getFirst(), gaps.getLast()));
-                    bars.add(new Chart.Bar(event.text, contestant.name(), median));
+                    line.add(Statistics.medianAndRange(gaps));
+                    bars.add(
+                            new Chart.Bar(event.text, contestant.name(), Statistics.median(gaps, Double::doubleValue)));
                 }
                 lines.add(line);
             }
@@ -114,15 +112,14 @@ record Failover(BenchmarkCluster cluster) implements Row {
     private List<Double> gaps(Event event, List<ElectorPods> all) throws Exception {
         var machine = all.getLast().machineOf(all.getLast().awaitLeader());
         for (var pods : all) {
-            awaitStandby(pods);
+            pods.awaitStandby();
             while (event.hitsMachine() && !pods.machineOf(pods.awaitLeader()).equals(machine)) {
                 pods.kubectl().run("delete", "pod", pods.awaitLeader());
-                awaitStandby(pods);
+                pods.awaitStandby();
             }
         }
         var system = cluster.kubectl("holdfast-system");
-        system.run("wait", "redisnodesets", "--all", "--for=condition=NodesSpread", "--timeout=5m");
-        system.run("wait", "redisnodesets", "--all", "--for=jsonpath={.status.voting}=3", "--timeout=5m");
+        cluster.awaitRedis();
         Thread.sleep(new Random().nextInt(3000, 7000));
         var begin = System.currentTimeMillis();
         switch (event) {
@@ -146,14 +143,6 @@ record Failover(BenchmarkCluster cluster) implements Row {
             Thread.sleep(STATUS_DELAY);
         }
         return gaps;
-    }
-
-    /** The status of a pod is out of date just after a fault, so this also counts the processes. */
-    private static void awaitStandby(ElectorPods pods) throws Exception {
-        BenchmarkCluster.await(
-                "two candidates of " + pods.elector().name(),
-                () -> pods.programs().size() == 2);
-        pods.awaitRollouts();
     }
 
     private static void rollOut(List<ElectorPods> all) throws Exception {

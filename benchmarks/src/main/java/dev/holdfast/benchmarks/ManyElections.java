@@ -21,6 +21,8 @@ record ManyElections(BenchmarkCluster cluster) implements Row {
     private static final Duration SETTLE = Duration.ofSeconds(30);
     private static final Duration MEASURE = Duration.ofSeconds(30);
 
+    private static final Duration CATCH_UP = Duration.ofMinutes(3);
+
     private enum Part {
         CONTROL_PLANE("API server and etcd", "(kube-apiserver|etcd) --"),
         PODS("applications and sidecars", "/shared/elector|SidecarMain"),
@@ -52,7 +54,7 @@ record ManyElections(BenchmarkCluster cluster) implements Row {
     @Override
     public Section run(Testbed testbed, List<Contestant> present, boolean quick) throws Exception {
         var lines = new ArrayList<List<String>>();
-        awaitNoPods();
+        cluster.awaitNoPods();
         lines.add(measure("none", 0, () -> StepLog.parse("")));
         for (var deployments : quick ? List.of(DEPLOYMENTS / 10) : List.of(DEPLOYMENTS / 10, DEPLOYMENTS)) {
             for (var contestant : present) {
@@ -78,7 +80,7 @@ record ManyElections(BenchmarkCluster cluster) implements Row {
     }
 
     private List<List<String>> elect(Elector elector, int deployments) throws Exception {
-        awaitNoPods();
+        cluster.awaitNoPods();
         var pods = ElectorPods.create(cluster, elector, name());
         try {
             for (var i = 0; i < deployments; i++) {
@@ -100,17 +102,17 @@ record ManyElections(BenchmarkCluster cluster) implements Row {
             pods.start();
             Thread.sleep(SETTLE);
             lines.add(measure(elector.name(), deployments * EACH, pods::log));
+            if (pods.log().elections() < (long) deployments * EACH) {
+                Thread.sleep(CATCH_UP);
+                lines.add(measure(
+                        elector.name() + ", " + CATCH_UP.toMinutes() + " minutes later",
+                        deployments * EACH,
+                        pods::log));
+            }
             return lines;
         } finally {
             pods.delete();
         }
-    }
-
-    private void awaitNoPods() throws Exception {
-        var kubectl = cluster.kubectl("default");
-        BenchmarkCluster.await(
-                "the end of earlier pods",
-                () -> !kubectl.run("get", "namespaces").contains("Terminating"));
     }
 
     private List<String> measure(String name, int elections, Callable<StepLog> terms) throws Exception {

@@ -48,7 +48,8 @@ final class Report {
         lines.addAll(table(section.columns(), section.lines()));
         verdicts.addAll(section.verdicts());
         if (!section.bars().isEmpty()) {
-            chart = Optional.of(new Chart(section.title(), section.bars()));
+            chart = Optional.of(
+                    chart.orElse(new Chart(section.title(), List.of())).with(section.bars()));
         }
     }
 
