@@ -28,7 +28,7 @@ import redis.clients.jedis.exceptions.JedisDataException;
  * and many callers share round trips. Renewals leave first.
  *
  * <p>Answers are matched to calls by their order. If a request is not answered in time, only that request fails. The
- * connection ends when the node has been silent for half a second. Time in which this process cannot run does not count.
+ * connection ends when the node stays silent. {@link Timeouts} decides both.
  */
 final class RedisLockNode implements LockNode {
 
@@ -37,24 +37,6 @@ final class RedisLockNode implements LockNode {
 
     /** This many requests, of up to 1.2 KB each, fit into the connection's send buffer, so a write does not fail. */
     private static final int MOST = 64;
-
-    /** In nanoseconds. The connection ends when a node that owes answers has been silent for this long. */
-    private static final long SILENCE = 500_000_000;
-
-    /**
-     * Each such end doubles all timeouts, up to this factor. A node that is only overloaded would otherwise get the
-     * handshakes, subscriptions and retries of all its clients, again and again.
-     */
-    private static final int GREATEST_BACKOFF = 4;
-
-    /** In nanoseconds. This long after the last such end, the timeouts are as at first. */
-    private static final long BACKOFF_LASTS = 60_000_000_000L;
-
-    /** In nanoseconds. How often unanswered requests are checked. A timeout may be noticed this much later. */
-    private static final long CHECK_EVERY = 50_000_000;
-
-    /** In nanoseconds. A reader that is later than this may have failed, and a new connection starts another. */
-    private static final long LONGEST_READ_DELAY = 3_000_000_000L;
 
     /** In nanoseconds. Pauses between reconnects grow, and are random, because many processes lose a node at once. */
     private static final long FIRST_PAUSE = 20_000_000;
@@ -93,10 +75,8 @@ final class RedisLockNode implements LockNode {
     private long pause = FIRST_PAUSE;
 
     private boolean started;
-    private final Stopwatch silence;
+    private final Timeouts timeouts;
     private boolean checkIsDue;
-    private int backoff = 1;
-    private Tick backedOffAt;
 
     RedisLockNode(NodeSet set, int node, Environment environment, ReplyReader reader) {
         this.set = set;
@@ -107,8 +87,7 @@ final class RedisLockNode implements LockNode {
         this.reader = reader;
         this.tasks = new Serial(environment);
         this.deliveries = new Serial(environment);
-        this.backedOffAt = environment.now();
-        this.silence = new Stopwatch(backedOffAt);
+        this.timeouts = new Timeouts(environment.now());
     }
 
     @Override
@@ -301,7 +280,7 @@ final class RedisLockNode implements LockNode {
 
     private void write(NodeConnection to, NodeCall call) {
         if (inFlight.isEmpty()) {
-            silence.restart(environment.now());
+            timeouts.restartSilence(environment.now());
         }
         checkLater();
         try {
@@ -351,7 +330,7 @@ final class RedisLockNode implements LockNode {
         if (from != connection) {
             return; // That connection has ended.
         }
-        silence.restart(environment.now());
+        timeouts.restartSilence(environment.now());
         try {
             received.run();
         } catch (RuntimeException | Error e) {
@@ -442,22 +421,18 @@ final class RedisLockNode implements LockNode {
         if (!checkIsDue) {
             checkIsDue = true;
             Tick now = environment.now();
-            environment.after(CHECK_EVERY, () -> tasks.run(() -> check(now)));
+            environment.after(Timeouts.CHECK_EVERY, () -> tasks.run(() -> check(now)));
         }
     }
 
     private void check(Tick setAt) {
         checkIsDue = false;
         Tick now = environment.now();
-        long late = now.mostSince(setAt) - CHECK_EVERY;
-        if (late > 2 * CHECK_EVERY) { // This process was frozen, or had no CPU. That is not the node's fault.
-            silence.skip(late, now);
-            forEachPending(pending -> pending.age.skip(late, now));
+        long stalled = timeouts.onCheck(setAt, now);
+        if (stalled > 0) {
+            forEachPending(pending -> pending.age.skip(stalled, now));
         }
-        if (now.leastSince(backedOffAt) >= BACKOFF_LASTS) {
-            backoff = 1;
-        }
-        if (!isReaderBehind(now)) {
+        if (connection == null || !timeouts.mayWaitForReader(now) || !connection.hasUnread()) {
             failOverdue(now);
         }
         if (!inFlight.isEmpty() || !nextQueue().isEmpty()) {
@@ -466,26 +441,19 @@ final class RedisLockNode implements LockNode {
     }
 
     private void failOverdue(Tick now) {
-        String reason = connection == null ? "no connection in time" : "no answer in time";
-        int factor = connection == null ? 1 : backoff; // A node that has gone must not delay its callers.
+        boolean isConnected = connection != null;
+        String reason = isConnected ? "no answer in time" : "no connection in time";
         forEachPending(pending -> {
-            if (pending.age.elapsed(now) >= factor * pending.request.timeout().toNanos()) {
+            if (pending.age.elapsed(now) >= timeouts.of(pending.request, isConnected)) {
                 answer(pending, new Reply.Unreachable(reason));
             }
         });
         renewals.removeIf(pending -> pending.answered);
         queued.removeIf(pending -> pending.answered);
-        if (!inFlight.isEmpty() && silence.elapsed(now) >= backoff * SILENCE) {
-            backoff = Math.min(2 * backoff, GREATEST_BACKOFF);
-            backedOffAt = now;
+        if (!inFlight.isEmpty() && timeouts.isSilent(now)) {
+            timeouts.backOff(now);
             disconnect(reason);
         }
-    }
-
-    /** On a busy machine, the reader may get no CPU while the timers do. A node whose reply waits to be read is not silent. */
-    private boolean isReaderBehind(Tick now) {
-        long silent = silence.elapsed(now);
-        return connection != null && silent > CHECK_EVERY && silent < LONGEST_READ_DELAY && connection.hasUnread();
     }
 
     // Notifications.
