@@ -13,6 +13,9 @@ import java.util.regex.Pattern;
  */
 public record HoldReport(long token, int slot) {
 
+    /** Operators read no more characters of a condition's message, and the token is at its end. */
+    public static final int LONGEST_MESSAGE = 160;
+
     private static final Pattern ANNOTATION = Pattern.compile("^(?<token>\\d{1,16})(?: (?<slot>\\d{1,3}))?$");
     private static final Pattern MESSAGE =
             Pattern.compile("(?: in slot (?<slot>\\d{1,3}))? with fencing token (?<token>\\d{1,16})$");

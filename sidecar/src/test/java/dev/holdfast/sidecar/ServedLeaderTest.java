@@ -64,6 +64,19 @@ class ServedLeaderTest {
     }
 
     @Test
+    void starvedPodComesAfterThoseWithCpuAndBeforeThoseWithoutAWorker() {
+        ServedLeader leader = start(false);
+
+        leader.onStarved(true);
+        assertThat(standing()).isEqualTo(Standing.STARTING);
+        leader.onWorkers(true);
+        assertThat(standing()).isEqualTo(Standing.FAILING);
+        leader.onWorkers(false);
+        leader.onStarved(false);
+        assertThat(standing()).isEqualTo(Standing.WORKS);
+    }
+
+    @Test
     void priorityStaysWithWhenHeld() {
         start(true).onWorkers(true);
 

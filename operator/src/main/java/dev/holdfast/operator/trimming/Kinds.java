@@ -8,6 +8,7 @@ import static dev.holdfast.operator.trimming.Shape.text;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.holdfast.contract.HoldReport;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.contract.Start;
 import dev.holdfast.crds.DistributedLockStatus;
@@ -246,9 +247,8 @@ final class Kinds {
     private static Fields podStatus() {
         Fields condition = fields().with(text(80), "type")
                 .with(start(32), "status", "reason", "lastTransitionTime")
-                // No sidecar's HoldReport is longer, and a CandidateReport has the causes that matter here at its
-                // start.
-                .with(start(160), "message");
+                // A CandidateReport may be longer, but has the causes that matter here at its start.
+                .with(start(HoldReport.LONGEST_MESSAGE), "message");
         Shape conditions = items(PodContract.MOST_LOCKS + 4, condition)
                 .where((it, _) -> isOwn(it.path("type"))
                         || Set.of("Ready", "ContainersReady")

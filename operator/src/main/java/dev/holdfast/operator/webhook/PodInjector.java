@@ -130,15 +130,15 @@ final class PodInjector {
         if (wanted.stream().anyMatch(WantedLock::isSharded)) {
             sidecar = SidecarContainer.withMachine(sidecar);
         }
-        int elections =
+        int locksAndShards =
                 wanted.stream().mapToInt(lock -> Math.max(1, lock.shards())).sum();
         if (wanted.stream().noneMatch(WantedLock::isMutex)) {
-            sidecar = SidecarContainer.forElections(sidecar, elections);
+            sidecar = SidecarContainer.forElections(sidecar, locksAndShards);
         }
         // A sidecar that is there keeps its resources, because an autoscaler's webhook may have chosen them.
         if (SidecarContainer.in(pod.getSpec()).isEmpty()) {
             sidecar.setResources(
-                    SidecarResources.of(pod, configuredResources(pod, elections), lookup.limitRanges(namespace)));
+                    SidecarResources.of(pod, configuredResources(pod, locksAndShards), lookup.limitRanges(namespace)));
         }
         List<Volume> volumes = new ArrayList<>(SidecarVolumes.of(wanted, credentials, start));
         SidecarContainer.in(pod.getSpec()).flatMap(SidecarVolumes::stateOf).ifPresent(volumes::add);
@@ -157,14 +157,14 @@ final class PodInjector {
         return patch.isEmpty() ? new Skip(Skip.Reason.ALREADY_INJECTED) : new Inject(patch, warnings);
     }
 
-    private ResourceRequirements configuredResources(Pod pod, int elections) {
+    private ResourceRequirements configuredResources(Pod pod, int locksAndShards) {
         boolean isAuto = switch (settings.autoCpu()) {
             case NEVER -> false;
             case UNLESS_UPGRADED -> !lookup.isUpgraded();
             case ALWAYS -> true;
         };
         return isAuto
-                ? SidecarResources.withAutoCpu(pod.getSpec(), elections, settings.resources())
+                ? SidecarResources.withAutoCpu(pod.getSpec(), locksAndShards, settings.resources())
                 : settings.resources();
     }
 

@@ -47,12 +47,10 @@ final class SidecarResources {
     }
 
     /**
-     * Raises the configured CPU request to a tenth of the pod's, or to 1m for each election. The kernel divides a pod's CPU
-     * by the requests of its containers, so a busy application leaves its sidecar only that share.
-     *
-     * @param elections the pod's locks and shards
+     * Raises the configured CPU request to a tenth of the pod's, or to 1m for each lock and shard. The kernel divides a
+     * pod's CPU by the requests of its containers, so a busy application leaves its sidecar only that share.
      */
-    static ResourceRequirements withAutoCpu(PodSpec pod, int elections, ResourceRequirements configured) {
+    static ResourceRequirements withAutoCpu(PodSpec pod, int locksAndShards, ResourceRequirements configured) {
         ComputeResource cpu = ComputeResource.CPU;
         long ofPod = cpu.requestIn(pod.getResources())
                 .orElseGet(() -> Stream.concat(
@@ -61,7 +59,7 @@ final class SidecarResources {
                         .mapToLong(container ->
                                 cpu.requestIn(container.getResources()).orElse(0L))
                         .sum());
-        long request = Math.min(GREATEST_AUTO_CPU, Math.max(ofPod / 10, elections));
+        long request = Math.min(GREATEST_AUTO_CPU, Math.max(ofPod / 10, locksAndShards));
         return request <= cpu.in(configured.getRequests()).orElse(0L)
                 ? configured
                 : new ResourceRequirementsBuilder(configured)

@@ -88,16 +88,6 @@ public final class ApiServer {
             List<Election> elections,
             List<Mutex> mutexes,
             List<Shards> sharded,
-            Leases leases) {
-        this(vertx, pod, elections, mutexes, sharded, leases, MOST_WAITING);
-    }
-
-    ApiServer(
-            Vertx vertx,
-            String pod,
-            List<Election> elections,
-            List<Mutex> mutexes,
-            List<Shards> sharded,
             Leases leases,
             int mostWaiting) {
         this(

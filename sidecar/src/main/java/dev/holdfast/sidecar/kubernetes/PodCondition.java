@@ -41,9 +41,6 @@ record PodCondition(
         int slot,
         @Nullable ShardReport shards) {
 
-    /** Operators read no more, and a holder's token is at the end. */
-    private static final int LONGEST_READ_MESSAGE = 160;
-
     PodCondition(String lock, boolean held, String reason, String message, long fencingToken, int slot) {
         this(lock, held, reason, message, fencingToken, slot, null);
     }
@@ -55,7 +52,7 @@ record PodCondition(
         }
         String message = lacksWorker ? NoWorkerMark.addTo(plain.message) : plain.message;
         message = election.isSupervised() ? SupervisorMark.addTo(message) : message;
-        if (lacksCpu && plain.held && message.length() > LONGEST_READ_MESSAGE) {
+        if (lacksCpu && plain.held && message.length() > HoldReport.LONGEST_MESSAGE) {
             return of(election, lacksWorker, false);
         }
         return new PodCondition(plain.lock, plain.held, plain.reason, message, plain.fencingToken, plain.slot);

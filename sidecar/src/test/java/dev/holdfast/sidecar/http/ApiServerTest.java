@@ -4,6 +4,7 @@ import static dev.holdfast.sidecar.http.ApiFixture.assertProblem;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.redlock.redis.FreePorts;
+import dev.holdfast.sidecar.http.ApiServer.WorkerSettings;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.net.InetAddress;
@@ -112,7 +113,7 @@ class ApiServerTest extends TwoPods {
     @Test
     void onADevelopersMachineContainersAreAdmitted() throws Exception {
         int port = FreePorts.pair();
-        new ApiServer(pods.vertx, "pod-c", List.of(), List.of(), List.of(), pods.leases)
+        new ApiServer(pods.vertx, "pod-c", List.of(), List.of(), List.of(), pods.leases, WorkerSettings.DEFAULT)
                 .listen(port, Optional.of(InetAddress.ofLiteral("127.0.0.1")))
                 .await();
 

@@ -9,6 +9,7 @@ import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.redlock.redis.FreePorts;
+import dev.holdfast.sidecar.http.ApiServer.WorkerSettings;
 import dev.holdfast.sidecar.mutex.Leases;
 import dev.holdfast.sidecar.mutex.Mutex;
 import io.vertx.core.json.JsonObject;
@@ -119,7 +120,7 @@ class DaprRoutesTest extends TwoPods {
         try (Redlock redlock = pods.cluster.client("pod-c");
                 Leases leases = new Leases(new SystemEnvironment(), Clock.systemUTC(), (_, _) -> {})) {
             Mutex orders = new Mutex(redlock, Lock.named("orders", ApiFixture.LEASE), leases, LeaseTiming.LONGEST);
-            new ApiServer(pods.vertx, "pod-c", List.of(), List.of(orders), List.of(), leases)
+            new ApiServer(pods.vertx, "pod-c", List.of(), List.of(orders), List.of(), leases, WorkerSettings.DEFAULT)
                     .listen(portOfC)
                     .await();
             List<Integer> ports = List.of(pods.portOfA, pods.portOfB, portOfC);

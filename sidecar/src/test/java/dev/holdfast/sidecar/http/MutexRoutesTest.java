@@ -12,6 +12,7 @@ import dev.holdfast.redlock.RedlockObserver;
 import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.redlock.Tick;
 import dev.holdfast.redlock.redis.FreePorts;
+import dev.holdfast.sidecar.http.ApiServer.WorkerSettings;
 import dev.holdfast.sidecar.mutex.Leases;
 import dev.holdfast.sidecar.mutex.Mutex;
 import io.vertx.core.json.JsonObject;
@@ -108,7 +109,7 @@ class MutexRoutesTest extends TwoPods {
             held.set(leases);
             Mutex orders = new Mutex(redlock, Lock.named("orders", ApiFixture.LEASE), leases, LeaseTiming.LONGEST);
             int port = FreePorts.pair();
-            new ApiServer(pods.vertx, "pod-c", List.of(), List.of(orders), List.of(), leases)
+            new ApiServer(pods.vertx, "pod-c", List.of(), List.of(orders), List.of(), leases, WorkerSettings.DEFAULT)
                     .listen(port)
                     .toCompletionStage()
                     .toCompletableFuture()

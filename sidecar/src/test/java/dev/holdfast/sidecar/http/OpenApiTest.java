@@ -6,6 +6,7 @@ import static org.awaitility.Awaitility.await;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.redis.FreePorts;
+import dev.holdfast.sidecar.http.ApiServer.WorkerSettings;
 import dev.holdfast.sidecar.workers.Workers;
 import io.vertx.core.json.JsonObject;
 import java.net.InetAddress;
@@ -45,7 +46,7 @@ class OpenApiTest {
         pods = new ApiFixture();
         api = new OpenApi(pods.get(pods.portOfA, "/openapi.yaml").body());
         portWithoutLocks = FreePorts.pair();
-        new ApiServer(pods.vertx, "pod-c", List.of(), List.of(), List.of(), pods.leases)
+        new ApiServer(pods.vertx, "pod-c", List.of(), List.of(), List.of(), pods.leases, WorkerSettings.DEFAULT)
                 .listen(portWithoutLocks)
                 .toCompletionStage()
                 .toCompletableFuture()
@@ -297,7 +298,14 @@ class OpenApiTest {
     private void workers() throws Exception {
         int port = FreePorts.pair();
         Election unstarted = new Election(pods.cluster.client("pod-c"), Lock.named("payments", ApiFixture.LEASE));
-        new ApiServer(pods.vertx, "pod-c", List.of(unstarted), List.of(), List.of(), pods.leases)
+        new ApiServer(
+                        pods.vertx,
+                        "pod-c",
+                        List.of(unstarted),
+                        List.of(),
+                        List.of(),
+                        pods.leases,
+                        WorkerSettings.DEFAULT)
                 .listen(port)
                 .toCompletionStage()
                 .toCompletableFuture()

@@ -23,6 +23,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
@@ -163,6 +164,22 @@ class WorkerRoutesTest {
             other.stand(Standing.WORKS);
 
             await().until(() -> other.leadership() instanceof Leadership.Leading);
+        }
+    }
+
+    /** Otherwise nobody would work for as long as all pods lack CPU. */
+    @Test
+    @Tag("slice-7")
+    @Timeout(90)
+    void starvedPodWithASilentWorkerHandsOverToAnotherStarvedPodInTheEnd() throws Exception {
+        try (LeaderPod pod = new LeaderPod(Duration.ofSeconds(1));
+                Election other = new Election(pods.cluster.client("pod-d"), pod.election.settings())) {
+            pod.lacksCpu = true;
+            pod.worker("a").lead();
+            other.stand(Standing.STARTING);
+            other.start();
+
+            await().atMost(Duration.ofSeconds(60)).until(() -> other.leadership() instanceof Leadership.Leading);
         }
     }
 

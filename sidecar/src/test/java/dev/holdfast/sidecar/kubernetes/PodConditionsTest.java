@@ -133,6 +133,24 @@ class PodConditionsTest {
     }
 
     @Test
+    void markOfStarvationGivesWayToTheToken() {
+        VirtualNodes nodes = new VirtualNodes(1);
+        VirtualProcess process = new VirtualProcess(nodes);
+        Lock lock = Lock.named("x".repeat(63), Duration.ofSeconds(10)).withHolders(Lock.MOST_HOLDERS);
+        Redlock redlock = nodes.client("pod-a", lock.leaseDuration(), process);
+        Election election = new VirtualElection(redlock, lock, process, ElectionFault.NONE).election;
+        election.start();
+        election.supervise();
+        nodes.pass(Duration.ofSeconds(1));
+
+        assertThat(PodCondition.of(election, false, true).message()).contains("short of CPU");
+        assertThat(PodCondition.of(election, true, true).message())
+                .contains("without a worker", "fencing token")
+                .doesNotContain("short of CPU")
+                .hasSizeLessThanOrEqualTo(HoldReport.LONGEST_MESSAGE);
+    }
+
+    @Test
     void starvedSidecarKeepsItsConnectionAndReportsOnlyTheLastOfManyChanges() {
         condition = holds(1);
         start();

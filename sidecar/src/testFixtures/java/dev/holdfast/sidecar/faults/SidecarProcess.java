@@ -331,13 +331,15 @@ public final class SidecarProcess implements AutoCloseable {
         }
     }
 
-    /** Lets the sidecar run for only 10 of every 100 ms, until {@link #unthrottle}. */
-    public void throttle() throws IOException {
+    /** Lets the sidecar run for only 10 ms after each pause, until {@link #unthrottle}. */
+    public void throttle(Duration pause) throws IOException {
         // The command read waits without another process. Its status is above 128 while its input is open.
         String loop =
-                "while kill -STOP $0; do read -rt 0.09; [ $? -gt 128 ] || break; kill -CONT $0; read -rt 0.01; done;"
+                "while kill -STOP $0; do read -rt $1; [ $? -gt 128 ] || break; kill -CONT $0; read -rt 0.01; done;"
                         + " kill -CONT $0";
-        starving = new ProcessBuilder("bash", "-c", loop, Long.toString(process.pid())).start();
+        starving = new ProcessBuilder(
+                        "bash", "-c", loop, Long.toString(process.pid()), Double.toString(pause.toMillis() / 1e3))
+                .start();
     }
 
     public void unthrottle() throws IOException, InterruptedException {

@@ -63,7 +63,7 @@ final class Nemesis {
             new Operation<>(
                     "throttled sidecar",
                     Effect.NONE,
-                    pod -> pod.sidecar().throttle(),
+                    pod -> pod.sidecar().throttle(Duration.ofMillis(90)),
                     pod -> pod.sidecar().unthrottle()),
             new Operation<>("cut links", Effect.VANISHED, pod -> pod.links.forEach(CutProxy::swallow), Nemesis::heal),
             new Operation<>(

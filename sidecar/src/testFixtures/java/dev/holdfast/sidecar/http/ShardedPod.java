@@ -5,6 +5,7 @@ import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.redlock.redis.FreePorts;
+import dev.holdfast.sidecar.http.ApiServer.WorkerSettings;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
@@ -31,7 +32,8 @@ final class ShardedPod implements AutoCloseable {
         this.pods = pods;
         this.path = "/v1/locks/" + lock;
         this.shards = new Shards(redlock, Lock.named(lock, lease), count, "", new SystemEnvironment());
-        this.api = new ApiServer(pods.vertx, pod, List.of(), List.of(), List.of(shards), pods.leases);
+        this.api = new ApiServer(
+                pods.vertx, pod, List.of(), List.of(), List.of(shards), pods.leases, WorkerSettings.DEFAULT);
         HealthServer health = new HealthServer(pods.vertx, List.of(), () -> "").serveHere(api);
         Future.all(api.listen(port), health.listen("127.0.0.1", port + 1))
                 .toCompletionStage()
