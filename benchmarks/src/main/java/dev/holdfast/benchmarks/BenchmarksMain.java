@@ -46,7 +46,7 @@ final class BenchmarksMain {
             for (var row : rows) {
                 isWhole &= main.tryToRun(row);
                 if (options.report().isPresent()) {
-                    main.report.write(options.report().get());
+                    Files.writeString(options.report().get(), main.report.markdown());
                 }
             }
             System.out.print(main.report.markdown());

@@ -1,8 +1,8 @@
 package dev.holdfast.benchmarks;
 
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
-import java.util.stream.Stream;
 
 /** Draws groups of bars as SVG, all to one scale. It has its own background, so that it is readable on light and dark pages. */
 record Chart(String title, List<Bar> bars) {
@@ -13,8 +13,20 @@ record Chart(String title, List<Bar> bars) {
 
     record Bar(String group, String contestant, double seconds) {}
 
-    Chart with(List<Bar> more) {
-        return new Chart(title, Stream.concat(bars.stream(), more.stream()).toList());
+    /** The medians in the table of a report, for the contestants in {@link Elector#ALL}. */
+    static List<Bar> barsOf(String report) {
+        var table = report.lines()
+                .filter(line -> line.startsWith("| ") && !line.startsWith("| ---"))
+                .map(line -> List.of(line.substring(2, line.length() - 2).split(" \\| ", -1)))
+                .toList();
+        var bars = new ArrayList<Bar>();
+        for (var cells : table.subList(1, table.size())) {
+            for (var contestant : Elector.ALL) {
+                var cell = cells.get(table.getFirst().indexOf(contestant.name()));
+                bars.add(new Bar(cells.getFirst(), contestant.name(), Double.parseDouble(cell.split(" ", -1)[0])));
+            }
+        }
+        return bars;
     }
 
     String svg() {

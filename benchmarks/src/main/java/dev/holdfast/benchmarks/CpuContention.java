@@ -76,7 +76,6 @@ record CpuContention(BenchmarkCluster cluster) implements Row {
             present.forEach(contestant -> line.add(Statistics.medianAndRange(results.of(event, contestant))));
             lines.add(line);
         }
-        var first = Event.BUSY_APPLICATION;
         return new Section(
                 "Seconds without a working leader on full Kubernetes nodes",
                 "The program and the figures are those of the row `failover`. In the first two lines, each application requests 850m, and runs four busy loops, in each event for at most "
@@ -86,14 +85,7 @@ record CpuContention(BenchmarkCluster cluster) implements Row {
                 Stream.concat(Stream.of("event", "runs"), present.stream().map(Contestant::name))
                         .toList(),
                 lines,
-                List.of(),
-                present.stream()
-                        .filter(Elector.ALL::contains)
-                        .map(contestant -> new Chart.Bar(
-                                first.text,
-                                contestant.name(),
-                                Statistics.median(results.of(first, contestant), Double::doubleValue)))
-                        .toList());
+                List.of());
     }
 
     private void measure(List<Elector> electors, boolean hasNeighbors, Results results) throws Exception {

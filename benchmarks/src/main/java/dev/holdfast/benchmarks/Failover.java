@@ -53,7 +53,6 @@ record Failover(BenchmarkCluster cluster) implements Row {
     public Section run(Testbed testbed, List<Contestant> present, boolean quick) throws Exception {
         var all = new ArrayList<ElectorPods>();
         var lines = new ArrayList<List<String>>();
-        var bars = new ArrayList<Chart.Bar>();
         try {
             for (var contestant : present) {
                 all.add(ElectorPods.create(cluster, (Elector) contestant, name()));
@@ -69,8 +68,6 @@ record Failover(BenchmarkCluster cluster) implements Row {
                             .map(run -> run.get(present.indexOf(contestant)))
                             .toList();
                     line.add(Statistics.medianAndRange(gaps));
-                    bars.add(
-                            new Chart.Bar(event.text, contestant.name(), Statistics.median(gaps, Double::doubleValue)));
                 }
                 lines.add(line);
             }
@@ -90,8 +87,7 @@ record Failover(BenchmarkCluster cluster) implements Row {
                 Stream.concat(Stream.of("event", "runs"), present.stream().map(Contestant::name))
                         .toList(),
                 lines,
-                List.of(),
-                bars);
+                List.of());
     }
 
     private Map<Event, List<List<Double>>> runRounds(int rounds, List<ElectorPods> all) throws Exception {

@@ -14,15 +14,12 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Locale;
-import java.util.Optional;
 import java.util.stream.Stream;
 
 /** Writes the results of a run as Markdown, with the environment, a table for each row, and the targets. */
 final class Report {
     private final List<String> lines = new ArrayList<>();
     private final List<Verdict> verdicts = new ArrayList<>();
-
-    private Optional<Chart> chart = Optional.empty();
 
     Report(Path redisServer) throws IOException {
         lines.add("# Benchmarks, " + LocalDate.now(ZoneOffset.UTC));
@@ -47,25 +44,11 @@ final class Report {
         lines.addAll(List.of("", "## " + section.title(), "", section.how(), ""));
         lines.addAll(table(section.columns(), section.lines()));
         verdicts.addAll(section.verdicts());
-        if (!section.bars().isEmpty()) {
-            chart = Optional.of(
-                    chart.orElse(new Chart(section.title(), List.of())).with(section.bars()));
-        }
     }
 
     void absent(String what, String reason) {
         lines.add("");
         lines.add("Left out: " + what + " (" + reason + ").");
-    }
-
-    /** Writes the chart beside the report, with the same name. */
-    void write(Path file) throws IOException {
-        Files.writeString(file, markdown());
-        if (chart.isPresent()) {
-            Files.writeString(
-                    Path.of(file.toString().replaceFirst("\\.md$", "") + ".svg"),
-                    chart.get().svg());
-        }
     }
 
     String markdown() {

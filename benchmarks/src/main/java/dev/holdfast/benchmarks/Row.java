@@ -12,17 +12,7 @@ interface Row {
     Section run(Testbed testbed, List<Contestant> present, boolean quick) throws Exception;
 
     /** A section of the report. */
-    record Section(
-            String title,
-            String how,
-            List<String> columns,
-            List<List<String>> lines,
-            List<Verdict> verdicts,
-            List<Chart.Bar> bars) {
-        Section(String title, String how, List<String> columns, List<List<String>> lines, List<Verdict> verdicts) {
-            this(title, how, columns, lines, verdicts, List.of());
-        }
-    }
+    record Section(String title, String how, List<String> columns, List<List<String>> lines, List<Verdict> verdicts) {}
 
     /** A target, and whether the measured figure reaches it. */
     record Verdict(String figure, String target, String measured, boolean reached) {}
