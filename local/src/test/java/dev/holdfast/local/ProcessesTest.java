@@ -25,6 +25,7 @@ class ProcessesTest {
                         "env",
                         "--default-signal=TERM,INT,HUP",
                         Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+                        "-XX:-UsePerfData",
                         "-XX:TieredStopAtLevel=1",
                         "-cp",
                         System.getProperty("java.class.path"),

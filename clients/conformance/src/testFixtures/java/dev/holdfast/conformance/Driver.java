@@ -33,7 +33,9 @@ final class Driver implements AutoCloseable {
     }
 
     private final Path errors = Files.createTempFile(Files.createDirectories(Path.of("target/drivers")), "", ".log");
+    private final String url;
     private final Process process;
+    private final List<String> malformed = new CopyOnWriteArrayList<>();
     private final List<Entry> log = new CopyOnWriteArrayList<>();
     private final List<Entry> halted = new CopyOnWriteArrayList<>();
     private final List<Call> calls = new CopyOnWriteArrayList<>();
@@ -69,6 +71,10 @@ final class Driver implements AutoCloseable {
                         System.getProperty("java.home") + "/bin/java",
                         "-XX:TieredStopAtLevel=1",
                         "-XX:+UseSerialGC",
+                        // A JVM warns on its standard output, as when another one has just locked its file in /tmp.
+                        "-XX:-UsePerfData",
+                        "-Xlog:disable",
+                        "-Xlog:all=warning:stderr",
                         "-cp",
                         classPath,
                         JavaDriver.class.getName())));
@@ -79,6 +85,7 @@ final class Driver implements AutoCloseable {
 
     /** @param proxy the port of a company's proxy, which the client must not use */
     Driver(List<String> command, String url, int proxy) throws IOException {
+        this.url = url;
         var builder = new ProcessBuilder(command).redirectError(errors.toFile());
         for (String name : List.of("http_proxy", "HTTP_PROXY", "all_proxy", "ALL_PROXY")) {
             builder.environment().put(name, "http://127.0.0.1:" + proxy);
@@ -98,15 +105,31 @@ final class Driver implements AutoCloseable {
         process = builder.start();
         Thread.ofPlatform()
                 .daemon()
-                .start(() -> process.inputReader(UTF_8)
-                        .lines()
-                        .map(line -> (line + " 0").split(" ", -1))
-                        .forEach(words -> log.add(new Entry(
-                                Long.parseLong(words[0]),
-                                words[1],
-                                words[2],
-                                URLDecoder.decode(words[3], UTF_8),
-                                Long.parseLong(words[4])))));
+                .start(() -> process.inputReader(UTF_8).lines().forEach(this::read));
+    }
+
+    private void read(String line) {
+        String[] words = (line + " 0").split(" ", -1);
+        try {
+            log.add(new Entry(
+                    Long.parseLong(words[0]),
+                    words[1],
+                    words[2],
+                    URLDecoder.decode(words[3], UTF_8),
+                    Long.parseLong(words[4])));
+        } catch (IllegalArgumentException | IndexOutOfBoundsException _) {
+            malformed.add(line);
+        }
+    }
+
+    /** For the message of a failure. */
+    private String describe() {
+        try {
+            return "the " + (process.isAlive() ? "running" : "ended") + " driver of " + url + " with the entries " + log
+                    + " and the errors " + errors();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
     }
 
     Call call(String kind, String lock, String behavior, Duration wait, String... keys) {
@@ -208,12 +231,13 @@ final class Driver implements AutoCloseable {
 
         List<Entry> await(String event, int count) {
             long begun = System.nanoTime();
-            while (entries(event).size() < count) {
+            while (entries(event).size() < count && malformed.isEmpty()) {
                 assertThat(Duration.ofNanos(System.nanoTime() - begun))
-                        .as(() -> count + " × " + event + " of " + id + " in " + log)
+                        .as(() -> count + " × " + event + " of " + id + " in " + describe())
                         .isLessThan(Duration.ofSeconds(40));
                 LockSupport.parkNanos(5_000_000);
             }
+            assertThat(malformed).as("output that is no entry").isEmpty();
             return entries(event);
         }
 

@@ -62,6 +62,7 @@ abstract class Scenarios {
 
     private void start(Duration lease, int elections) throws Exception {
         bed = new Testbed(Files.createTempDirectory(folder, "pods"), drivers, lease, elections, options);
+        bed.warmUp();
     }
 
     void replacePods(Duration lease, int elections) throws Exception {

@@ -6,6 +6,7 @@ import dev.holdfast.redlock.redis.RedisCluster;
 import dev.holdfast.sidecar.faults.SidecarProcess;
 import io.vertx.core.json.JsonObject;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.URI;
@@ -111,6 +112,10 @@ final class Testbed implements AutoCloseable {
                     launcher,
                     new CopyOnWriteArrayList<>()));
         }
+    }
+
+    /** Call it before the first scenario. */
+    void warmUp() {
         run(each -> {
             // While twelve processes start, a first response can take as long as the short lease.
             for (Driver driver : List.of(each.a, each.b)) {
@@ -176,7 +181,7 @@ final class Testbed implements AutoCloseable {
         }
         if (!failures.isEmpty()) {
             isReusable = false;
-            throw new AssertionError(failures.toString(), failures.getFirst());
+            throw new AssertionError(failures + endOfLog("a", a) + endOfLog("b", b), failures.getFirst());
         }
         List<Driver.Entry> log = languages.stream()
                 .flatMap(each -> Stream.concat(Stream.of(each.a, each.b), each.others.stream()))
@@ -184,6 +189,16 @@ final class Testbed implements AutoCloseable {
                 .toList();
         languages.forEach(each -> each.others.clear());
         return Overlaps.in(log);
+    }
+
+    private static String endOfLog(String pod, SidecarProcess sidecar) {
+        try {
+            List<String> lines = sidecar.log().lines().toList();
+            return "\nthe sidecar of pod " + pod + " at " + sidecar.base() + " ends its log with:\n"
+                    + String.join("\n", lines.subList(Math.max(0, lines.size() - 8), lines.size()));
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
     }
 
     /** Strikes once, when the scenario has come this far in all languages. The next scenario gets new pods. */

@@ -97,6 +97,7 @@ class FrozenHolderTest {
     private static Process start(int isolation, boolean isFenced) throws IOException {
         ProcessBuilder builder = new ProcessBuilder(
                 Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+                "-XX:-UsePerfData",
                 "-cp",
                 System.getProperty("surefire.test.class.path", System.getProperty("java.class.path")),
                 Payer.class.getName(),

@@ -56,6 +56,7 @@ class DistributedLocksTest {
         String libraries = System.getProperty("surefire.test.class.path", System.getProperty("java.class.path"));
         Process process = new ProcessBuilder(
                         Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+                        "-XX:-UsePerfData",
                         "-XX:TieredStopAtLevel=1",
                         "-cp",
                         "target/spring-integration-7/*" + File.pathSeparator + libraries,

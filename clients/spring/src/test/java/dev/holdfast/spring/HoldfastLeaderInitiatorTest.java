@@ -64,6 +64,7 @@ class HoldfastLeaderInitiatorTest {
         Process start() throws IOException {
             ProcessBuilder builder = new ProcessBuilder(
                     Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+                    "-XX:-UsePerfData",
                     "-cp",
                     System.getProperty("surefire.test.class.path", System.getProperty("java.class.path")),
                     CandidateMain.class.getName());
