@@ -98,12 +98,13 @@ func (w *worker) resignation(body map[string]any) request {
 	return r
 }
 
-// poll retries until the sidecar responds. A response that arrives after the next poll is due has used up much of its
-// validity, so new work would lose its term at once. Unless work runs, one more poll replaces it.
+// poll retries until the sidecar responds. A term that arrives after the next poll is due has used up much of its
+// validity, so new work would lose it at once. Unless work runs, one more poll replaces that response.
 func (w *worker) poll(ctx context.Context, mode string, poll request, timeout time.Duration) (response, error) {
 	r, err := w.client.state(ctx, w.lock, mode, poll, timeout)
 	isLate := r.PollAfterMs > 0 && (clock.Now()-r.sentAt).Milliseconds() > r.PollAfterMs
-	if err == nil && isLate && poll.header.Get("Holdfast-Tokens") == "" {
+	hasTerm := r.FencingToken != 0 || len(r.Shards) > 0
+	if err == nil && isLate && hasTerm && poll.header.Get("Holdfast-Tokens") == "" {
 		r, err = w.client.state(ctx, w.lock, mode, poll, timeout)
 	}
 	if err == nil {

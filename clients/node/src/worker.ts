@@ -68,8 +68,8 @@ export class Worker {
   }
 
   /**
-   * Retries until the sidecar responds. A response that arrives after the next poll is due has used up much of its
-   * validity, so new work would lose its term at once. Unless work runs, one more poll replaces it.
+   * Retries until the sidecar responds. A term that arrives after the next poll is due has used up much of its
+   * validity, so new work would lose it at once. Unless work runs, one more poll replaces that response.
    */
   async poll(mode: "Leader" | "Shards", signal: AbortSignal | undefined, running: Term[] = []): Promise<Response> {
     // Only an older sidecar waits with its response.
@@ -77,7 +77,8 @@ export class Worker {
     const send = (): Promise<Response> => this.sidecar.state(this.lock, mode, signal, this.get(suffix, running), waitMs);
     const first = await send();
     const isLate = performance.now() - first.sentAt > (first.pollAfterMs ?? Infinity);
-    const response = isLate && running.length === 0 ? await send() : first;
+    const hasTerm = Boolean(first.fencingToken || first.shards?.length);
+    const response = isLate && hasTerm && running.length === 0 ? await send() : first;
     this.onPoll(response);
     return response;
   }

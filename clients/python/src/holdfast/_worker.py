@@ -58,12 +58,13 @@ class Worker:
     async def poll(self, mode: str, suffix: str = "", running: Collection[Term] = (), wait: float = 0) -> Response:
         """Retries until the sidecar responds.
 
-        A response that arrives after the next poll is due has used up much of its validity, so new work would lose its
-        term at once. Unless work runs, one more poll replaces it.
+        A term that arrives after the next poll is due has used up much of its validity, so new work would lose it at
+        once. Unless work runs, one more poll replaces that response.
         """
         response = await self.sidecar.state(self.lock, mode, self.get(suffix, running), wait)
         self.on_poll(response)
-        if not running and 0 < self.poll_after < time.monotonic() - response.sent_at:
+        has_term = response.body.get("fencingToken") or response.body.get("shards")
+        if has_term and not running and 0 < self.poll_after < time.monotonic() - response.sent_at:
             response = await self.sidecar.state(self.lock, mode, self.get(suffix), wait)
             self.on_poll(response)
         return response

@@ -7,10 +7,13 @@ import dev.holdfast.conformance.Driver.Call;
 import dev.holdfast.conformance.Driver.Entry;
 import io.vertx.core.json.JsonObject;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
+import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -51,6 +54,33 @@ class CurrentSidecarTest extends ClientContract {
 
             assertThat(resignations).isEmpty();
             assertUninterrupted(List.of(holder));
+        });
+    }
+
+    @Test
+    void standbyPausesAfterALateResponse() {
+        bed.run(each -> {
+            Call leader = each.inB("leader", "hold", LONG);
+            Awaitility.await().atMost(LONG).until(() -> {
+                handOver(bed.a, each.lock("leader"));
+                return !leader.entries("start").isEmpty();
+            });
+            AtomicLong respondedAt = new AtomicLong();
+            List<Duration> pauses = new CopyOnWriteArrayList<>();
+            each.proxy().responses = (_, body) -> {
+                if (respondedAt.get() != 0) {
+                    pauses.add(Duration.ofNanos(System.nanoTime() - respondedAt.get()));
+                }
+                Thread.sleep(LEASE.dividedBy(2));
+                respondedAt.set(System.nanoTime());
+                return body;
+            };
+
+            each.inA("leader", "hold", LONG);
+            Awaitility.await().atMost(LONG).until(() -> pauses.size() >= 3);
+
+            // The first event of its connection may end the first pause.
+            assertThat(pauses.subList(1, 3)).allMatch(pause -> pause.compareTo(LEASE.dividedBy(4)) > 0);
         });
     }
 

@@ -35,14 +35,17 @@ final class WorkerState {
     }
 
     /**
-     * Retries until the sidecar responds. A response that arrives after the next poll is due has used up much of its validity,
-     * so new work would lose its term at once. Unless work runs, one more poll replaces it.
+     * Retries until the sidecar responds. A term that arrives after the next poll is due has used up much of its validity,
+     * so new work would lose it at once. Unless work runs, one more poll replaces that response.
      */
     TimedAnswer poll(Holdfast holdfast, String lock, Supplier<CompletableFuture<Answer>> request)
             throws InterruptedException {
         TimedAnswer reply = holdfast.keepAsking(lock, request);
         boolean isLate = !isIgnored() && System.nanoTime() - reply.asked() > pollAfter.toNanos();
-        return isLate && tokens().isEmpty() ? holdfast.keepAsking(lock, request) : reply;
+        boolean hasTerm = reply.answer() instanceof Answer.Held
+                || (reply.answer() instanceof Answer.Share share
+                        && !share.shards().isEmpty());
+        return isLate && hasTerm && tokens().isEmpty() ? holdfast.keepAsking(lock, request) : reply;
     }
 
     /** Takes the time until the next poll from a response; zero if it has none. */
