@@ -32,6 +32,7 @@ final class Engine {
     final Horizon horizon = new Horizon();
 
     final ProcessEnd processEnd = new ProcessEnd();
+    final Retries retries = new Retries();
     final SharedRounds rounds;
 
     private final List<LockNode> nodes;

@@ -23,6 +23,7 @@ final class LeaseRenewal {
     private final Owner owner;
     private final SharedRounds.Seat seat;
     private final Runnable announceExpiry = this::announceExpiry;
+    private final Runnable retry = this::onTimer;
     private Environment.@Nullable Timer timer;
     private Tick roundAt;
 
@@ -89,6 +90,7 @@ final class LeaseRenewal {
 
     void stop() {
         engine.processEnd.forget(announceExpiry);
+        engine.retries.remove(retry);
         seat.cancel();
         if (timer != null) {
             timer.cancel();
@@ -281,6 +283,9 @@ final class LeaseRenewal {
             unanswered[node]--;
             switch (reply) {
                 case Reply.Done() -> renewed += acknowledge(node, sent, now, sentWith) ? 1 : 0;
+                case Reply.NoVote stored
+                when stored.equals(Reply.NoVote.STORED) && engine.rules.mayExtend(claim.remainingOn(node, now)) ->
+                    renewed += acknowledge(node, sent, now, sentWith) ? 1 : 0;
                 case Reply.Held held -> {
                     witness.saw(node, held.record(), held.number(), now);
                     claim.releaseLeftover(node, held.record());
@@ -309,6 +314,9 @@ final class LeaseRenewal {
 
         private void missed(int node, String reason) {
             faults.add(new NodeFault(engine.address(node), reason));
+            if (!state.isOver()) {
+                engine.retries.add(retry);
+            }
         }
 
         private void decide(Renewal outcome) {

@@ -27,6 +27,8 @@ import org.jspecify.annotations.Nullable;
  *       so that the unreachable node can come back and be read.
  * </ul>
  *
+ * <p>Meanwhile an empty node stores renewals, which {@linkplain SafetyRules#mayExtend extend} the votes that it gave before.
+ *
  * <p>On external nodes, {@link Membership} takes the place of (b) and (c).
  */
 final class Quarantine {
@@ -169,6 +171,9 @@ final class Quarantine {
             notifyObservers();
             if (node.state == State.VOTING) {
                 onVoting.accept(node.index);
+            }
+            if (node.state == State.QUARANTINED) {
+                engine.retries.runAll();
             }
         }
     }

@@ -60,7 +60,14 @@ public sealed interface Reply {
     record Forgotten(String run, String nonce, String generation, long max, boolean durable) implements Reply {}
 
     /** The node gave no vote, for example because it is not admitted or is a replica. The reason is for people. */
-    record NoVote(String reason) implements Reply {}
+    record NoVote(String reason) implements Reply {
+
+        /**
+         * An empty node has stored a renewal or a roster entry in its quarantine. That can extend a vote of this node,
+         * but never creates one.
+         */
+        public static final NoVote STORED = new NoVote("it is in quarantine, and only extends a vote that is still valid");
+    }
 
     /** No answer. The reason is for people. The node may have carried out the request, or may still do so. */
     record Unreachable(String reason) implements Reply {}

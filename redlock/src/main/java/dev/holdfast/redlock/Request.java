@@ -20,6 +20,17 @@ public sealed interface Request {
     /** Requests about one lock. */
     sealed interface OnLock extends Request {
         String lock();
+
+        /** Whether an empty node carries it out in its quarantine, so that it knows the holders when it votes again. */
+        default boolean isStoredInQuarantine() {
+            return this instanceof Renew || this instanceof Release || this instanceof Keep || this instanceof Enlist;
+        }
+
+        /** The reply of a node in quarantine that has carried out this request with the given result. */
+        default Reply inQuarantine(Reply result) {
+            boolean isStored = this instanceof Renew ? result instanceof Reply.Done : result instanceof Reply.Listed;
+            return isStored ? Reply.NoVote.STORED : new Reply.NoVote("it is in quarantine");
+        }
     }
 
     /**

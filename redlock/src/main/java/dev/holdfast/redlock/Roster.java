@@ -36,9 +36,19 @@ public final class Roster implements AutoCloseable {
      *     It runs once, as a callback of the {@link Environment}, within about half a second
      */
     public void enlist(String entry, Duration stays, Consumer<Optional<Map<String, Long>>> onRead) {
+        enlist(entry, stays, onRead, () -> onRead.accept(Optional.empty()));
+    }
+
+    /**
+     * Like {@link #enlist(String, Duration, Consumer)}, also for nodes in quarantine.
+     *
+     * @param onStored runs instead of {@code onRead} if a quorum has stored the entry, but too few of these nodes vote.
+     *     Whoever reads a quorum later finds the entry, but the entries of others may be lost
+     */
+    public void enlist(String entry, Duration stays, Consumer<Optional<Map<String, Long>>> onRead, Runnable onStored) {
         Request request = new Request.Enlist(name, entry, stays.toMillis());
         engine.run(() -> {
-            Reading reading = new Reading(onRead);
+            Reading reading = new Reading(onRead, onStored);
             for (int node = 0; node < engine.nodes(); node++) {
                 engine.ask(node, request, reading::add);
             }
@@ -67,25 +77,41 @@ public final class Roster implements AutoCloseable {
     /** Collects answers until a quorum has given one, or cannot any more. */
     private final class Reading {
         private final Consumer<Optional<Map<String, Long>>> onRead;
+        private final Runnable onStored;
         private final Map<String, Long> entries = new TreeMap<>();
+        private int awaited = engine.nodes();
         private int answers;
-        private int failures;
+        private int stored;
+        private boolean isDecided;
 
-        Reading(Consumer<Optional<Map<String, Long>>> onRead) {
+        Reading(Consumer<Optional<Map<String, Long>>> onRead, Runnable onStored) {
             this.onRead = onRead;
+            this.onStored = onStored;
         }
 
         void add(Reply reply) {
-            if (!(reply instanceof Reply.Listed listed)) {
-                if (++failures == engine.nodes() - engine.quorum + 1) {
-                    engine.callBack(() -> onRead.accept(Optional.empty()));
-                }
-            } else if (answers < engine.quorum) {
-                listed.entries().forEach((entry, left) -> entries.merge(entry, left, Math::max));
-                if (++answers == engine.quorum) {
-                    engine.callBack(() -> onRead.accept(Optional.of(entries)));
-                }
+            if (isDecided) {
+                return;
             }
+            awaited--;
+            if (reply instanceof Reply.Listed listed) {
+                listed.entries().forEach((entry, left) -> entries.merge(entry, left, Math::max));
+                answers++;
+            } else if (reply.equals(Reply.NoVote.STORED)) {
+                stored++;
+            }
+            if (answers >= engine.quorum) {
+                decide(() -> onRead.accept(Optional.of(entries)));
+            } else if (answers + awaited < engine.quorum && answers + stored >= engine.quorum) {
+                decide(onStored);
+            } else if (answers + stored + awaited < engine.quorum) {
+                decide(() -> onRead.accept(Optional.empty()));
+            }
+        }
+
+        private void decide(Runnable callback) {
+            isDecided = true;
+            engine.callBack(callback);
         }
     }
 }

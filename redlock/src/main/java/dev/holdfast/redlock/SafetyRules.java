@@ -46,6 +46,14 @@ class SafetyRules {
         return remaining > 0;
     }
 
+    /**
+     * While a node's vote counts for the holder, the node has granted the lock to nobody else, whatever it has forgotten.
+     * It grants nothing in quarantine, and afterwards the stored renewal protects the vote.
+     */
+    boolean mayExtend(long remainingOnNode) {
+        return remainingOnNode > 0;
+    }
+
     /** The holder uses its fastest clock. So one correct clock is enough to end the lease in time. */
     long heldFor(Tick from, Tick now) {
         return now.mostSince(from);

@@ -158,6 +158,34 @@ public abstract class LockNodeContract {
     }
 
     @Test
+    void emptyNodeStoresRenewalsAndReleasesInItsQuarantine() {
+        forgotten("n0");
+        assertThat(acquire("y@p", 9)).isInstanceOf(Reply.NoVote.class).isNotEqualTo(Reply.NoVote.STORED);
+        assertThat(renew("z@p", 1, 4)).isEqualTo(Reply.NoVote.STORED);
+        assertThat(renew("x@p", 1, 5)).isInstanceOf(Reply.NoVote.class).isNotEqualTo(Reply.NoVote.STORED);
+        assertThat(release("z@p", Departure.IN_ORDER)).isInstanceOf(Reply.NoVote.class);
+        assertThat(renew("x@p", 2, 5)).isEqualTo(Reply.NoVote.STORED);
+        assertThat(ask(new Request.Enlist("r", "u 1", 60_000))).isEqualTo(Reply.NoVote.STORED);
+
+        admit(0);
+
+        assertThat(acquire("y@p", 9)).isEqualTo(held("x@p", 2, 5));
+        assertThat(((Reply.Listed) ask(new Request.Enlist("r", "", 0))).entries())
+                .containsOnlyKeys("u 1");
+    }
+
+    @Test
+    void restartedNodeWithAMarkerStoresNoRenewalInItsQuarantine() {
+        Assumptions.assumeTrue(keepsData());
+        admit(0);
+        restartWithData();
+        forgotten("later");
+
+        assertThat(renew("x@p", 1, 5)).isInstanceOf(Reply.NoVote.class).isNotEqualTo(Reply.NoVote.STORED);
+        assertThat(forgotten("later").max()).isZero();
+    }
+
+    @Test
     void emptyNodeKeepsTheFirstNonce() {
         String first = forgotten("n1").nonce();
         assertThat(first).isNotEmpty();

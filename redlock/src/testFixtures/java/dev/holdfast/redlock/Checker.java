@@ -168,6 +168,15 @@ final class Checker {
                 .extend(slot, sentAt + (long) (leaseMillis * 1_000_000 / (1 + simulation.settings.drift)));
     }
 
+    /** A node in quarantine has stored a renewal. It backs the attempt only if it has done so without a break. */
+    void extended(String lock, int slot, String attempt, long sentAt, long leaseMillis) {
+        Backing backing = observed[Settings.entry(lock)].backed.get(attempt);
+        if (backing != null && simulation.now <= backing.byNode[slot]) {
+            simulation.statistics.add(Count.EXTENSIONS);
+            written(lock, slot, attempt, sentAt, leaseMillis);
+        }
+    }
+
     void acquired(SimApp app, Lease lease) {
         simulation.statistics.add(Count.HOLDS);
         LockState seen = observed[app.entry(lease)];

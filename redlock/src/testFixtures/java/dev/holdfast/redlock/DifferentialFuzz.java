@@ -83,7 +83,7 @@ final class DifferentialFuzz {
     /** Removes everything that may differ between two nodes, such as run ids, nonces and texts for people. */
     private static Reply comparable(Reply reply) {
         return switch (reply) {
-            case Reply.NoVote _ -> new Reply.NoVote("");
+            case Reply.NoVote _ -> reply.equals(Reply.NoVote.STORED) ? reply : new Reply.NoVote("");
             case Reply.Admitted admitted -> new Reply.Admitted("", "", admitted.max());
             case Reply.Forgotten loss ->
                 new Reply.Forgotten("", "", loss.generation().isEmpty() ? "" : "some", loss.max(), loss.durable());

@@ -55,7 +55,7 @@ final class InMemoryLockNode implements LockNode {
     public void close() {}
 
     synchronized Reply apply(Request request) {
-        return state.apply(request, System.currentTimeMillis());
+        return state.applyAlsoInQuarantine(request, System.currentTimeMillis());
     }
 
     synchronized NodeState.Entry entry(String lock) {

@@ -39,6 +39,8 @@ record Mutant(
             case "a missing entry has the largest number" -> settings.focus == Focus.EXPIRY;
             case "an acquisition completes within half a lease" -> settings.focus == Focus.PAUSES;
             case "a node is admitted by a compare-and-set" -> settings.focus == Focus.RESTARTS;
+            case "a node in quarantine creates no vote", "a node in quarantine stores an extension" ->
+                settings.focus == Focus.RESTARTS && settings.memory == Settings.Memory.ALL_LOST;
             case "a promise runs out by the slowest clock" -> settings.slewedClocks;
             case "a vanished holder leaves the node dirty" ->
                 settings.rememberVanished() && settings.lockDelay().isPositive();
@@ -69,6 +71,7 @@ record Mutant(
         numbers(all);
         records(all);
         restarts(all);
+        all.addAll(QuarantineMutants.all());
         all.addAll(ExternalMutants.all());
         return all;
     }

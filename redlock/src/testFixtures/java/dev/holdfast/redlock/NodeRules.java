@@ -15,6 +15,16 @@ class NodeRules {
         return admitted;
     }
 
+    /** A renewal raises the largest number, which would hide that a node with a marker was rolled back. */
+    boolean storesInQuarantine(boolean hasMarker) {
+        return !hasMarker;
+    }
+
+    /** The quarantine may end at any moment. Then only the record protects an extended vote. */
+    boolean storesExtension() {
+        return true;
+    }
+
     /** A take-over is a compare-and-set. It fails if the holder has renewed the record meanwhile. */
     boolean isSameState(String attempt, long operation, Request.Witness witness) {
         return attempt.equals(witness.attempt()) && operation == witness.operation();

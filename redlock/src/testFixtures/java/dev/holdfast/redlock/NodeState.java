@@ -152,10 +152,33 @@ final class NodeState {
         external.restore(snapshot.external);
     }
 
+    /** Whether the node carries out this request of today's client in its quarantine. */
+    boolean storesInQuarantine(Request request) {
+        return request instanceof Request.OnLock onLock
+                && onLock.isStoredInQuarantine()
+                && !isAdmitted()
+                && nonce != null
+                && rules.storesInQuarantine(marker != null);
+    }
+
+    /** A request of today's client to a node that is not external. */
+    Reply applyAlsoInQuarantine(Request request, long now) {
+        if (!storesInQuarantine(request)) {
+            return apply(request, now);
+        }
+        boolean isSkipped = request instanceof Request.Renew && !rules.storesExtension();
+        return ((Request.OnLock) request).inQuarantine(isSkipped ? new Reply.Done() : carryOut(request, now));
+    }
+
+    /** A request of a released client, or to an external node. */
     Reply apply(Request request, long now) {
+        return request instanceof Request.OnLock onLock && !rules.mayVote(isAdmitted())
+                ? new Reply.NoVote("not admitted: " + onLock.lock())
+                : carryOut(request, now);
+    }
+
+    private Reply carryOut(Request request, long now) {
         return switch (request) {
-            case Request.OnLock onLock
-            when !rules.mayVote(isAdmitted()) -> new Reply.NoVote("not admitted: " + onLock.lock());
             case Request.Acquire acquire -> acquire(acquire, now);
             case Request.Renew renew -> renew(renew, now);
             case Request.Commit commit -> commit(commit, now);

@@ -107,6 +107,11 @@ final class SimHost {
         }
     }
 
+    /** Each third process sends only what a released version does. So a crash is often an upgrade or a rollback. */
+    boolean isReleased(int ofBoot) {
+        return (simulation.settings.seed + index + ofBoot) % 3 == 0;
+    }
+
     void crash() {
         crashFor(() -> {
             boolean isQuick = simulation.settings.resumes && simulation.random.nextBoolean();

@@ -90,7 +90,9 @@ final class SimLockNode implements LockNode {
         send(
                 request,
                 (node, sentAt) -> {
-                    Reply answer = node.apply(request, sentAt);
+                    Reply answer = host.isReleased(boot) || simulation.settings.mistake.isPresent()
+                            ? node.apply(request, sentAt)
+                            : node.applyAlsoInQuarantine(request, sentAt);
                     return new Answer(answer, () -> reply.accept(answer));
                 },
                 reply);

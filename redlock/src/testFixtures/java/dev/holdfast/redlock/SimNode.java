@@ -156,6 +156,25 @@ final class SimNode {
         return reply;
     }
 
+    /** Like {@link #apply}, for a client that also sends requests to a node in quarantine. */
+    Reply applyAlsoInQuarantine(Request request, long sentAt) {
+        if (!state.storesInQuarantine(request)) {
+            return apply(request, sentAt);
+        }
+        String lock = ((Request.OnLock) request).lock();
+        Reply reply = state.applyAlsoInQuarantine(request, clockMillis());
+        simulation.log("node", slot, request, reply);
+        NodeState.Entry after = state.entry(lock, clockMillis());
+        LockState seen = observed.computeIfAbsent(lock, _ -> new LockState());
+        if (reply.equals(Reply.NoVote.STORED)) {
+            simulation.checker.extended(lock, slot, after.attempt(), sentAt, after.leaseMillis());
+            seen.sentAt = seen.attempt.equals(after.attempt()) ? Math.max(seen.sentAt, sentAt) : sentAt;
+        }
+        seen.attempt = after.attempt();
+        seen.leaseMillis = after.leaseMillis();
+        return reply;
+    }
+
     /** Changes an external node. Returns whether that had an effect. */
     boolean change(int place, Change change) {
         boolean changed = state.external.change(place, withStorage(change), clockMillis());

@@ -35,6 +35,7 @@ final class Statistics {
         NODE_PAUSES("node pauses"),
         RESTARTS("node restarts with data"),
         LOSSES("losses of memory"),
+        EXTENSIONS("votes extended in a quarantine"),
         RULE_A("votes regained by rule a"),
         RULE_B("votes regained by rule b"),
         RULE_C("votes regained by rule c"),

@@ -51,6 +51,7 @@ final class TargetedSchedules {
         all.put("an outdated operation changes nothing", TargetedSchedules::lateRenewal);
         all.put("the sender numbers its operations", TargetedSchedules::expiredRecordIsWrittenAgain);
         all.put("a node that was rolled back is not readmitted", TargetedSchedules::rolledBack);
+        all.put("only a node without a marker stores renewals in quarantine", TargetedSchedules::hiddenRollBack);
         return all;
     }
 
@@ -237,6 +238,18 @@ final class TargetedSchedules {
         return acquire(0, Y, new Request.Witness(X, seen, 1_000_000_000), 6) > 0
                 ? I7.brokenBy("a live record was taken over")
                 : null;
+    }
+
+    /** The renewal of another lock lifts the largest number above the one that a client remembers. */
+    private @Nullable String hiddenRollBack() {
+        NodeState snapshot = nodes[0].snapshot();
+        acquire(0, X, 5);
+        nodes[0].restore(snapshot);
+        nodes[0].restart("2");
+        ask(0, new Request.Status("loss"));
+        nodes[0].applyAlsoInQuarantine(new Request.Renew("b", Z, 2, LEASE, 10_000, NOTHING, 7), now);
+        ask(0, new Request.Readmit("first", 5));
+        return acquire(0, Y, 8) > 0 ? I7.brokenBy("a live lease was forgotten") : null;
     }
 
     private @Nullable String rolledBack() {

@@ -11,8 +11,8 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * Three admitted nodes in virtual time, for many processes and many locks. One seed decides everything. Nodes can be full,
- * and the network can mistreat requests on rosters. {@link Simulation} has the faults that concern a single lock.
+ * Three admitted nodes in virtual time, for many processes and many locks. One seed decides everything. Nodes can be full
+ * or restart, and the network can mistreat requests on rosters. {@link Simulation} has the faults that concern a single lock.
  */
 public final class VirtualNodes {
 
@@ -76,6 +76,15 @@ public final class VirtualNodes {
         servers.get(node).isFull = isFull;
     }
 
+    /** The node loses its memory, and does not respond for this long. */
+    public void restart(int node, Duration down) {
+        Server server = servers.get(node);
+        server.state.wipe();
+        server.state.restart("at " + now);
+        server.downUntil = now + down.toNanos();
+        after(down.toNanos(), () -> server.onReturn.forEach(Runnable::run));
+    }
+
     /** Bars the slots of one lock on all nodes, by the steps of {@code LockBar}. A new object only waits again. */
     public final class Bar {
         private final List<String> slots;
@@ -92,6 +101,7 @@ public final class VirtualNodes {
             boolean isBarred = true;
             long millis = now / 1_000_000;
             for (Server server : servers) {
+                isBarred &= server.state.isAdmitted();
                 for (String slot : slots) {
                     var entry = server.state.entry(slot, millis);
                     String step = mayDisplace && !entry.attempt().equals(LockRecord.KEPT) ? entry.attempt() : "bar";
@@ -136,6 +146,8 @@ public final class VirtualNodes {
     private final class Server {
         private final NodeState state = new NodeState(NodeRules.ALL, "1", this::publish);
         private final Map<String, List<Subscriber>> subscribers = new HashMap<>();
+        private final List<Runnable> onReturn = new ArrayList<>();
+        private long downUntil;
         private boolean isFull;
         private long requests;
         private long notifications;
@@ -147,8 +159,11 @@ public final class VirtualNodes {
         Reply apply(Request request) {
             requests++;
             long millis = now / 1_000_000;
+            if (now < downUntil) {
+                return new Reply.Unreachable("connection refused");
+            }
             if (!isFull) {
-                return state.apply(request, millis);
+                return state.applyAlsoInQuarantine(request, millis);
             }
             return switch (request) {
                 case Request.Acquire _, Request.Withdraw _, Request.Enlist _ -> new Reply.NoVote("full");
@@ -249,6 +264,7 @@ public final class VirtualNodes {
         @Override
         public void observe(Runnable changed) {
             process.onConnection(changed);
+            server.onReturn.add(() -> process.run(changed));
         }
 
         @Override

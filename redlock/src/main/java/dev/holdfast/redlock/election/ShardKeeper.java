@@ -14,12 +14,13 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiConsumer;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps this pod in the roster of a lock while its application asks, and moves shards by what the roster says. While no quorum answers, the last plan stays
- * for one lease. Thread-safe, and never blocks.
+ * Keeps this pod in the roster of a lock while its application asks, and moves shards by what the roster says. While no quorum stores its entry, the last
+ * plan stays for one lease. Thread-safe, and never blocks.
  *
  * <p>A pod reads the roster before it writes, and again when it writes. It stays out if it finds another number of shards,
  * so of two such pods at most one gets in.
@@ -338,13 +339,28 @@ final class ShardKeeper {
         String text = isListed ? own.text() : "";
         Stance written = isListed ? own.stance() : Stance.GONE;
         Duration stays = period().multipliedBy(LOOKS_TO_STAY).plusMillis(own.spareMillis());
-        return () -> roster.enlist(text, stays, read -> {
+        Consumer<Optional<Map<String, Long>>> onRead = read -> {
             Participation before = participation;
             onRead(started, read, written, now);
             if (!before.equals(participation)) {
                 onParticipation.run();
             }
+        };
+        return () -> roster.enlist(text, stays, onRead, () -> {
+            onStored(written, now);
+            onRead.accept(Optional.empty());
         });
+    }
+
+    /**
+     * Nodes in quarantine keep a member in the roster. They let no pod in, because they may have forgotten one with another
+     * number of shards. Such a pod cannot have got in while this one was a member.
+     */
+    private synchronized void onStored(Stance written, Tick sent) {
+        if ((written == Stance.TAKES || written == Stance.FULL) && isEnlisted(environment.now())) {
+            enlistedAt = sent;
+            writtenAt = sent;
+        }
     }
 
     private void update(ShardMoves started) {

@@ -167,6 +167,15 @@ final class Handshake {
 
         private static final int FIELDS = 6;
 
+        /** In a quarantine, the nonce of the loss guards the calls. The node deletes it when it votes again. */
+        static Marker ofLoss(String nonce) {
+            return new Marker(nonce, "", "", "", Scripts.digits(0), 0);
+        }
+
+        boolean isOfLoss() {
+            return boot.isEmpty();
+        }
+
         static Marker parse(String text) {
             String[] fields = text.split(" ", -1);
             if (fields.length != FIELDS) {

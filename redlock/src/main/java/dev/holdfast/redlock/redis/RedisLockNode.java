@@ -317,12 +317,21 @@ final class RedisLockNode implements LockNode {
                 requests.add(nextQueue().remove());
                 next = nextQueue().peek();
             }
-            if (marker == null) {
-                requests.forEach(pending -> answer(pending, new Reply.NoVote(handshake.objection())));
-                return null;
+            if (marker == null || marker.isOfLoss()) {
+                refuseWithoutVote(requests);
             }
         }
-        return new NodeCall(requests, marker);
+        return requests.isEmpty() ? null : new NodeCall(requests, marker);
+    }
+
+    /** Leaves only those requests in the list that an empty node stores. */
+    private void refuseWithoutVote(List<Pending> requests) {
+        for (Pending pending : requests) {
+            if (marker == null || !((Request.OnLock) pending.request).isStoredInQuarantine()) {
+                answer(pending, new Reply.NoVote(handshake.objection()));
+            }
+        }
+        requests.removeIf(pending -> pending.answered);
     }
 
     /** Handles something that the node sent. An exception counts as the node's fault. */
@@ -353,6 +362,7 @@ final class RedisLockNode implements LockNode {
         } else if (answer instanceof JedisDataException e
                 && Failures.isFull(e)
                 && call.marker != null
+                && !call.marker.isOfLoss()
                 && call.memory != Functions.Memory.FULL
                 && scripts.serveFullNodes()) {
             // The node has carried out nothing of the call.
@@ -384,9 +394,18 @@ final class RedisLockNode implements LockNode {
         List<Request> requests = new ArrayList<>(call.requests.size());
         call.requests.forEach(pending -> requests.add(pending.request));
         // Parses the whole answer first, because a call with a malformed answer counts as unanswered.
-        List<Reply> replies = Replies.ofCall(requests, answers, this::adopt);
+        boolean isInQuarantine = call.isOnLocks() && call.marker != null && call.marker.isOfLoss();
+        List<Reply> replies = Replies.ofCall(requests, answers, isInQuarantine ? Reply.NoVote::new : this::adopt);
         for (int i = 0; i < replies.size(); i++) {
-            answer(call.requests.get(i), replies.get(i), voter);
+            Reply reply = replies.get(i);
+            // Only without a marker, because a renewal raises the largest number, which would hide a restored disk.
+            if (reply instanceof Reply.Forgotten loss && loss.generation().isEmpty() && !set.external()) {
+                marker = Marker.ofLoss(loss.nonce());
+            }
+            answer(
+                    call.requests.get(i),
+                    isInQuarantine ? ((Request.OnLock) requests.get(i)).inQuarantine(reply) : reply,
+                    voter);
         }
     }
 

@@ -184,7 +184,7 @@ final class Scripts {
                         .add(Functions.onLocks(memory))
                         .add(keys)
                 : call(Script.LOCK, whole, keys);
-        command.add(node).add(max);
+        command.add(marker.isOfLoss() ? watch : node).add(max);
         for (Request.OnLock request : requests) {
             command.add(layout.entry(request.lock()));
             if (concernsWaiters(request)) {

@@ -72,6 +72,39 @@ class ShardSimulationTest {
     }
 
     @Test
+    void shardsStayWithTheirOwnersThroughTheQuarantineOfAllNodes() {
+        ShardSimulation run = new ShardSimulation(1);
+        List<VirtualPod> pods = List.of(run.start("a", 16, Habit.FOLLOWS), run.start("b", 16, Habit.POLLS));
+        run.awaitEven(RECOVERY);
+        run.measure();
+
+        IntStream.range(0, 3).forEach(node -> run.nodes.restart(node, ofSeconds(4)));
+
+        for (int second = 0; second < 90; second++) {
+            run.nodes.pass(ofSeconds(1));
+            assertThat(pods).allMatch(pod -> pod.held() == 8);
+        }
+        assertThat(run.moves()).isZero();
+    }
+
+    /** The frozen pod still takes itself for a member, and half of its shards are free. */
+    @Test
+    void nodeInQuarantineLetsNoPodWithAnotherCountIn() {
+        ShardSimulation run = new ShardSimulation(1);
+        VirtualPod old = run.start("old", 32, Habit.FOLLOWS);
+        run.awaitEven(ofSeconds(1));
+        old.process.freeze(true);
+        VirtualPod next = run.start("new", 16, Habit.FOLLOWS);
+        run.await("the new pod has all shards", RECOVERY_OF_TWO_COUNTS, () -> next.held() == 16);
+
+        IntStream.range(0, 3).forEach(node -> run.nodes.restart(node, Duration.ZERO));
+        old.process.freeze(false);
+        run.nodes.pass(ofSeconds(90));
+
+        assertThat(List.of(old.held(), next.held())).containsExactly(0, 16);
+    }
+
+    @Test
     void podThatPollsTooSeldomTakesNoShardFromOthersAndLearnsWhy() {
         ShardSimulation run = new ShardSimulation(1);
         run.start("healthy", 16, Habit.FOLLOWS);
@@ -245,7 +278,7 @@ class ShardSimulationTest {
         }
 
         private void strike(VirtualPod pod) {
-            int kind = random.nextInt(11);
+            int kind = random.nextInt(13);
             log(kind + " strikes " + pod);
             switch (kind) {
                 case 0, 1 -> start("pod-" + names++);
@@ -263,11 +296,20 @@ class ShardSimulationTest {
                     double share = random.nextDouble();
                     forAWhile(isOn -> run.nodes.mistreatRosters(isOn ? share : 0));
                 }
+                case 10, 11 -> restartNodes();
                 default -> {
                     int nodes = random.nextInt(1, 4);
                     forAWhile(isOn -> IntStream.range(0, nodes).forEach(node -> run.nodes.full(node, isOn)));
                 }
             }
+        }
+
+        private void restartNodes() {
+            Duration down = run.millis(0, 8000);
+            IntStream.range(0, 3).filter(_ -> random.nextBoolean()).forEach(node -> run.nodes.restart(node, down));
+            // Waiters watch the records of dead pods only when the nodes vote again.
+            Duration quarantine = ShardSimulation.LONGEST_LEASE.plusSeconds(5);
+            lastEnd = Math.max(lastEnd, run.nodes.now() + down.plus(quarantine).toNanos());
         }
 
         private void log(String text) {

@@ -138,6 +138,25 @@ class NodeFaultsTest {
         assertThat(Long.parseLong(entry.substring(1, entry.indexOf(' ')))).isGreaterThanOrEqualTo(lease.fencingToken());
     }
 
+    @Test
+    void leaseOutlastsTheRestartOfAllNodes() throws Exception {
+        Lock lock = Lock.named("payments", LEASE);
+        Lease lease = acquired(ask(client, lock, Duration.ZERO));
+
+        for (int slot = 0; slot < 3; slot++) {
+            cluster.server(slot).restart();
+        }
+        for (State state : List.of(State.QUARANTINED, State.VOTING)) {
+            for (int slot = 0; slot < 3; slot++) {
+                awaitState(slot, state);
+            }
+        }
+
+        assertThat(lease.isHeld()).isTrue();
+        assertThat(get(ask(cluster.client("b"), lock, Duration.ofSeconds(1))))
+                .isInstanceOf(Acquisition.HeldByAnother.class);
+    }
+
     /** Such a node answers, but it can neither grant nor renew. */
     @Test
     void fullNodeHasNoVoteUntilItHasMemoryAgain() throws Exception {

@@ -1,0 +1,34 @@
+package dev.holdfast.redlock;
+
+import static dev.holdfast.redlock.Mutant.ofClient;
+import static dev.holdfast.redlock.Mutant.ofNode;
+
+import java.util.List;
+
+/** Broken rules for what a node does in its quarantine, and for ending that early. */
+final class QuarantineMutants {
+
+    private QuarantineMutants() {}
+
+    static List<Mutant> all() {
+        return List.of(
+                ofClient("a node in quarantine creates no vote", s -> new SimRules(s) {
+                    @Override
+                    boolean mayExtend(long remainingOnNode) {
+                        return true;
+                    }
+                }),
+                ofNode("a node in quarantine stores an extension", s -> new SimNodeRules(s) {
+                    @Override
+                    boolean storesExtension() {
+                        return false;
+                    }
+                }),
+                ofNode("only a node without a marker stores renewals in quarantine", s -> new SimNodeRules(s) {
+                    @Override
+                    boolean storesInQuarantine(boolean hasMarker) {
+                        return true;
+                    }
+                }));
+    }
+}
