@@ -248,7 +248,7 @@ final class Attempt {
             // A node that refused has no record of this attempt. Any other node may have one, or may get one later.
             concerned.set(node, votes[node] != Vote.NONE || numbers[node] != 0);
         }
-        claim.release(concerned, Departure.UNREPORTED, "", _ -> {});
+        claim.release(concerned, 0, Departure.UNREPORTED, "", _ -> {});
         onRefused.accept(why, now.mostSince(startedAt));
     }
 

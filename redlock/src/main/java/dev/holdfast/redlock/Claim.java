@@ -202,11 +202,12 @@ final class Claim {
      * passed. The claim counts as released when each node has answered or timed out once.
      *
      * @param concerned the nodes that may have this claim
+     * @param token 0 if the attempt has failed
      * @param successor the holder that may take the lock first, if it waits for it; empty for none
      * @param decided takes whether a quorum has confirmed the release, as soon as that is certain
      */
-    void release(BitSet concerned, Departure departure, String successor, Consumer<Boolean> decided) {
-        new RepeatedRelease(concerned, departure, successor, decided).start();
+    void release(BitSet concerned, long token, Departure departure, String successor, Consumer<Boolean> decided) {
+        new RepeatedRelease(concerned, token, departure, successor, decided).start();
     }
 
     /** See {@link Lease#reserveAtLeast}. Any thread may call it. */
@@ -229,14 +230,16 @@ final class Claim {
 
         private final BitSet confirmed = new BitSet();
         private final BitSet failed = new BitSet();
+        private final long token;
         private final Departure departure;
         private final String successor;
         private final Consumer<Boolean> decided;
         private final Tick startedAt = engine.now();
         private boolean isDecided;
 
-        RepeatedRelease(BitSet concerned, Departure departure, String successor, Consumer<Boolean> decided) {
+        RepeatedRelease(BitSet concerned, long token, Departure departure, String successor, Consumer<Boolean> decided) {
             this.unheard = (BitSet) concerned.clone();
+            this.token = token;
             this.departure = departure;
             this.successor = successor;
             this.decided = decided;
@@ -255,7 +258,7 @@ final class Claim {
                     ? 0
                     : Math.min(Math.max(claims.reserveMillis, leastReserveMillis), timing.leaseMillis());
             Request release = keptMillis > 0
-                    ? new Request.Keep(name, id, keptUntil, keptMillis)
+                    ? new Request.Keep(name, id, keptUntil, keptMillis, token)
                     : new Request.Release(
                             name,
                             id,
@@ -263,7 +266,8 @@ final class Claim {
                             lock.keepMillis(departure),
                             departure,
                             successor,
-                            reserve);
+                            reserve,
+                            token);
             engine.ask(node, release, reply -> onReply(node, reply));
         }
 

@@ -318,7 +318,7 @@ public final class Lease implements AutoCloseable {
             claim.claims.leaveBehind(claim.id);
             decided.accept(false);
         } else {
-            claim.release(engine.allNodes(), departure, successor, decided);
+            claim.release(engine.allNodes(), state.token, departure, successor, decided);
         }
     }
 

@@ -69,6 +69,8 @@ public sealed interface Request {
      * @param successor the holder for whose waiter the node reserves the lock, if there is such a waiter; empty for
      *     none
      * @param reserveMillis how long other clients must watch the reservation before they may take the lock
+     * @param token the lease's fencing token, or 0 if the sender knows none. An orderly release clears the mark of a
+     *     vanished holder only if that holder's token is not greater
      */
     record Release(
             String lock,
@@ -77,16 +79,42 @@ public sealed interface Request {
             long keepMillis,
             Departure departure,
             String successor,
-            long reserveMillis)
-            implements OnLock {}
+            long reserveMillis,
+            long token)
+            implements OnLock {
+
+        /** A release without a token. */
+        public Release(
+                String lock,
+                String attempt,
+                long operation,
+                long keepMillis,
+                Departure departure,
+                String successor,
+                long reserveMillis) {
+            this(lock, attempt, operation, keepMillis, departure, successor, reserveMillis, 0);
+        }
+
+        /** The same release, which reserves the lock for nobody. */
+        public Release withoutSuccessor() {
+            return new Release(lock, attempt, operation, keepMillis, departure, "", 0, token);
+        }
+    }
 
     /**
      * Releases the lock on this node if the attempt has it, and leaves a record that makes the node refuse the lock.
      * That record ends after {@code millis} by the node's own clock, or when a client has watched it for that long.
      *
      * @param until the wall time at which the record ends, in milliseconds. Clients use it to report the remaining time
+     * @param token as in a {@link Release}
      */
-    record Keep(String lock, String attempt, long until, long millis) implements OnLock {}
+    record Keep(String lock, String attempt, long until, long millis, long token) implements OnLock {
+
+        /** A release without a token. */
+        public Keep(String lock, String attempt, long until, long millis) {
+            this(lock, attempt, until, millis, 0);
+        }
+    }
 
     /**
      * Reads the lock's record.

@@ -127,6 +127,7 @@ final class Resumption {
         claim.keepAfterwards(Math.max(0, Math.ceilDiv(left, 1_000_000)));
         claim.release(
                 engine.allNodes(),
+                saved.token(),
                 Departure.IN_ORDER,
                 "",
                 isConfirmed -> claim.afterRelease(isConfirmed, leftover.place()::erase));

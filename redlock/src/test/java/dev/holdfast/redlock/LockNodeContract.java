@@ -119,11 +119,20 @@ public abstract class LockNodeContract {
     }
 
     private Reply release(String attempt, Departure departure) {
-        return ask(new Request.Release("a", attempt, 50, 0, departure, "", 0));
+        return release(attempt, departure, latestToken());
+    }
+
+    private Reply release(String attempt, Departure departure, long token) {
+        return ask(new Request.Release("a", attempt, 50, 0, departure, "", 0, token));
+    }
+
+    /** The lock's number, which is the token of its latest holder. */
+    private long latestToken() {
+        return ask(new Request.Observe("a", "", 0)) instanceof Reply.Observed seen ? seen.number() : 0;
     }
 
     private Reply releaseTo(String attempt, String name) {
-        return ask(new Request.Release("a", attempt, 50, 0, Departure.IN_ORDER, name, 300));
+        return ask(new Request.Release("a", attempt, 50, 0, Departure.IN_ORDER, name, 300, latestToken()));
     }
 
     private Reply.Observed observe() {
@@ -535,6 +544,21 @@ public abstract class LockNodeContract {
         assertThat(acquire("z@p", 7)).isEqualTo(new Reply.Granted(7, true));
         release("z@p", Departure.IN_ORDER);
         assertThat(acquire("u@p", 8)).isEqualTo(granted(8));
+    }
+
+    @Test
+    void lateRequestsOfAnEarlierHolderLeaveTheMarkOfALaterOne() {
+        admit(0);
+        acquire("y@p", 6);
+        takeOver("z@p", "y@p", 1, 2000, 7);
+        release("z@p", Departure.UNREPORTED, 0);
+
+        renew("x@p", 2, 5);
+        release("x@p", Departure.IN_ORDER, 5);
+
+        assertThat(acquire("v@p", 8)).isEqualTo(new Reply.Granted(8, true));
+        release("v@p", Departure.IN_ORDER, 8);
+        assertThat(acquire("w@p", 9)).isEqualTo(granted(9));
     }
 
     @Test

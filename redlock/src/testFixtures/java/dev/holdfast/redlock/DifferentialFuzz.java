@@ -142,9 +142,10 @@ final class DifferentialFuzz {
                         keep,
                         DEPARTURES[random.nextInt(DEPARTURES.length)],
                         NAMES[random.nextInt(NAMES.length)],
-                        300);
+                        300,
+                        random.nextInt(4) == 0 ? 0 : number);
             case 7 -> new Request.Observe(lock, waiter, 600_000);
-            case 8 -> new Request.Keep(lock, attempt, random.nextInt(5), KEPT);
+            case 8 -> new Request.Keep(lock, attempt, random.nextInt(5), KEPT, number);
             case 9 ->
                 new Request.Enlist(
                         lock + "#pods", ENTRIES[random.nextInt(ENTRIES.length)], KEPT * (1 + random.nextInt(3)));

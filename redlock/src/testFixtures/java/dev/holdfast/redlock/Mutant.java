@@ -400,6 +400,12 @@ record Mutant(
                 return departure == Departure.VANISHED;
             }
         }));
+        all.add(ofNode("an earlier holder's release leaves the node dirty", s -> new SimNodeRules(s) {
+            @Override
+            boolean mayClear(long token, long vanishedToken) {
+                return true;
+            }
+        }));
         all.add(ofNode("an outdated operation changes nothing", s -> new SimNodeRules(s) {
             @Override
             boolean isNewer(long recorded, long operation) {

@@ -78,6 +78,11 @@ class NodeRules {
         };
     }
 
+    /** Late requests of an earlier holder can renew and release a lock after a later holder has vanished. */
+    boolean mayClear(long token, long vanishedToken) {
+        return token >= vanishedToken;
+    }
+
     /**
      * No Redis TTL ends a lease. A record stays until another attempt takes the lock over, however old it is by the
      * node's clock.

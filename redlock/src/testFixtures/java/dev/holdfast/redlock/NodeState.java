@@ -1,5 +1,6 @@
 package dev.holdfast.redlock;
 
+import dev.holdfast.redlock.Lease.Departure;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.TreeMap;
@@ -30,6 +31,8 @@ final class NodeState {
     private final Map<String, Entry> entries = new HashMap<>(4);
     private final Map<String, Waiters> queues = new HashMap<>(4);
 
+    private final Map<String, Vanished> vanished = new HashMap<>(0);
+
     /** For each roster, until when each entry stays. */
     private final Map<String, Map<String, Long>> rosters = new HashMap<>(0);
 
@@ -59,6 +62,9 @@ final class NodeState {
             boolean dirty,
             long writtenAt,
             long expiresAt) {}
+
+    /** The token of a lock's last holder that vanished. */
+    private record Vanished(long token, long expiresAt) {}
 
     private static final class Waiters {
         private final TreeMap<String, Long> staysUntil = new TreeMap<>();
@@ -118,6 +124,7 @@ final class NodeState {
 
     void wipe() {
         entries.clear();
+        vanished.clear();
         queues.clear();
         rosters.clear();
         marker = null;
@@ -146,6 +153,7 @@ final class NodeState {
     void restore(NodeState snapshot) {
         wipe();
         entries.putAll(snapshot.entries);
+        vanished.putAll(snapshot.vanished);
         marker = snapshot.marker;
         max = snapshot.max;
         nonce = snapshot.nonce;
@@ -229,7 +237,10 @@ final class NodeState {
             if (!seen && !reserved) {
                 return held(at);
             }
-            dirty |= seen && mayVanish(at);
+            if (seen && mayVanish(at)) {
+                dirty = true;
+                markVanished(ask.lock(), at.number, ask.keepMillis(), now);
+            }
         }
         leaveQueue(ask.lock(), ask.waiter());
         long number = Math.max(ask.hint(), at.number + 1);
@@ -251,7 +262,10 @@ final class NodeState {
             if (!isTakeable(at, ask.witness())) {
                 return held(at);
             }
-            dirty |= mayVanish(at);
+            if (mayVanish(at)) {
+                dirty = true;
+                markVanished(ask.lock(), at.number, ask.keepMillis(), now);
+            }
         }
         long number = at.number;
         String owner = at.owner;
@@ -289,7 +303,12 @@ final class NodeState {
         if (!at.attempt.equals(ask.attempt())) {
             return new Reply.Gone();
         }
-        boolean dirty = rules.isDirtyAfter(ask.departure(), at.dirty);
+        if (ask.departure() == Departure.VANISHED) {
+            markVanished(ask.lock(), ask.token() == 0 ? at.number : ask.token(), ask.keepMillis(), now);
+        }
+        boolean isOutdated =
+                ask.departure() == Departure.IN_ORDER && at.dirty && !clearVanished(ask.lock(), ask.token(), now);
+        boolean dirty = isOutdated || rules.isDirtyAfter(ask.departure(), at.dirty);
         String heir = ask.successor().isEmpty() ? "" : newestPlace(ask.lock(), ask.successor(), now);
         if (heir.isEmpty()) {
             store(ask, at.number, "-", LockRecord.FREE, 0, 0, dirty, ask.keepMillis(), now);
@@ -305,8 +324,29 @@ final class NodeState {
         if (!at.attempt.equals(ask.attempt())) {
             return new Reply.Gone();
         }
-        store(ask, at.number, "-", LockRecord.KEPT, ask.until(), ask.millis(), false, ask.millis(), now);
+        boolean dirty = at.dirty && !clearVanished(ask.lock(), ask.token(), now);
+        store(ask, at.number, "-", LockRecord.KEPT, ask.until(), ask.millis(), dirty, ask.millis(), now);
         return new Reply.Done();
+    }
+
+    private long lastVanished(String lock, long now) {
+        Vanished last = vanished.get(lock);
+        return last == null || last.expiresAt <= now ? -1 : last.token;
+    }
+
+    private void markVanished(String lock, long token, long keep, long now) {
+        if (token > lastVanished(lock, now)) {
+            vanished.put(lock, new Vanished(token, keep == 0 ? Long.MAX_VALUE : now + rules.keepMillis(keep)));
+        }
+    }
+
+    /** Returns whether an orderly release with this token makes a dirty entry clean. */
+    private boolean clearVanished(String lock, long token, long now) {
+        boolean clears = rules.mayClear(token, lastVanished(lock, now));
+        if (clears) {
+            vanished.remove(lock);
+        }
+        return clears;
     }
 
     /**
@@ -324,6 +364,9 @@ final class NodeState {
                 store(on, at.number, "-", was[0], Long.parseLong(was[1]), Long.parseLong(was[2]), at.dirty, 0, now);
             }
         } else if (isBarred ? at.owner.equals(step) : isFree(at) || !mayVanish(at)) {
+            if (isBarred) {
+                vanished.put(lock, new Vanished(at.number, Long.MAX_VALUE));
+            }
             store(on, at.number, "-", LockRecord.KEPT, BAR_UNTIL, BAR_MILLIS, at.dirty || isBarred, 0, now);
         } else if (at.attempt.equals(step)) {
             String displaced = at.attempt + ',' + at.operation + ',' + at.leaseMillis;

@@ -52,6 +52,7 @@ final class TargetedSchedules {
         all.put("the sender numbers its operations", TargetedSchedules::expiredRecordIsWrittenAgain);
         all.put("a node that was rolled back is not readmitted", TargetedSchedules::rolledBack);
         all.put("only a node without a marker stores renewals in quarantine", TargetedSchedules::hiddenRollBack);
+        all.put("an earlier holder's release leaves the node dirty", TargetedSchedules::lateOrderlyRelease);
         return all;
     }
 
@@ -238,6 +239,18 @@ final class TargetedSchedules {
         return acquire(0, Y, new Request.Witness(X, seen, 1_000_000_000), 6) > 0
                 ? I7.brokenBy("a live record was taken over")
                 : null;
+    }
+
+    /** X releases in order, and Y vanishes. Then a renewal and a repeated release of X arrive. */
+    private @Nullable String lateOrderlyRelease() {
+        Request inOrder = new Request.Release("a", X, 9, 10_000, Departure.IN_ORDER, "", 0, 5);
+        acquire(0, X, 5);
+        ask(0, inOrder);
+        acquire(0, Y, 6);
+        ask(0, new Request.Release("a", Y, 9, 10_000, Departure.VANISHED, "", 0, 6));
+        renew(0, X, 2, 5);
+        ask(0, inOrder);
+        return nodes[0].entry("a", now).dirty() ? null : Invariant.I12.brokenBy("lockDelay was skipped");
     }
 
     /** The renewal of another lock lifts the largest number above the one that a client remembers. */

@@ -170,8 +170,7 @@ public final class VirtualNodes {
                 case Request.Renew renew
                 when !state.entry(renew.lock(), millis).attempt().equals(renew.attempt()) -> new Reply.NoVote("full");
                 case Request.Observe observe -> state.apply(new Request.Observe(observe.lock(), "", 0), millis);
-                case Request.Release(var lock, var attempt, var operation, var keep, var departure, var _, var _) ->
-                    state.apply(new Request.Release(lock, attempt, operation, keep, departure, "", 0), millis);
+                case Request.Release release -> state.apply(release.withoutSuccessor(), millis);
                 default -> state.apply(request, millis);
             };
         }

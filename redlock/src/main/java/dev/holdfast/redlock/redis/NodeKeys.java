@@ -36,7 +36,7 @@ final class NodeKeys {
         return slot == 0 ? lock : lock + '#' + slot;
     }
 
-    /** The entry of a lock's slot. The channel of its changes has the same name. */
+    /** The entry of a lock's slot. The channel of its changes has the same name, and scripts derive {@code vanished:} from it. */
     String entry(String slot) {
         return prefix + "lock:" + slot;
     }

@@ -150,15 +150,7 @@ final class Scripts {
     static Optional<Request> onFullNode(Request request) {
         return switch (request) {
             case Request.Renew _, Request.Commit _, Request.Keep _ -> Optional.of(request);
-            case Request.Release release ->
-                Optional.of(new Request.Release(
-                        release.lock(),
-                        release.attempt(),
-                        release.operation(),
-                        release.keepMillis(),
-                        release.departure(),
-                        "",
-                        0));
+            case Request.Release release -> Optional.of(release.withoutSuccessor());
             case Request.Observe observe -> Optional.of(new Request.Observe(observe.lock(), "", 0));
             case Request.Acquire _,
                     Request.Withdraw _,
@@ -240,11 +232,12 @@ final class Scripts {
             case Request.Release release -> {
                 boolean named = !release.successor().isEmpty();
                 if (release.departure() == Departure.IN_ORDER && !named) {
-                    command.add("X").add(release.attempt() + ' ').add(release.keepMillis());
+                    command.add("X").add(release.attempt() + ' ').add(release.keepMillis()).add(digits(release.token()));
                 } else {
                     command.add(named ? "Z" : "Y")
                             .add(release.attempt())
                             .add(release.keepMillis())
+                            .add(digits(release.token()))
                             .add(mark(release.departure()));
                 }
                 if (named) {
@@ -252,7 +245,7 @@ final class Scripts {
                 }
             }
             case Request.Keep keep ->
-                command.add("K").add(keep.attempt()).add(keep.until()).add(keep.millis());
+                command.add("K").add(keep.attempt()).add(keep.until()).add(keep.millis()).add(digits(keep.token()));
             case Request.Observe observe -> {
                 if (observe.waiter().isEmpty()) {
                     command.add("O").add("-");

@@ -37,7 +37,9 @@ for slot=0,#ARGV-3 do
     -- A displaced lease may still run, so it comes back as it was.
     if barred then text=number..' '..(owner=='-' and '- 0 0' or string.gsub(owner,',(%d+),(%d+)$',' %1 %2'))..' '..dirty..' -' end
   elseif barred then
-    if owner==step then text=number..BAR..'1 -'
+    if owner==step then
+      text=number..BAR..'1 -'
+      call('SET',(string.gsub(lock,'}:lock:','}:vanished:',1)),number)
     elseif owner~='-' then slots[#slots+1]={slot,'DISPLACED',owner,number} end
   elseif not entry and step=='spare' then
     slots[#slots+1]={slot,'SPARED',record,number}

@@ -5,6 +5,7 @@ for i,key in ipairs(KEYS) do
   if number==ARGV[i+2] and string.sub(attempt,-#ARGV[1])==ARGV[1] then
     local text=number..' - 0 0 '..ARGV[2]..' -'
     redis.call('SET',key,text)
+    if ARGV[2]=='1' then redis.call('SET',(string.gsub(key,'}:lock:','}:vanished:',1)),number) end
     redis.call('PUBLISH',key,text)
   end
 end

@@ -2,13 +2,13 @@
 -- With the flag allow-oom, a function also runs on a full node, and Redis checks no memory. So these functions limit what they write.
 
 -- The kinds of requests on locks that a full node carries out, and how many numbers to store follow the attempt.
-local numbers={O=0,R=4,C=4,X=1,Y=2,K=2}
+local numbers={O=0,R=4,C=4,X=2,Y=3,K=3}
 
--- Like lock, but writes only over short entries of the request's own attempt, and no long text.
+-- Like lock, but writes only over short entries of the request's own attempt, and no long text or new key.
 local function full(KEYS,ARGV)
   local found=redis.call('MGET',unpack(KEYS))
   if not found[2] then return {'MARKER',''} end
-  local keys,args,places,answers={KEYS[1],KEYS[2]},{ARGV[1],ARGV[2]},{},{}
+  local keys,args,places,answers={KEYS[1],KEYS[2],full=true},{ARGV[1],ARGV[2]},{},{}
   local k,a=3,3
   while ARGV[a] do
     local kind,me=ARGV[a],ARGV[a+1]

@@ -4,7 +4,7 @@
 -- Answers with one element for each request: 1 if the node did exactly what it says, otherwise a list.
 -- Numbers always have 16 digits, so comparing them as text is correct. Parsing an entry is the expensive part, so acquiring a
 -- clean free lock and releasing a lease in order work without it. There are no functions, because creating them is as expensive.
-local call,sub,match=redis.call,string.sub,string.match
+local call,sub,match,find=redis.call,string.sub,string.match,string.find
 local found=call('MGET',unpack(KEYS))
 if found[1]~=ARGV[1] then return {'MARKER',found[1] or ''} end
 local max,floor=found[2] or '0000000000000000',ARGV[2]
@@ -25,13 +25,14 @@ while ARGV[a] do
     -- ACQUIRE, as below, of a clean free lock. The caller has written the entry.
     text,keep,a=me,ARGV[a],a+1
     number=sub(me,1,16)
-  elseif kind=='X' and sub(entry,18,17+#me)==me then
-    -- RELEASE, clean, nothing reserved, as below
-    text,keep,a=number..' - 0 0 0 -',ARGV[a],a+1
+  elseif kind=='X' and sub(entry,18,17+#me)==me and not find(entry,' 1 ',18+#me,true) then
+    -- RELEASE, as below, of a clean lock
+    text,keep,a=number..' - 0 0 0 -',ARGV[a],a+2
   else
     local att,seq,ttl,dirty,owner=match(entry,'^%d+ (%S+) (%d+) (%d+) (%d) (%S+)$')
     if number~=sub(entry,1,16) then owner='-' end
     local write=false
+    local vanished,orderly   -- the token of a holder that has vanished, or that releases in order
 
     if kind=='A' or kind=='B' then
       -- ACQUIRE. A: entry to write (its number is a hint), keep ms
@@ -46,7 +47,7 @@ while ARGV[a] do
       elseif att==me then answer={'STALE'}
       elseif att~='-' and not mine and not (waiter~='' and att=='~'..waiter) then answer={'HELD',att,seq,ttl,number}
       else
-        if mine and sub(att,1,1)~='~' and att~='!' then dirty='1' end
+        if mine and sub(att,1,1)~='~' and att~='!' then dirty,vanished='1',number end
         if waiter~='' then call('ZREM',KEYS[k],waiter) end
         if hint>number then number=hint else number=string.format('%016.0f',tonumber(number)+1) end
         owner,att,seq,ttl,write=me,me,operation,lease,true
@@ -54,35 +55,33 @@ while ARGV[a] do
       end
       if kind=='B' then k,a=k+1,a+4 end
 
-    elseif kind=='X' then
-      -- RELEASE. attempt and a space, keep ms
-      answer,a={'GONE'},a+1
-
-    elseif kind=='Y' or kind=='Z' then
-      -- RELEASE of a lease whose holder vanished or that was not reported, or in favour of a successor.
-      -- Y: attempt, keep ms, dirty 0 or 1, or - to leave it. Z, with waiters: ... and operation, the successor's name, reserve ms
-      if att~=me then answer={'GONE'}
+    elseif kind=='X' or kind=='Y' or kind=='Z' then
+      -- RELEASE. X, in order: attempt and a space, keep ms, token. Y: attempt, keep ms, token, dirty 0 or 1, or - to leave it
+      -- Z, in favour of a successor, with waiters: like Y, and operation, the successor's name, reserve ms
+      local token,mark=ARGV[a+1],kind=='X' and '0' or ARGV[a+2]
+      if att~=(kind=='X' and sub(me,1,-2) or me) then answer={'GONE'}
       else
-        if ARGV[a+1]~='-' then dirty=ARGV[a+1] end
+        if mark=='0' then orderly=token
+        elseif mark=='1' then dirty,vanished='1',token=='0000000000000000' and number or token end
         att,seq,ttl,owner,keep,write='-','0','0','-',ARGV[a],true
         if kind=='Z' then
           -- The queue may still have an old place of a holder, so its newest one counts. A holder without a place is no successor.
           -- A name that begins with a dot is a cluster, and its first waiter counts. A watcher's id has no @, and may end like a cluster.
-          local cluster=sub(ARGV[a+3],1,1)=='.'
-          local name,heir=(cluster and '' or '@')..ARGV[a+3],''
+          local cluster=sub(ARGV[a+4],1,1)=='.'
+          local name,heir=(cluster and '' or '@')..ARGV[a+4],''
           for _,waiter in ipairs(call('ZRANGE',KEYS[k],0,-1)) do
             if sub(waiter,-#name)==name and match(waiter,'@') and (heir=='' or (waiter<heir)==cluster) then heir=waiter end
           end
-          if heir~='' then att,seq,ttl='~'..heir,ARGV[a+2],ARGV[a+4] end
+          if heir~='' then att,seq,ttl='~'..heir,ARGV[a+3],ARGV[a+5] end
         end
       end
-      if kind=='Z' then k,a=k+1,a+5 else a=a+2 end
+      if kind=='Z' then k,a=k+1,a+6 else a=a+(kind=='X' and 2 or 3) end
 
     elseif kind=='K' then
-      -- KEEP. attempt, until when, ms for which no client may acquire it
+      -- KEEP. attempt, until when, ms for which no client may acquire it, token
       if att~=me then answer={'GONE'}
-      else att,seq,ttl,dirty,owner,keep,write='!',ARGV[a],ARGV[a+1],'0','-',ARGV[a+1],true end
-      a=a+2
+      else att,seq,ttl,owner,keep,write,orderly='!',ARGV[a],ARGV[a+1],'-',ARGV[a+1],true,ARGV[a+2] end
+      a=a+3
 
     elseif kind=='R' then
       -- RENEW. attempt, operation, lease ms, keep ms, token, witnessed attempt, operation, ms
@@ -90,7 +89,7 @@ while ARGV[a] do
       elseif att~=me and att~='-' and not (att==ARGV[a+4] and seq==ARGV[a+5] and tonumber(ARGV[a+6])>=tonumber(ttl)) then
         answer={'HELD',att,seq,ttl,number}
       else
-        if att~=me and att~='-' and sub(att,1,1)~='~' and att~='!' then dirty='1' end
+        if att~=me and att~='-' and sub(att,1,1)~='~' and att~='!' then dirty,vanished='1',number end
         -- A larger number belongs to an attempt that failed. Later tokens exceed ours anyway, so keep the lease.
         if ARGV[a+3]>number then number,owner=ARGV[a+3],me end
         att,seq,ttl,keep,write=me,ARGV[a],ARGV[a+1],ARGV[a+2],true
@@ -147,6 +146,16 @@ while ARGV[a] do
       -- W, WITHDRAW, with waiters. waiter
       call('ZREM',KEYS[k],me)
       k=k+1
+    end
+    -- Late requests of an earlier holder can renew and release a lock after a later holder has vanished. They must leave its mark.
+    if vanished or (orderly and dirty=='1') then
+      local key=string.gsub(lock,'}:lock:','}:vanished:',1)
+      local last=call('GET',key) or ''
+      if orderly then
+        if orderly>=last then dirty='0' call('DEL',key) end
+      elseif vanished>last and not KEYS.full then
+        if keep=='0' then call('SET',key,vanished) else call('SET',key,vanished,'PX',keep) end
+      end
     end
     if write then text=number..' '..att..' '..seq..' '..ttl..' '..dirty..' '..owner end
   end
