@@ -3,6 +3,7 @@ package dev.holdfast.redlock;
 import dev.holdfast.redlock.NodeStatus.State;
 import dev.holdfast.redlock.SafetyRules.RememberedGeneration;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.HashMap;
@@ -11,6 +12,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.function.IntConsumer;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,6 +28,8 @@ import org.jspecify.annotations.Nullable;
  *       tokens then depends on the wall clocks. While another node is unreachable, the quarantine lasts twice as long,
  *       so that the unreachable node can come back and be read.
  * </ul>
+ *
+ * <p>The operator may know that the leases are shorter than the node set allows; see {@link EarlyAdmission}.
  *
  * <p>Meanwhile an empty node stores renewals, which {@linkplain SafetyRules#mayExtend extend} the votes that it gave before.
  *
@@ -52,6 +56,8 @@ final class Quarantine {
     private final double jitter;
 
     private boolean started;
+    private @Nullable EarlyAdmission early;
+    private volatile Optional<Instant> quorumAt = Optional.empty();
 
     /** Replaced with each change, for readers outside of tasks. */
     private volatile List<NodeStatus> status;
@@ -76,6 +82,11 @@ final class Quarantine {
 
     List<NodeStatus> status() {
         return status;
+    }
+
+    /** See {@link Redlock#quorumExpectedAt}. */
+    Optional<Instant> quorumExpectedAt() {
+        return quorumAt;
     }
 
     private NodeStatus status(Node node) {
@@ -104,6 +115,11 @@ final class Quarantine {
     /** See {@link Redlock#shareWith}. */
     void shareWith(List<String> clusters) {
         membership.ifPresent(members -> members.shareWith(clusters));
+    }
+
+    /** See {@link Redlock#admitEarly}. */
+    void admitEarly(EarlyAdmission knowledge) {
+        early = knowledge;
     }
 
     private void notifyObservers() {
@@ -167,6 +183,7 @@ final class Quarantine {
             default -> throw new IllegalStateException("not an answer to a status request: " + reply);
         }
         status = nodes.stream().map(this::status).toList();
+        quorumAt = expectQuorum();
         if (node.state != before) {
             notifyObservers();
             if (node.state == State.VOTING) {
@@ -192,14 +209,13 @@ final class Quarantine {
             node.recoveredByClock += progress.admittedByClock() ? 1 : 0;
             return;
         }
-        long longest = engine.longestLease.toNanos();
         Watch watch = node.watch;
-        if (watch == null || !rules.isSameLoss(watch.run, watch.nonce, loss)) {
-            watch = new Watch(loss, engine.now());
+        if (watch == null || !rules.isSameLoss(watch.loss.run(), watch.loss.nonce(), loss)) {
+            watch = new Watch(loss, new QuarantineTimer(engine, early, () -> askAgain(node.index)));
             node.watch = watch;
-            engine.after((long) (longest * (1.001 + environment.drift())), () -> askAgain(node.index));
         }
-        boolean over = rules.quarantineOver(watch.since, engine.now(), longest, environment.drift());
+        watch.timer.readBound();
+        boolean over = watch.timer.isOver();
         node.state(
                 State.QUARANTINED,
                 over
@@ -241,28 +257,43 @@ final class Quarantine {
     /** Admits the node if enough others were read, or if the wait for them is over. Otherwise tries again later. */
     private void admitIfEnoughRead(Node node, Watch watch) {
         int size = nodes.size();
-        long longest = engine.longestLease.toNanos();
-        boolean mayLearnMore = watch.largest.size() + watch.forgotten < size - 1;
-        long patience = mayLearnMore ? 2 * longest : longest;
-        boolean enough = watch.largest.size() >= rules.floorReadsNeeded(size);
-        boolean patient = rules.quarantineOver(watch.since, engine.now(), patience, environment.drift());
-        if (enough || (patient && rules.mayAdmitByClock())) {
-            node.recoveredByClock += enough ? 0 : 1;
+        int responding = 1 + watch.largest.size() + watch.forgotten;
+        if (watch.largest.size() >= rules.floorReadsNeeded(size)) {
+            admit(node, watch, 0);
+        } else if (rules.mayAdmitByClock()
+                && watch.timer.mayAdmitByClock(responding < size ? 2 : 1, responding >= engine.quorum)) {
+            node.recoveredByClock++;
             status = nodes.stream().map(this::status).toList();
-            admit(node, watch);
+            admit(node, watch, watch.timer.clockLeadMicros());
         }
         watch.floorRead = false;
     }
 
-    private void admit(Node node, Watch watch) {
+    private void admit(Node node, Watch watch, long leadMicros) {
         long read =
                 watch.largest.values().stream().mapToLong(Long::longValue).max().orElse(0);
-        long floor = rules.floor(read, watch.ownMax, environment.wallMicros());
+        Reply.Forgotten loss = watch.loss;
+        long floor = rules.floor(read, loss.max(), environment.wallMicros() + leadMicros);
         long longest = engine.longestLease.toMillis();
         engine.ask(
                 node.index,
-                new Request.Admit(watch.run, watch.nonce, floor, longest, watch.durable),
+                new Request.Admit(loss.run(), loss.nonce(), floor, longest, loss.durable()),
                 reply -> onAdmitted(node, reply));
+    }
+
+    /** Without a quorum, too few nodes can be read, so the nodes that make it up are admitted by the clock. */
+    private Optional<Instant> expectQuorum() {
+        long missing = engine.quorum - nodes.stream().filter(node -> node.state == State.VOTING).count();
+        int times = nodes.stream().anyMatch(node -> node.state == State.UNREACHABLE) ? 2 : 1;
+        return missing <= 0
+                ? Optional.empty()
+                : nodes.stream()
+                        .filter(node -> node.state == State.QUARANTINED)
+                        .flatMap(node -> Stream.ofNullable(node.watch))
+                        .map(watch -> watch.timer.expectedEnd(times))
+                        .sorted()
+                        .skip(missing - 1)
+                        .findFirst();
     }
 
     /** Requests the status now instead of a second later, because waiters wake up when the node votes. */
@@ -306,24 +337,18 @@ final class Quarantine {
         }
     }
 
-    /** One loss of memory, and since when this process has watched it. */
+    /** One loss of memory, and what this process has read of the other nodes since. */
     private static final class Watch {
-        private final String run;
-        private final String nonce;
-        private final long ownMax;
-        private final boolean durable;
-        private final Tick since;
+        private final Reply.Forgotten loss;
+        private final QuarantineTimer timer;
         private final Map<Integer, Long> largest = new HashMap<>();
         private boolean floorRead;
         private int awaited;
         private int forgotten;
 
-        Watch(Reply.Forgotten node, Tick since) {
-            this.run = node.run();
-            this.nonce = node.nonce();
-            this.ownMax = node.max();
-            this.durable = node.durable();
-            this.since = since;
+        Watch(Reply.Forgotten loss, QuarantineTimer timer) {
+            this.loss = loss;
+            this.timer = timer;
         }
     }
 }

@@ -136,6 +136,12 @@ public final class Redlock implements AutoCloseable {
         return this;
     }
 
+    /** Ends quarantines as early as the operator's knowledge allows. Call it before {@link #start}. It has no effect on external nodes. */
+    public Redlock admitEarly(EarlyAdmission early) {
+        engine.run(() -> quarantine.admitEarly(early));
+        return this;
+    }
+
     /** The leases that an earlier process left for this node set, until they are resumed or dropped. */
     public List<SavedLeases.Entry> saved() {
         return claims.shelf().map(Shelf::entries).orElse(List.of());
@@ -337,6 +343,11 @@ public final class Redlock implements AutoCloseable {
     /** The status of each node, in order. */
     public List<NodeStatus> nodeStatus() {
         return quarantine.status();
+    }
+
+    /** When the quarantines will probably leave a quorum, for people. Empty while one votes, if too few nodes respond, and on external nodes. */
+    public Optional<Instant> quorumExpectedAt() {
+        return quarantine.quorumExpectedAt();
     }
 
     /** Calls an observer with the status of all nodes, now and after each change of a node's state. */

@@ -149,6 +149,14 @@ class SafetyRules {
     }
 
     /**
+     * After a shortened quarantine, the floor is the wall clock at the end of a whole one, so it tolerates as much skew. With
+     * a greater lead, the next quarantine could end before the clocks have reached the tokens.
+     */
+    long clockLeadMicros(long watchedFor, long longestLease) {
+        return Math.max(0, longestLease - watchedFor) / 1000;
+    }
+
+    /**
      * Whether to admit a node although too few others could be read. Exclusion still holds, but the order of tokens
      * then depends on wall clocks.
      */

@@ -48,9 +48,10 @@ class SimulationTest {
     void everyKindOfFaultHappens() throws InterruptedException, ExecutionException {
         Statistics own = Campaign.run(Settings::of, 1, 200, THREADS).statistics();
         Statistics external = Campaign.run(Settings::external, 1, 70, THREADS).statistics();
+        Statistics early = Campaign.run(Settings::early, 1, 20, THREADS).statistics();
         for (Count count : EnumSet.complementOf(EnumSet.copyOf(Count.OF_CLUSTERS))) {
             boolean isExternal = count == Count.MOVES || count == Count.FAILOVERS || count == Count.EXPELLED;
-            assertThat((isExternal ? external : own).get(count)).as(count.text).isPositive();
+            assertThat((isExternal ? external : count == Count.EARLY ? early : own).get(count)).as(count.text).isPositive();
         }
     }
 

@@ -72,6 +72,9 @@ final class Campaign {
     }
 
     private static String replayedBy(Settings settings) {
+        if (settings.admitsEarly) {
+            return "EarlyAdmissionTest#oneSchedule";
+        }
         if (settings.election.isPresent()) {
             return "LeaderSimulationTest#oneSchedule";
         }

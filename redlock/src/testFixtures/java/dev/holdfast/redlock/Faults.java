@@ -248,7 +248,7 @@ final class Faults {
     private void wall(SimHost host) {
         if (!settings.wrongWalls) {
             if (simulation.now == 0) {
-                host.clock.setWall(random.below((long) (settings.longest.toNanos() * 0.9)) / 1000);
+                host.clock.setWall(random.below((long) (settings.wallsWithin() * 0.9)) / 1000);
             }
             return;
         }

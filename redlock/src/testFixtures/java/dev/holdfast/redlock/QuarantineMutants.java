@@ -29,6 +29,18 @@ final class QuarantineMutants {
                     boolean storesInQuarantine(boolean hasMarker) {
                         return true;
                     }
+                }),
+                ofClient("the floor leads by the skipped quarantine", s -> new SimRules(s) {
+                    @Override
+                    long clockLeadMicros(long watchedFor, long longestLease) {
+                        return 0;
+                    }
+                }),
+                ofClient("the floor leads by no more", s -> new SimRules(s) {
+                    @Override
+                    long clockLeadMicros(long watchedFor, long longestLease) {
+                        return 2 * super.clockLeadMicros(watchedFor, longestLease);
+                    }
                 }));
     }
 }

@@ -43,6 +43,9 @@ final class Settings {
     /** Present if applications use an election, with the fault that is planted in it. Otherwise they use the engine. */
     final Optional<ElectionFault> election;
 
+    /** Whether a {@link SimOperator} ends quarantines early. The longest lease is then six times the usual one. */
+    final boolean admitsEarly;
+
     final SimRandom random;
     final Focus focus;
     final Memory memory;
@@ -94,23 +97,25 @@ final class Settings {
     final boolean standings;
 
     private Settings(long seed, Optional<Mistake> mistake, Optional<ClusterScene> scene) {
-        this(seed, mistake, scene, Optional.empty());
+        this(seed, mistake, scene, Optional.empty(), false);
     }
 
     private Settings(
-            long seed, Optional<Mistake> mistake, Optional<ClusterScene> scene, Optional<ElectionFault> election) {
+            long seed, Optional<Mistake> mistake, Optional<ClusterScene> scene, Optional<ElectionFault> election, boolean admitsEarly) {
+        this.admitsEarly = admitsEarly;
         this.election = election;
         this.mistake = mistake;
         this.scene = scene;
         this.seed = seed;
         this.random = new SimRandom(seed);
         Focus drawn = seed % 16 == 0 ? Focus.CALM : random.oneOf(Focus.values());
+        drawn = admitsEarly && (drawn == Focus.CALM || seed % 3 == 0) ? Focus.RESTARTS : drawn;
         this.focus = drawn == Focus.CALM && plays(ClusterScene.OUTAGES) ? Focus.EVERYTHING : drawn;
         this.nodes = Math.max(
                 random.oneOf(1, 3, 3, 3, 3, 3, 3, 5, 5, 7),
                 scene.isPresent() ? 3 : mistake.map(Mistake::fewestNodes).orElse(1));
         // After a mistake, nodes may have to be admitted by the clock.
-        this.memory = isMistaken() ? Memory.ALL_LOST : memory(nodes, random);
+        this.memory = isMistaken() || (admitsEarly && seed % 2 == 0) ? Memory.ALL_LOST : memory(nodes, random);
         this.clients = random.oneOf(2, 2, 3, 3, 3, 4);
         this.locks = random.oneOf(1, 1, 1, 2);
         this.holders = locks == 1 && seed % 8 == 3 ? 2 + (int) (seed / 8 % 2) : 1;
@@ -119,7 +124,7 @@ final class Settings {
         this.lease = leaseMillis * 1_000_000L;
         this.mixedLeases = random.percent(15) || plays(ClusterScene.OTHER_MAX_LEASE);
         long longestMillis = leaseMillis * (random.percent(70) ? 10L : 15L) / 10;
-        this.longest = Duration.ofMillis(mixedLeases ? 2L * leaseMillis : longestMillis);
+        this.longest = Duration.ofMillis(admitsEarly ? 6L * leaseMillis : mixedLeases ? 2L * leaseMillis : longestMillis);
         this.timing = LeaseTiming.of(Duration.ofMillis(leaseMillis), drift);
         boolean permanent = focus != Focus.EXPIRY && random.percent(40);
         Duration delay = Duration.ofNanos(random.percent(30) ? random.oneOf(lease / 2, lease / 2, 2 * lease) : 0);
@@ -145,7 +150,7 @@ final class Settings {
         this.suspends = focus == Focus.CLOCKS && random.percent(50);
         this.nodeClockJumps = focus == Focus.CLOCKS || random.percent(30);
         this.durableNodes = memory == Memory.KEPT ? 100.0 : random.oneOf(0.0, 33.0, 66.0);
-        this.keepMillis = leaseMillis * 20L;
+        this.keepMillis = leaseMillis * (admitsEarly ? 120L : 20L);
         this.baseDelay = lease / random.oneOf(2000, 500, 100);
         this.operationTimeout = timing.operationTimeout() * random.oneOf(1, 1, 1, 3);
         this.stepFaults = calm ? 0 : focus == Focus.PAUSES ? 0.5 : random.oneOf(0.0, 0.02);
@@ -184,9 +189,9 @@ final class Settings {
         return name.charAt(name.length() - 1) - '0';
     }
 
-    /** Whether the nodes always remember that the last holder vanished. */
+    /** Whether the nodes always remember that the last holder vanished, or stay in quarantine for its {@code lockDelay}. */
     boolean rememberVanished() {
-        return memory == Memory.KEPT && lockNames[0].permanent();
+        return (memory == Memory.KEPT || admitsEarly) && lockNames[0].permanent();
     }
 
     Duration lockDelay() {
@@ -203,7 +208,18 @@ final class Settings {
     }
 
     static Settings leaders(long seed, ElectionFault fault) {
-        return new Settings(seed, Optional.empty(), Optional.empty(), Optional.of(fault));
+        return new Settings(seed, Optional.empty(), Optional.empty(), Optional.of(fault), false);
+    }
+
+    /** A schedule with a {@link SimOperator}. Each fifth one has elections. */
+    static Settings early(long seed) {
+        var election = seed % 5 == 0 ? Optional.of(ElectionFault.NONE) : Optional.<ElectionFault>empty();
+        return new Settings(seed, Optional.empty(), Optional.empty(), election, true);
+    }
+
+    /** How far wall clocks that agree may differ, which is the shortest quarantine. */
+    long wallsWithin() {
+        return admitsEarly ? lease : longest.toNanos();
     }
 
     /** A schedule on external nodes. */
@@ -255,6 +271,7 @@ final class Settings {
                         .map(bound -> ", maxHold " + bound.toMillis() + " ms")
                         .orElse("")
                 + (resumes ? ", resumes" : "") + (standings ? ", standings" : "")
+                + (admitsEarly ? ", early admissions" : "")
                 + (mixedLeases ? ", mixed leases" : "")
                 + (wrongWalls ? ", wrong wall clocks" : "")
                 + (slewedClocks ? ", slewed clocks" : "") + (suspends ? ", suspends" : "")

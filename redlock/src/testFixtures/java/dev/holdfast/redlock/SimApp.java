@@ -14,7 +14,7 @@ abstract sealed class SimApp permits SimContender, SimLeader {
     final Simulation simulation;
     final SimHost host;
     final int lockIndex;
-    final Lock lock;
+    Lock lock;
     final SimRandom random;
 
     /** The last acquisition for each lock on the nodes. */

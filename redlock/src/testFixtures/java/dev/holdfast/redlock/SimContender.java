@@ -106,6 +106,7 @@ final class SimContender extends SimApp {
     }
 
     private void contend() {
+        lock = simulation.operator.configure(lock);
         Duration patience = patience();
         Try next = new Try(Patience.of(patience) instanceof Patience.WhileVanished);
         current = next;
@@ -247,8 +248,9 @@ final class SimContender extends SimApp {
             long leaseTime = simulation.settings.lease;
             long time = random.percent(70) ? random.below(leaseTime) : random.below(6 * leaseTime);
             if (random.percent(10)) {
-                // At most the node set's longest lease.
-                long longer = leaseTime + random.below(simulation.settings.longest.toNanos() - leaseTime + 1);
+                // At most the longest lease that the node set, or else the lock, allows.
+                Duration most = simulation.settings.admitsEarly ? lock.leaseDuration() : simulation.settings.longest;
+                long longer = leaseTime + random.below(Math.max(0, most.toNanos() - leaseTime) + 1);
                 host.after(random.below(2 * leaseTime), () -> held.renew(Duration.ofMillis(longer / 1_000_000)));
             }
             if (random.percent(5)) {

@@ -98,6 +98,7 @@ final class SimHost {
         if (simulation.settings.resumes) {
             engine.keepIn(directory.open(), "set");
         }
+        simulation.operator.runIn(this);
         engine.start();
         for (SimApp app : apps) {
             app.start();

@@ -32,6 +32,11 @@ final class SimNode {
     private long clockOffsetMillis;
     private long lostAt = Long.MIN_VALUE / 2;
     private boolean hasForgotten;
+
+    /** The end of the last lease that this node has stored, and of the last one that it has forgotten. */
+    private long storedUntil;
+
+    private long forgottenUntil;
     private int runs = 1;
     private @Nullable NodeState snapshot;
 
@@ -129,6 +134,7 @@ final class SimNode {
         }
         observed.values().forEach(seen -> seen.generation = "");
         lostAt = simulation.now;
+        forgottenUntil = storedUntil;
         hasForgotten = true;
         simulation.statistics.add(Count.LOSSES);
     }
@@ -168,6 +174,7 @@ final class SimNode {
         LockState seen = observed.computeIfAbsent(lock, _ -> new LockState());
         if (reply.equals(Reply.NoVote.STORED)) {
             simulation.checker.extended(lock, slot, after.attempt(), sentAt, after.leaseMillis());
+            noteLease(after, sentAt);
             seen.sentAt = seen.attempt.equals(after.attempt()) ? Math.max(seen.sentAt, sentAt) : sentAt;
         }
         seen.attempt = after.attempt();
@@ -204,11 +211,16 @@ final class SimNode {
         } else {
             require(quarantineIsOver(), I11, "a node was admitted within the longest lease of its loss of memory");
             hasForgotten = false;
+            if (simulation.now - lostAt < simulation.settings.longest.toNanos()) {
+                simulation.statistics.add(Count.EARLY);
+            }
         }
     }
 
     private boolean quarantineIsOver() {
-        return simulation.now - lostAt >= simulation.settings.longest.toNanos();
+        return simulation.settings.admitsEarly
+                ? simulation.now >= forgottenUntil
+                : simulation.now - lostAt >= simulation.settings.longest.toNanos();
     }
 
     private void check(
@@ -244,7 +256,14 @@ final class SimNode {
             // An acknowledgement counts from when its request was sent. A request that arrives twice is acknowledged
             // once.
             simulation.checker.written(ask.lock(), slot, after.attempt(), sentAt, after.leaseMillis());
+            noteLease(after, sentAt);
             seen.sentAt = sameAttempt ? Math.max(seen.sentAt, sentAt) : sentAt;
+        }
+    }
+
+    private void noteLease(NodeState.Entry stored, long sentAt) {
+        if (!stored.attempt().equals(LockRecord.KEPT)) {
+            storedUntil = Math.max(storedUntil, sentAt + stored.leaseMillis() * 1_000_000);
         }
     }
 

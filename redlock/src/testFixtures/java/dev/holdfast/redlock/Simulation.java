@@ -27,6 +27,7 @@ final class Simulation {
     final SimHost[] hosts;
     private final EventQueue events = new EventQueue();
     final Faults faults;
+    final SimOperator operator;
     private final boolean logs = Boolean.getBoolean("simulation.log");
     private long trace = 1;
     private @Nullable Throwable bug;
@@ -57,6 +58,7 @@ final class Simulation {
             hosts[host] = new SimHost(this, host);
         }
         this.faults = new Faults(this);
+        this.operator = new SimOperator(this);
     }
 
     /** A schedule with all rules of the protocol. */
@@ -110,6 +112,7 @@ final class Simulation {
     /** @throws Violation if an invariant of the protocol is broken */
     void run() {
         faults.start();
+        operator.start();
         addresses.start();
         clusters.start();
         for (SimHost host : hosts) {
@@ -171,7 +174,8 @@ final class Simulation {
         }
         // A leader may wait for a listener that hangs, and then stand down for a second.
         long delay = settings.lockDelay().toNanos() + (settings.election.isPresent() ? SimLeader.TIMEOUT * 3 / 2 : 0);
-        return (long) (1.4 * ((settings.mixedLeases ? 4 : 2) * settings.lease + delay + quarantine))
+        int leases = settings.admitsEarly ? 8 : settings.mixedLeases ? 4 : 2;
+        return (long) (1.4 * (leases * settings.lease + delay + quarantine))
                 + 8 * settings.operationTimeout;
     }
 

@@ -39,6 +39,7 @@ final class Statistics {
         RULE_A("votes regained by rule a"),
         RULE_B("votes regained by rule b"),
         RULE_C("votes regained by rule c"),
+        EARLY("quarantines that the operator ended early"),
         MOVES("names of external nodes that moved"),
         FAILOVERS("external nodes that failed over and back"),
         EXPELLED("replaced servers that were expelled"),

@@ -57,13 +57,16 @@ final class TargetedSchedules {
     }
 
     static boolean has(String rule) {
-        return BY_RULE.containsKey(rule) || ExternalSchedules.has(rule) || RestartSchedules.has(rule);
+        return BY_RULE.containsKey(rule) || ExternalSchedules.has(rule) || RestartSchedules.has(rule) || TotalLosses.has(rule);
     }
 
     /** Runs the schedule of a rule. Returns the violation, or null if there was none. */
     static @Nullable String run(String rule, SafetyRules clientRules, NodeRules nodeRules) {
         if (ExternalSchedules.has(rule)) {
             return ExternalSchedules.run(rule, clientRules, nodeRules);
+        }
+        if (TotalLosses.has(rule)) {
+            return TotalLosses.run(rule, clientRules);
         }
         if (RestartSchedules.has(rule)) {
             return RestartSchedules.run(rule, clientRules);

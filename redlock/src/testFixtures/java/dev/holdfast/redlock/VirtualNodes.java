@@ -6,6 +6,8 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -52,18 +54,35 @@ public final class VirtualNodes {
 
     /** A client that has started. */
     public Redlock client(String name, Duration longestLease, VirtualProcess process) {
+        return engine(name, longestLease, process, SafetyRules.ALL).start();
+    }
+
+    /** Starts an operator that ends each quarantine after this bound, also by the clock. */
+    public Redlock operator(Duration longestLease, Duration bound) {
+        return operator(longestLease, bound, new VirtualProcess(this), SafetyRules.ALL);
+    }
+
+    Redlock operator(Duration longestLease, Duration bound, VirtualProcess process, SafetyRules rules) {
+        return engine("operator", longestLease, process, rules)
+                .admitEarly(new EarlyAdmission() {
+                    @Override
+                    public CompletionStage<Bound> readBound() {
+                        return CompletableFuture.completedFuture(new Bound(bound, true));
+                    }
+
+                    @Override
+                    public CompletionStage<Boolean> mayUseClock(Duration watchedFor) {
+                        return CompletableFuture.completedFuture(true);
+                    }
+                })
+                .start();
+    }
+
+    Redlock engine(String name, Duration longestLease, VirtualProcess process, SafetyRules rules) {
         List<LockNode> links = servers.stream()
                 .<LockNode>map(server -> new Link(server, process))
                 .toList();
-        return new Redlock(
-                        links,
-                        name,
-                        longestLease,
-                        process,
-                        RedlockObserver.NONE,
-                        SafetyRules.ALL,
-                        Membership.ONE_CLUSTER)
-                .start();
+        return new Redlock(links, name, longestLease, process, RedlockObserver.NONE, rules, Membership.ONE_CLUSTER);
     }
 
     /** This share of the requests on rosters is late or lost, each node by itself, and as many notifications are lost. */

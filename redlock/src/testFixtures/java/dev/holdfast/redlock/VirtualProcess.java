@@ -1,5 +1,6 @@
 package dev.holdfast.redlock;
 
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Executor;
@@ -12,7 +13,7 @@ public final class VirtualProcess implements Environment {
     private static final int MOST_SKEW_MICROS = 100_000;
 
     private final VirtualNodes world;
-    private final long skew;
+    private long skew;
     private final List<Runnable> backlog = new ArrayList<>();
     private final List<Runnable> onConnection = new ArrayList<>();
     private boolean isAlive = true;
@@ -23,6 +24,10 @@ public final class VirtualProcess implements Environment {
     public VirtualProcess(VirtualNodes world) {
         this.world = world;
         this.skew = world.random.nextInt(MOST_SKEW_MICROS);
+    }
+
+    void advanceWallClock(Duration by) {
+        skew += by.toNanos() / 1000;
     }
 
     public void kill() {

@@ -6,6 +6,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.redlock.redis.Handshake.Marker;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -211,6 +212,17 @@ public final class SharedNodes {
         } catch (IllegalArgumentException _) {
             return false;
         }
+    }
+
+    /** Each node's wall clock minus that of this process. It is off by half a round trip at most. */
+    public List<Outcome<Duration>> clockOffsets() {
+        return NodeCalls.onEach(nodes, (_, connection) -> {
+            Instant sent = Instant.now();
+            List<?> time = (List<?>) connection.call(new CommandArguments(Command.TIME));
+            Instant own = sent.plus(Duration.between(sent, Instant.now()).dividedBy(2));
+            long micros = Long.parseLong(Replies.text(time, 1));
+            return Duration.between(own, Instant.ofEpochSecond(Long.parseLong(Replies.text(time, 0)), micros * 1000));
+        });
     }
 
     /** How many connections each node has. */

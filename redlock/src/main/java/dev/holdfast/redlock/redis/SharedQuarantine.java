@@ -1,5 +1,6 @@
 package dev.holdfast.redlock.redis;
 
+import dev.holdfast.redlock.EarlyAdmission;
 import dev.holdfast.redlock.Environment;
 import dev.holdfast.redlock.LockNode;
 import dev.holdfast.redlock.Redlock;
@@ -9,6 +10,9 @@ import dev.holdfast.redlock.Request;
 import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.redlock.Tick;
 import java.time.Duration;
+import java.time.Instant;
+import java.util.Optional;
+import java.util.function.Function;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -49,7 +53,17 @@ public final class SharedQuarantine implements AutoCloseable {
     }
 
     /** Watches the sets with these uids, and no others. Returns at once. Ends two minutes after the last call. */
-    public synchronized void watch(Set<String> uids) {
+    public void watch(Set<String> uids) {
+        watch(uids, _ -> Optional.empty());
+    }
+
+    /**
+     * Like {@link #watch(Set)}.
+     *
+     * @param early by the uid of a set that is not watched yet
+     * @return by uid, each set's {@link Redlock#quorumExpectedAt} if it has one
+     */
+    public synchronized Map<String, Instant> watch(Set<String> uids, Function<String, Optional<EarlyAdmission>> early) {
         end.cancel();
         end = environment.after(LINGER, this::close);
         watching = true;
@@ -59,7 +73,13 @@ public final class SharedQuarantine implements AutoCloseable {
             }
         });
         engines.keySet().retainAll(uids);
-        uids.forEach(uid -> engines.computeIfAbsent(uid, this::open));
+        Map<String, Instant> expected = new HashMap<>();
+        for (String uid : uids) {
+            engines.computeIfAbsent(uid, _ -> open(uid, early.apply(uid)))
+                    .quorumExpectedAt()
+                    .ifPresent(at -> expected.put(uid, at));
+        }
+        return expected;
     }
 
     /** Whether nothing is watched. */
@@ -67,7 +87,7 @@ public final class SharedQuarantine implements AutoCloseable {
         return !watching;
     }
 
-    private Redlock open(String uid) {
+    private Redlock open(String uid, Optional<EarlyAdmission> early) {
         NodeSet set = shared.set(uid);
         if (set.external()) { // Looks at external nodes need connections of their own.
             return set.open("operator", environment, RedlockObserver.NONE).start();
@@ -75,7 +95,9 @@ public final class SharedQuarantine implements AutoCloseable {
         List<LockNode> members = servers.stream()
                 .<LockNode>map(server -> new Member(server, new Scripts(set, server.node)))
                 .toList();
-        return new Redlock(members, "operator", nodes.maxLease(), environment, RedlockObserver.NONE).start();
+        Redlock engine = new Redlock(members, "operator", nodes.maxLease(), environment, RedlockObserver.NONE);
+        early.ifPresent(engine::admitEarly);
+        return engine.start();
     }
 
     @Override

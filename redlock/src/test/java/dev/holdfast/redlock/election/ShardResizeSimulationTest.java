@@ -10,6 +10,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Random;
 import java.util.function.Consumer;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 /** Changes the number of shards under running pods. {@link ShardSimulation} fails if work runs under two numbers. */
@@ -41,11 +42,13 @@ class ShardResizeSimulationTest {
             operator.wanted = random.nextBoolean() ? 3 : 16;
             run.nodes.pass(run.millis(0, random.nextBoolean() ? 1000 : 20_000));
             fault.accept(true);
+            Duration down = run.millis(0, 8000);
+            IntStream.range(0, 3).filter(_ -> random.nextInt(3) == 0).forEach(node -> run.nodes.restart(node, down));
             run.nodes.pass(run.millis(0, 90_000));
             operator.wanted = random.nextInt(4) == 0 ? random.nextInt(2, 10) : operator.wanted;
             fault.accept(false);
 
-            awaitNewNumber(run, operator, ofMinutes(2));
+            awaitNewNumber(run, operator, ofMinutes(2).plus(ShardSimulation.LONGEST_LEASE));
             assertThat(run.running()).hasSize(3);
         }
     }

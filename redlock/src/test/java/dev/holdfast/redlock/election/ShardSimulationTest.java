@@ -3,6 +3,7 @@ package dev.holdfast.redlock.election;
 import static java.time.Duration.ofMinutes;
 import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.holdfast.redlock.Extent;
@@ -42,6 +43,9 @@ class ShardSimulationTest {
     private static void play(boolean hasTwoCounts, Duration recovery) {
         for (int seed = FIRST; seed < FIRST + SCHEDULES; seed++) {
             ShardSimulation run = new ShardSimulation(seed);
+            if (seed % 2 == 0) {
+                run.nodes.operator(ShardSimulation.LONGEST_LEASE, ShardSimulation.LEASE.multipliedBy(2));
+            }
             new Schedule(run, hasTwoCounts).play();
             run.nodes.pass(recovery);
             assertThat(run.isEven()).as("seed %d: %s", seed, run.running()).isTrue();
@@ -102,6 +106,29 @@ class ShardSimulationTest {
         run.nodes.pass(ofSeconds(90));
 
         assertThat(List.of(old.held(), next.held())).containsExactly(0, 16);
+    }
+
+    /** The old pod renews its shards in the quarantine, but cannot write its entry again. */
+    @ParameterizedTest
+    @CsvSource({"1, true", "2, false"})
+    void quarantineMustOutlastTwoLeasesOfShards(int leases, boolean overlaps) {
+        ShardSimulation run = new ShardSimulation(1);
+        run.nodes.operator(ShardSimulation.LONGEST_LEASE, ShardSimulation.LEASE.multipliedBy(leases));
+        VirtualPod old = run.start("old", 16, Habit.POLLS);
+        run.awaitEven(ofSeconds(1));
+        VirtualPod next = run.start("new", 32, Habit.FOLLOWS);
+        run.nodes.pass(ofSeconds(8));
+        old.process.loseRosterRequests();
+
+        IntStream.range(0, 3).forEach(node -> run.nodes.restart(node, Duration.ZERO));
+
+        Throwable violation = catchThrowable(() -> run.nodes.pass(ofSeconds(40)));
+        if (overlaps) {
+            assertThat(violation).hasMessageContaining("beside work under another count");
+        } else {
+            assertThat(violation).isNull();
+            assertThat(next.held()).isEqualTo(32);
+        }
     }
 
     @Test

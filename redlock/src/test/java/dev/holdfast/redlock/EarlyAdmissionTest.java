@@ -1,0 +1,94 @@
+package dev.holdfast.redlock;
+
+import static java.time.Duration.ZERO;
+import static java.time.Duration.ofSeconds;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.within;
+
+import dev.holdfast.redlock.NodeStatus.State;
+import dev.holdfast.redlock.Statistics.Count;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.concurrent.ExecutionException;
+import java.util.stream.LongStream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.EnumSource;
+
+/** The operator ends quarantines early. The schedules take the properties of {@link SimulationTest}. */
+class EarlyAdmissionTest {
+
+    private static final Duration LONGEST = ofSeconds(60);
+
+    @Test
+    void invariantsHoldInEverySchedule() throws InterruptedException, ExecutionException {
+        Campaign campaign = Campaign.run(
+                Settings::early,
+                Long.getLong("simulation.first", 1),
+                Long.getLong("simulation.schedules", Extent.of(200, 4000)),
+                2);
+
+        System.out.println(campaign.summary());
+        assertThat(campaign.failures()).as("%s", campaign.summary()).isEmpty();
+    }
+
+    @Test
+    void oneSchedule() {
+        Simulation simulation = Simulation.of(Settings.early(Long.getLong("simulation.seed", 1)));
+        simulation.run();
+        assertThat(simulation.statistics.get(Count.EVENTS)).isPositive();
+    }
+
+    @ParameterizedTest
+    @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
+    void simulationFindsAFaultOfTheOperator(SimOperator.Fault fault) {
+        long seed = LongStream.rangeClosed(1, 2000)
+                .map(each -> 6 * each)
+                .filter(each -> fails(each, fault))
+                .findFirst()
+                .orElseThrow();
+
+        System.out.println(fault + " is found by seed " + seed);
+        assertThat(fails(seed, SimOperator.Fault.NONE)).isFalse();
+    }
+
+    private static boolean fails(long seed, SimOperator.Fault fault) {
+        Simulation simulation = Simulation.of(Settings.early(seed));
+        simulation.operator.fault = fault;
+        try {
+            simulation.run();
+            return false;
+        } catch (Violation _) {
+            return true;
+        }
+    }
+
+    /** The guarantees name this limit. */
+    @Test
+    void afterTwoTotalLossesWallClocksMustAgreeWithinTheShortenedQuarantine() {
+        assertThat(TotalLosses.run(SafetyRules.ALL, ZERO, ofSeconds(10))).isNull();
+        assertThat(TotalLosses.run(SafetyRules.ALL, ZERO, ofSeconds(20))).startsWith("I4");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"10, 0, 11", "10, 1000, 22", "60, 0, 64", "60, 1000, 127"})
+    void quorumVotesWhenItIsExpected(int bound, int secondIsDownFor, int seconds) {
+        VirtualNodes nodes = new VirtualNodes(1);
+        nodes.restart(0, ZERO);
+        nodes.restart(1, ofSeconds(secondIsDownFor));
+        Redlock operator = nodes.operator(LONGEST, ofSeconds(bound));
+        Instant lostAt = operator.wallTime();
+        nodes.pass(ofSeconds(2));
+        Instant expected = operator.quorumExpectedAt().orElseThrow();
+
+        while (operator.nodeStatus().getFirst().state() != State.VOTING) {
+            nodes.pass(Duration.ofMillis(50));
+        }
+
+        assertThat(expected).isCloseTo(operator.wallTime(), within(1200, ChronoUnit.MILLIS));
+        assertThat(Duration.between(lostAt, operator.wallTime())).isBetween(ofSeconds(seconds - 2), ofSeconds(seconds + 1));
+        assertThat(operator.quorumExpectedAt()).isEmpty();
+    }
+}

@@ -1,0 +1,66 @@
+package dev.holdfast.redlock;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * All nodes and pods are lost twice, with the default durations. The operator admits the nodes early the first time, and
+ * a sidecar admits them the second time. Only wall clocks order the three tokens.
+ */
+final class TotalLosses {
+
+    private static final Duration LONGEST = Duration.ofSeconds(60);
+    private static final Lock LOCK = Lock.named("a", Duration.ofSeconds(10));
+
+    /** For each rule, how far the first holder's wall clock is ahead. */
+    private static final Map<String, Duration> BY_RULE = Map.of(
+            "the floor leads by the skipped quarantine", Duration.ofSeconds(59),
+            "the floor leads by no more", Duration.ZERO);
+
+    private TotalLosses() {}
+
+    static boolean has(String rule) {
+        return BY_RULE.containsKey(rule);
+    }
+
+    static @Nullable String run(String rule, SafetyRules rules) {
+        return run(rules, Objects.requireNonNull(BY_RULE.get(rule)), Duration.ZERO);
+    }
+
+    /** Returns the violation, or null. */
+    static @Nullable String run(SafetyRules rules, Duration holderAhead, Duration operatorAhead) {
+        VirtualNodes nodes = new VirtualNodes(1);
+        long last = 0;
+        for (int loss = 0; loss < 3; loss++) {
+            VirtualProcess pod = new VirtualProcess(nodes);
+            VirtualProcess operator = new VirtualProcess(nodes);
+            pod.advanceWallClock(loss == 0 ? holderAhead : Duration.ZERO);
+            if (loss == 1) {
+                operator.advanceWallClock(operatorAhead);
+                nodes.operator(LONGEST, LOCK.leaseDuration(), operator, rules);
+            }
+            List<Acquisition> results = new ArrayList<>();
+            nodes.engine("pod", LONGEST, pod, rules)
+                    .start()
+                    .contend(LOCK, Contender.FOREVER, results::add)
+                    .start();
+            while (results.isEmpty()) {
+                nodes.pass(Duration.ofMillis(100));
+            }
+            long token = ((Acquisition.Acquired) results.getFirst()).lease().fencingToken();
+            if (token <= last) {
+                return Invariant.I4.brokenBy("the token fell after loss " + loss);
+            }
+            last = token;
+            pod.kill();
+            operator.kill();
+            IntStream.range(0, 3).forEach(node -> nodes.restart(node, Duration.ZERO));
+        }
+        return null;
+    }
+}
