@@ -1,5 +1,8 @@
 package dev.holdfast.operator;
 
+import static java.nio.file.StandardOpenOption.CREATE;
+import static java.nio.file.StandardOpenOption.WRITE;
+
 import io.fabric8.kubeapitest.KubeAPIServer;
 import io.fabric8.kubeapitest.KubeAPIServerConfigBuilder;
 import io.fabric8.kubernetes.client.Config;
@@ -8,6 +11,8 @@ import io.fabric8.kubernetes.client.KubernetesClient;
 import io.fabric8.kubernetes.client.KubernetesClientBuilder;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.channels.FileChannel;
+import java.nio.channels.FileLock;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -38,10 +43,23 @@ public final class ApiServer implements AutoCloseable {
                 .withApiServerFlag("--audit-policy-file", audit.policy().toString())
                 .withApiServerFlag("--audit-log-path", audit.file().toString())
                 .build());
-        server.start();
+        start(programs);
         this.config = Config.fromKubeconfig(server.getKubeConfigYaml());
         this.client = new KubernetesClientBuilder().withConfig(config).build();
         Crds.apply(client);
+    }
+
+    /** The first start on a machine creates certificates. A second process must not replace them under the running server. */
+    private void start(Path programs) {
+        try (FileChannel file = FileChannel.open(programs.resolve("certificates.lock"), CREATE, WRITE);
+                FileLock lock = file.lock()) {
+            if (Files.exists(programs.resolve("client.key"))) {
+                lock.release();
+            }
+            server.start();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
     }
 
     private static Path temporary() {
