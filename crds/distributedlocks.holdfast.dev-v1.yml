@@ -215,6 +215,20 @@ spec:
                 - message: "maxHold must be at least 1s; leave it out for no limit"
                   rule: "!self.matches('^(0|(([0-9]+[.]?[0-9]*|[.][0-9]+)(ns|us|µ\
                     s|ms|s|m|h))+)$') || (duration(self) >= duration('1s'))"
+              maxLeaseDuration:
+                description: "The longest lease that a caller gets for a key. By default\
+                  \ that is maxLeaseDuration of the node set, and all locks of the\
+                  \ namespace then wait for so long after a restart of most Redis\
+                  \ nodes. Only for mode Mutex."
+                maxLength: 24
+                type: "string"
+                x-kubernetes-validations:
+                - message: "not a duration; write numbers with the units h, m, s or\
+                    \ ms and no spaces, such as 10s, 1.5s or 1m30s"
+                  rule: "self.matches('^(0|(([0-9]+[.]?[0-9]*|[.][0-9]+)(ns|us|µs|ms|s|m|h))+)$')"
+                - message: "maxLeaseDuration must be at most 10m"
+                  rule: "!self.matches('^(0|(([0-9]+[.]?[0-9]*|[.][0-9]+)(ns|us|µ\
+                    s|ms|s|m|h))+)$') || (duration(self) <= duration('10m'))"
               mode:
                 default: "Leader"
                 description: "Leader: the sidecars campaign for the lock, and one\
@@ -316,6 +330,14 @@ spec:
                 \ it"
               rule: "!has(self.prefer) || size(self.prefer) == 0 || (self.mode ==\
                 \ 'Leader' && self.holders == 1)"
+            - message: "maxLeaseDuration is only for locks of mode Mutex, whose callers\
+                \ choose their leases; remove it"
+              rule: "!has(self.maxLeaseDuration) || self.mode == 'Mutex'"
+            - message: "maxLeaseDuration is below leaseDuration, which is 10s by default;\
+                \ raise it, or lower leaseDuration"
+              rule: "!has(self.maxLeaseDuration) || !has(self.leaseDuration) || [self.maxLeaseDuration,\
+                \ self.leaseDuration].exists(text, !text.matches('^(0|(([0-9]+[.]?[0-9]*|[.][0-9]+)(ns|us|µ\
+                s|ms|s|m|h))+)$')) || duration(self.maxLeaseDuration) >= duration(self.leaseDuration)"
           status:
             description: "The observed state, written by the operator."
             properties:

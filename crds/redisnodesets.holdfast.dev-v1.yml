@@ -525,6 +525,11 @@ spec:
                 description: "How many votes a lease needs."
                 format: "int64"
                 type: "integer"
+              quorumExpectedAt:
+                description: "While locks wait for a quarantine, when the last of\
+                  \ them will probably have a quorum again. Not for external nodes."
+                maxLength: 317
+                type: "string"
               voting:
                 description: "How many nodes vote now."
                 format: "int64"

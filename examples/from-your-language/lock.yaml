@@ -15,3 +15,4 @@ metadata:
 spec:
   mode: Mutex
   leaseDuration: 3s
+  maxLeaseDuration: 10s

@@ -5,3 +5,4 @@ metadata:
   name: jobs
 spec:
   mode: Mutex
+  maxLeaseDuration: 10s

@@ -1,6 +1,7 @@
 package dev.holdfast.contract;
 
 import java.time.Duration;
+import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -20,6 +21,7 @@ import java.util.TreeMap;
  * @param shards how many the lock has; 0 unless its mode is {@code Shards}
  * @param prefer see {@link Preference}; empty for none
  * @param nextShards the number that the lock is about to get, which sidecars {@linkplain ShardReport#readyFor confirm}; else 0
+ * @param leaseLimit that of a Mutex lock; absent if only the node set limits its leases
  */
 public record LockFile(
         String lock,
@@ -34,13 +36,50 @@ public record LockFile(
         boolean suspend,
         int shards,
         List<Map<String, String>> prefer,
-        int nextShards) {
+        int nextShards,
+        Optional<LeaseLimit> leaseLimit) {
 
     /** The most shards of a lock. */
     public static final int MOST_SHARDS = 64;
 
     /** The end of the name of each such file. */
     public static final String SUFFIX = ".json";
+
+    /** An older sidecar quotes this in its error, because it is no address. */
+    private static final String NEEDS_NEWER_SIDECAR =
+            "none, because this lock's maxLeaseDuration needs a newer sidecar";
+
+    /** The settings of a lock without a {@link LeaseLimit}. */
+    public LockFile(
+            String lock,
+            String namespace,
+            LockMode mode,
+            int holders,
+            Duration leaseDuration,
+            Duration lockDelay,
+            Optional<Duration> maxHold,
+            Optional<AppHealth> appHealth,
+            Nodes nodeSet,
+            boolean suspend,
+            int shards,
+            List<Map<String, String>> prefer,
+            int nextShards) {
+        this(
+                lock,
+                namespace,
+                mode,
+                holders,
+                leaseDuration,
+                lockDelay,
+                maxHold,
+                appHealth,
+                nodeSet,
+                suspend,
+                shards,
+                prefer,
+                nextShards,
+                Optional.empty());
+    }
 
     /** The settings of a lock whose number of shards stays. */
     public LockFile(
@@ -92,7 +131,8 @@ public record LockFile(
                 true,
                 shards,
                 prefer,
-                nextShards);
+                nextShards,
+                leaseLimit);
     }
 
     /** The same settings, with another number of shards. */
@@ -115,7 +155,54 @@ public record LockFile(
                 suspend,
                 number,
                 prefer,
-                next);
+                next,
+                leaseLimit);
+    }
+
+    /** The same settings, with another {@link #leaseLimit}. */
+    public LockFile withLeaseLimit(Optional<LeaseLimit> limit) {
+        return new LockFile(
+                lock,
+                namespace,
+                mode,
+                holders,
+                leaseDuration,
+                lockDelay,
+                maxHold,
+                appHealth,
+                nodeSet,
+                suspend,
+                shards,
+                prefer,
+                nextShards,
+                limit);
+    }
+
+    /** The longest lease that today's sidecar gives to a caller of a Mutex lock. */
+    public Duration longestKeyLease() {
+        Duration most = nodeSet.maxLeaseDuration;
+        return leaseLimit
+                .map(limit -> Collections.max(List.of(limit.longest, leaseDuration)))
+                .filter(limit -> limit.compareTo(most) < 0)
+                .orElse(most);
+    }
+
+    /**
+     * How long a node that has lost its memory must not vote, so that it outlasts whatever a sidecar of any version does
+     * with this file. A roster entry of shards lasts for two leases.
+     */
+    public Duration quarantine() {
+        Duration lease = switch (mode) {
+            case Leader -> leaseDuration;
+            case Shards -> leaseDuration.multipliedBy(2);
+            case Mutex -> isLeaseLimitRequired() ? longestKeyLease() : nodeSet.maxLeaseDuration;
+        };
+        return Collections.min(List.of(lease.plus(lockDelay), nodeSet.maxLeaseDuration));
+    }
+
+    /** See {@link LeaseLimit#isRequired}. */
+    public boolean isLeaseLimitRequired() {
+        return leaseLimit.filter(LeaseLimit::isRequired).isPresent();
     }
 
     /** The fields in their order, as maps, lists, texts, numbers and booleans. */
@@ -129,7 +216,8 @@ public record LockFile(
         json.put("lockDelay", DurationText.format(lockDelay));
         maxHold.ifPresent(longest -> json.put("maxHold", DurationText.format(longest)));
         appHealth.ifPresent(health -> json.put("appHealth", health.toJson()));
-        json.put("nodeSet", nodeSet.toJson());
+        leaseLimit.ifPresent(limit -> json.put("maxLeaseDuration", DurationText.format(limit.longest)));
+        json.put("nodeSet", nodeSet.toJson(isLeaseLimitRequired()));
         if (suspend) {
             json.put("suspend", true);
         }
@@ -167,7 +255,10 @@ public record LockFile(
                 json.flag("suspend"),
                 json.number("shards", 0),
                 json.labels("prefer"),
-                json.number("nextShards", 0));
+                json.number("nextShards", 0),
+                json.has("maxLeaseDuration")
+                        ? Optional.of(new LeaseLimit(json.duration("maxLeaseDuration"), requiresLeaseLimit(fields)))
+                        : Optional.empty());
         if (file.mode == LockMode.Shards && (file.shards < 2 || file.shards > MOST_SHARDS)) {
             throw new IllegalArgumentException("shards is " + file.shards + "; set 2 to " + MOST_SHARDS);
         }
@@ -207,6 +298,18 @@ public record LockFile(
     private static Optional<String> ofNodeSet(Map<?, ?> fields, String name) {
         return fields.get("nodeSet") instanceof Map<?, ?> set ? new JsonMap(set).textIfAny(name) : Optional.empty();
     }
+
+    /** {@link #isLeaseLimitRequired} of a file that may be damaged. */
+    public static boolean requiresLeaseLimit(Map<?, ?> fields) {
+        return fields.get("nodeSet") instanceof Map<?, ?> set && set.containsKey("limitedNodes");
+    }
+
+    /**
+     * The longest lease that the callers of a Mutex lock get.
+     *
+     * @param isRequired whether the file is one that sidecars of format 3 or older refuse. They would ignore the limit
+     */
+    public record LeaseLimit(Duration longest, boolean isRequired) {}
 
     /**
      * The health check of the application.
@@ -269,7 +372,7 @@ public record LockFile(
             boolean external,
             Optional<Sharing> sharing) {
 
-        private Map<String, Object> toJson() {
+        private Map<String, Object> toJson(boolean isLimited) {
             Map<String, Object> json = new LinkedHashMap<>();
             json.put("name", name);
             json.put("uid", uid);
@@ -282,6 +385,10 @@ public record LockFile(
             }
             // An older sidecar must find no nodes. It would take the namesake of its pod in another cluster for itself.
             json.put(sharing.isPresent() ? "sharedNodes" : "nodes", addresses);
+            if (isLimited) {
+                json.put("nodes", List.of(NEEDS_NEWER_SIDECAR));
+                json.put("limitedNodes", addresses);
+            }
             sharing.ifPresent(shared -> {
                 json.put("cluster", shared.cluster());
                 json.put("clusters", shared.clusters());
@@ -298,7 +405,7 @@ public record LockFile(
                     json.flag("durable"),
                     json.flag("tls"),
                     json.flag("functions"),
-                    json.texts(isShared ? "sharedNodes" : "nodes"),
+                    json.texts(isShared ? "sharedNodes" : json.has("limitedNodes") ? "limitedNodes" : "nodes"),
                     json.flag("external"),
                     isShared
                             ? Optional.of(new Sharing(json.text("cluster"), json.texts("clusters")))

@@ -1,5 +1,7 @@
 package dev.holdfast.contract;
 
+import java.util.Optional;
+
 /** The labels, annotations and objects that users, webhook, reconcilers and sidecars share. */
 public final class PodContract {
 
@@ -50,6 +52,9 @@ public final class PodContract {
 
     /** The name of the added container and of its volume. */
     public static final String SIDECAR = "holdfast";
+
+    /** The exit code of a sidecar whose configuration is invalid, or too new for it. */
+    public static final int EXIT_BAD_CONFIGURATION = 2;
 
     /** The RedisNodeSet of the cluster's Redis, which locks without {@code nodeSet} use. */
     public static final String CLUSTER_NODE_SET = "cluster";
@@ -129,5 +134,18 @@ public final class PodContract {
     /** The Secret with the credentials for the nodes that the operator created for a node set. */
     public static String credentialsSecret(String nodeSet) {
         return "holdfast-" + nodeSet + "-credentials";
+    }
+
+    /** The second Service of a node of the cluster's Redis. Its address outlasts the node's pod, so no DNS cache delays a new pod. */
+    public static String clusterIpService(String node) {
+        return node + "-ip";
+    }
+
+    /** The name of that Service for the name of the node's headless one; empty for any other host. */
+    public static Optional<String> fallbackHost(String host) {
+        int dot = host.indexOf('.');
+        return host.startsWith("holdfast-" + CLUSTER_NODE_SET + '-') && host.endsWith(".svc")
+                ? Optional.of(clusterIpService(host.substring(0, dot)) + host.substring(dot))
+                : Optional.empty();
     }
 }

@@ -15,6 +15,8 @@ import java.util.Optional;
 import java.util.Random;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class LockFileTest {
 
@@ -126,6 +128,30 @@ class LockFileTest {
                 .containsEntry("mode", "Shards")
                 .containsEntry("shards", 16);
         assertThatThrownBy(() -> LockFile.ofJson(with("mode", "Shards"))).hasMessage("shards is 0; set 2 to 64");
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "Leader, 10, 0, , , 10",
+        "Leader, 10, 5, , , 15",
+        "Leader, 40, 30, , , 60",
+        "Shards, 10, 5, , , 25",
+        "Mutex, 10, 0, , , 60",
+        "Mutex, 10, 5, 20, true, 25",
+        "Mutex, 10, 0, 20, false, 60",
+        "Mutex, 10, 0, 5, true, 10",
+        "Mutex, 10, 0, 600, true, 60"
+    })
+    void quarantineOutlastsWhatAnySidecarDoes(
+            String mode, int lease, int delay, String limit, String isRequired, int seconds) {
+        Map<String, Object> json = with("mode", mode);
+        json.putAll(Map.of("leaseDuration", lease + "s", "lockDelay", delay + "s", "shards", 2));
+        LockFile file = LockFile.ofJson(json)
+                .withLeaseLimit(Optional.ofNullable(limit)
+                        .map(it -> new LockFile.LeaseLimit(
+                                Duration.ofSeconds(Long.parseLong(it)), Boolean.parseBoolean(isRequired))));
+
+        assertThat(file.quarantine()).hasSeconds(seconds);
     }
 
     @Test

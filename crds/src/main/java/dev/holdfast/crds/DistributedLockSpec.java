@@ -2,6 +2,7 @@ package dev.holdfast.crds;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonPropertyDescription;
+import dev.holdfast.contract.DurationText;
 import dev.holdfast.contract.LockFile;
 import dev.holdfast.contract.LockMode;
 import dev.holdfast.contract.PodContract;
@@ -51,6 +52,15 @@ import org.jspecify.annotations.Nullable;
 @ValidationRule(
         value = "!has(self.prefer) || size(self.prefer) == 0 || (self.mode == 'Leader' && self.holders == 1)",
         message = "prefer is only for locks of mode Leader with one holder; remove it")
+@ValidationRule(
+        value = "!has(self.maxLeaseDuration) || self.mode == 'Mutex'",
+        message = "maxLeaseDuration is only for locks of mode Mutex, whose callers choose their leases; remove it")
+@ValidationRule(
+        value =
+                "!has(self.maxLeaseDuration) || !has(self.leaseDuration) || [self.maxLeaseDuration, self.leaseDuration].exists(text,"
+                        + " !text.matches('" + DurationText.RESOURCE_PATTERN
+                        + "')) || duration(self.maxLeaseDuration) >= duration(self.leaseDuration)",
+        message = "maxLeaseDuration is below leaseDuration, which is 10s by default; raise it, or lower leaseDuration")
 public record DistributedLockSpec(
         @JsonPropertyDescription(
                 "Leader: the sidecars campaign for the lock, and one pod holds it. Mutex: applications acquire keys of"
@@ -160,7 +170,17 @@ public record DistributedLockSpec(
                 message = "a label's value has at most 63 letters, digits and, between them, '-', '_' and '.'; write an"
                         + " entry for each value, without wildcards")
         @Nullable
-        List<Map<String, String>> prefer) {
+        List<Map<String, String>> prefer,
+
+        @JsonPropertyDescription(
+                "The longest lease that a caller gets for a key. By default that is maxLeaseDuration of the node set, and"
+                        + " all locks of the namespace then wait for so long after a restart of most Redis nodes. Only for"
+                        + " mode Mutex.")
+        @SchemaFrom(type = String.class)
+        @DurationField
+        @ValidationRule(value = "duration(self) <= duration('10m')", message = "maxLeaseDuration must be at most 10m")
+        @Nullable
+        Duration maxLeaseDuration) {
 
     private static final String IS_NAME = "self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')";
 
@@ -181,6 +201,34 @@ public record DistributedLockSpec(
         lockDelay = lockDelay == null ? Duration.ZERO : lockDelay;
         exposure = exposure == null ? Exposure.NONE : exposure;
         prefer = prefer == null ? null : List.copyOf(prefer);
+    }
+
+    /** A spec that does not limit its callers' leases. */
+    public DistributedLockSpec(
+            Mode mode,
+            int holders,
+            @Nullable String nodeSet,
+            Duration leaseDuration,
+            Duration lockDelay,
+            @Nullable Duration maxHold,
+            Exposure exposure,
+            @Nullable AppHealth appHealth,
+            @Nullable Boolean suspend,
+            @Nullable Integer shards,
+            @Nullable List<Map<String, String>> prefer) {
+        this(
+                mode,
+                holders,
+                nodeSet,
+                leaseDuration,
+                lockDelay,
+                maxHold,
+                exposure,
+                appHealth,
+                suspend,
+                shards,
+                prefer,
+                null);
     }
 
     /** A spec without {@code shards} and {@code prefer}. */
@@ -239,7 +287,9 @@ public record DistributedLockSpec(
                 nodes,
                 suspends(),
                 shards == null ? 0 : shards,
-                preferred());
+                preferred(),
+                0,
+                Optional.ofNullable(maxLeaseDuration).map(longest -> new LockFile.LeaseLimit(longest, false)));
     }
 
     public enum Mode {

@@ -24,7 +24,18 @@ public record RedisNodeSetStatus(
         int quorum,
 
         @JsonPropertyDescription("The generation of the spec that this status describes.")
-        long observedGeneration) {
+        long observedGeneration,
+
+        @JsonPropertyDescription(
+                "While locks wait for a quarantine, when the last of them will probably have a quorum again. Not for external nodes.")
+        @Nullable
+        String quorumExpectedAt) {
+
+    /** A status without {@code quorumExpectedAt}. */
+    public RedisNodeSetStatus(
+            List<Condition> conditions, List<Node> nodes, int voting, int quorum, long observedGeneration) {
+        this(conditions, nodes, voting, quorum, observedGeneration, null);
+    }
 
     public RedisNodeSetStatus {
         conditions = conditions == null ? List.of() : List.copyOf(conditions);

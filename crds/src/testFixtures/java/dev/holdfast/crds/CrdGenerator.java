@@ -93,7 +93,10 @@ final class CrdGenerator {
         DURATIONS.forEach((name, otherwise) -> {
             JSONSchemaProps duration = spec.getProperties().get(name);
             if (duration != null) {
-                describeDuration(duration, otherwise);
+                // That of a lock has no default of its own.
+                boolean isOfLock =
+                        name.equals("maxLeaseDuration") && spec.getProperties().containsKey("leaseDuration");
+                describeDuration(duration, isOfLock ? Optional.empty() : otherwise);
             }
         });
         describeIntegers(root);

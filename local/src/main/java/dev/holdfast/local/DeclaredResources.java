@@ -217,6 +217,10 @@ record DeclaredResources(List<DeclaredNodeSet> nodeSets, List<DeclaredLock> lock
                     "is " + DurationText.format(maxHold) + "; write at least 1s, or leave it out for no limit");
         }
         ModeRules.require(document, spec);
+        var longest = spec.maxLeaseDuration();
+        if (longest != null) {
+            requireDuration(document, "spec.maxLeaseDuration", longest, spec.leaseDuration());
+        }
         return spec;
     }
 

@@ -20,6 +20,16 @@ final class ModeRules {
             throw document.wrong("spec.shards", "is only for locks of mode Shards; set mode: Shards, or remove it");
         }
         requirePreference(document, spec);
+        requireLeaseLimit(document, spec);
+    }
+
+    private static void requireLeaseLimit(YamlDocument document, DistributedLockSpec spec) throws Usage {
+        var longest = spec.maxLeaseDuration();
+        if (longest != null && spec.mode() != Mode.Mutex) {
+            throw document.wrong(
+                    "spec.maxLeaseDuration",
+                    "is only for locks of mode Mutex, whose callers choose their leases; remove it");
+        }
     }
 
     private static void requireNoFieldOfLeader(YamlDocument document, DistributedLockSpec spec) throws Usage {

@@ -179,6 +179,8 @@ class DeclaredResourcesTest {
                 "mode: Mutex\\n"
                         + "  appHealth: {httpGet: {path: /, port: 1}} | f.yaml:7: spec.appHealth is only for locks of"
                         + " mode Leader",
+                "maxLeaseDuration: 10s | f.yaml:6: spec.maxLeaseDuration is only for locks of mode Mutex",
+                "mode: Mutex\\n  maxLeaseDuration: 5s | f.yaml:7: spec.maxLeaseDuration is 5s; write a duration from 10s to 10m",
                 "mode: Shards | f.yaml:6: spec.shards is missing, and mode Shards needs it; take 4 times as many",
                 "shards: 16 | f.yaml:6: spec.shards is only for locks of mode Shards; set mode: Shards",
                 "mode: Shards\\n  shards: 1 | f.yaml:7: spec.shards is 1; write a number from 2 to 64",

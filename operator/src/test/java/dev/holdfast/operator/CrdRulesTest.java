@@ -105,6 +105,9 @@ class CrdRulesTest {
                     {mode: Mutex, exposure: {readinessGate: Holder}} | exposure is only for locks of mode Leader
                     exposure: {service: {ports: [{port: 1, targetPort: sixteen-letters1}]}} | targetPort: Too long
                     {mode: Mutex, suspend: true}        | suspend is only for locks of mode Leader
+                    maxLeaseDuration: 10s               | maxLeaseDuration is only for locks of mode Mutex
+                    {mode: Mutex, maxLeaseDuration: 5s} | maxLeaseDuration is below leaseDuration
+                    {mode: Mutex, maxLeaseDuration: 1h} | maxLeaseDuration must be at most 10m
                     mode: Shards                        | mode Shards needs shards; take 4 times
                     shards: 16                          | shards is only for locks of mode Shards
                     {mode: Shards, shards: 1}           | should be greater than or equal to 2

@@ -26,6 +26,7 @@ record ServedMutex(Mutex mutex) implements ServedLock {
 
     @Override
     public void change(LockConfig before, LockConfig now) {
+        mutex.limitLeases(now.longestKeyLease());
         mutex.change(now.lock());
     }
 }

@@ -1,5 +1,6 @@
 package dev.holdfast.sidecar;
 
+import dev.holdfast.contract.PodContract;
 import dev.holdfast.contract.ResignRequest;
 import dev.holdfast.contract.SidecarVariables;
 import dev.holdfast.contract.Start;
@@ -58,7 +59,7 @@ public final class SidecarMain {
 
     private static final Logger log = LoggerFactory.getLogger("holdfast");
 
-    private static final int BAD_CONFIGURATION = 2;
+    private static final int BAD_CONFIGURATION = PodContract.EXIT_BAD_CONFIGURATION;
     private static final int PORT_TAKEN = 3;
     private static final int BUG = 4;
 
@@ -235,8 +236,7 @@ public final class SidecarMain {
 
     private Mutex mutex(LockConfig lock) {
         metrics.add(lock.lock().name());
-        return new Mutex(
-                nodes(lock.nodeSet()), lock.lock(), leases, lock.nodeSet().maxLease());
+        return new Mutex(nodes(lock.nodeSet()), lock.lock(), leases, lock.longestKeyLease());
     }
 
     private Redlock nodes(NodeSet set) {

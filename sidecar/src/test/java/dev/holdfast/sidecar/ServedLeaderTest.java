@@ -38,7 +38,7 @@ class ServedLeaderTest {
     private ServedLeader start(boolean startsWhenHeld) {
         var unused = new NodeSet(
                 "set", "uid", List.of(new NodeSet.Endpoint("localhost", 1)), LEASE, false, true, Security.none());
-        var config = new LockConfig(LockMode.Leader, LOCK, unused, Optional.empty(), false, 0, List.of(), 0);
+        var config = new LockConfig(LockMode.Leader, LOCK, unused, Optional.empty(), false, 0, List.of(), 0, LEASE);
         ServedLeader leader = new ServedLeader(election, config, startsWhenHeld, () -> {});
         leader.start();
         nodes.pass(Duration.ofSeconds(1));

@@ -3,6 +3,8 @@ package dev.holdfast.conformance;
 import static dev.holdfast.conformance.Testbed.LONG;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.holdfast.contract.LockFile;
+import dev.holdfast.contract.PodContract;
 import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.sidecar.faults.SidecarProcess;
 import io.vertx.core.json.JsonObject;
@@ -10,10 +12,13 @@ import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse.BodyHandlers;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -40,6 +45,25 @@ class ReleasedSidecarTest extends ClientContract {
                     .filteredOn(line -> line.contains("too old to tell processes apart"))
                     .hasSize(1);
         });
+    }
+
+    /** It would ignore the limit, on which a short quarantine relies. */
+    @Test
+    void sidecarRefusesALockThatRequiresItsMaxLeaseDuration(@TempDir Path folder) throws Exception {
+        NodeSet set = bed.nodes.set();
+        String plain = SidecarProcess.config("orders", "Mutex", LEASE, set, set.nodes())
+                .encode();
+        LockFile file = LockFile.ofJson(new JsonObject(plain).getMap())
+                .withLeaseLimit(Optional.of(new LockFile.LeaseLimit(LEASE, true)));
+        Files.writeString(
+                Files.createDirectories(folder.resolve("locks")).resolve("orders.json"),
+                new JsonObject(file.toJson()).encode());
+
+        try (var sidecar = new SidecarProcess(
+                "c", "orders", LEASE, set, set.nodes(), Map.of("HOLDFAST_CONFIG", folder.toString()), options)) {
+            assertThat(sidecar.awaitExit(Duration.ofMinutes(1))).isEqualTo(PodContract.EXIT_BAD_CONFIGURATION);
+            assertThat(sidecar.log()).contains("needs a newer sidecar");
+        }
     }
 
     /** Each sidecar is killed, and the next one finds its saved leases. */

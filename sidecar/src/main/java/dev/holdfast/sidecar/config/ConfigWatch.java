@@ -136,6 +136,7 @@ public final class ConfigWatch implements AutoCloseable {
                         || !now.appHealth().equals(before.appHealth())
                         || !now.sharing().equals(before.sharing())
                         || !now.prefer().equals(before.prefer())
+                        || !now.longestKeyLease().equals(before.longestKeyLease())
                         || now.suspend() != before.suspend()
                         || now.shards() != before.shards()
                         || now.nextShards() != before.nextShards()) {

@@ -3,6 +3,7 @@ package dev.holdfast.sidecar.config;
 import dev.holdfast.contract.LockFile;
 import dev.holdfast.contract.LockFile.AppHealth;
 import dev.holdfast.contract.LockMode;
+import dev.holdfast.contract.PodContract;
 import dev.holdfast.contract.Sharing;
 import dev.holdfast.contract.SidecarFiles;
 import dev.holdfast.redlock.Lock;
@@ -15,6 +16,7 @@ import io.vertx.core.json.JsonObject;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -27,6 +29,7 @@ import java.util.Optional;
  * @param shards how many the lock has; 0 unless its mode is {@code Shards}
  * @param prefer the labels of the pods that go first, the best first
  * @param nextShards see {@link LockFile#nextShards}
+ * @param longestKeyLease see {@link LockFile#longestKeyLease}
  */
 public record LockConfig(
         LockMode mode,
@@ -36,7 +39,8 @@ public record LockConfig(
         boolean suspend,
         int shards,
         List<Map<String, String>> prefer,
-        int nextShards) {
+        int nextShards,
+        Duration longestKeyLease) {
 
     /** The clusters that share the lock; empty if only this one uses it. */
     public Optional<Sharing> sharing() {
@@ -86,12 +90,15 @@ public record LockConfig(
                 file.suspend(),
                 file.shards(),
                 file.prefer(),
-                file.nextShards());
+                file.nextShards(),
+                file.longestKeyLease());
     }
 
     private static NodeSet nodeSet(Path directory, LockFile.Nodes nodes) {
-        List<Endpoint> endpoints =
-                nodes.addresses().stream().map(Endpoint::parse).toList();
+        List<Endpoint> endpoints = nodes.addresses().stream()
+                .map(Endpoint::parse)
+                .map(node -> nodes.functions() ? node.withFallback(PodContract::fallbackHost) : node)
+                .toList();
         Path folder = directory.resolve(SidecarFiles.credentials(nodes.name()));
         Security security = new Security(
                 () -> credentials(folder),

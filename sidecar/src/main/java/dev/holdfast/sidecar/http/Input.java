@@ -113,7 +113,7 @@ final class Input {
                 "leaseDuration",
                 LeaseTiming.SHORTEST,
                 most,
-                ". No lease exceeds the node set's maxLeaseDuration. To hold a key for longer, renew its lease in time"
+                ". No lease exceeds the maxLeaseDuration of the lock or its node set. To hold a key for longer, renew its lease in time"
                         + " with POST /v1/leases/{leaseId}/renew, or acquire it with \"autoRenew\":true");
     }
 

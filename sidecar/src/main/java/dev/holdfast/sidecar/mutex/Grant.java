@@ -44,7 +44,7 @@ public sealed interface Grant permits KeyLease, KeyGroup {
      *
      * @param longer the new lease duration; absent: as before
      * @return {@link Renewal.Missed} if too few nodes answered. Then the key is still held, and the engine tries again
-     * @throws IllegalArgumentException if the duration does not fit the node set. The message says what to change
+     * @throws IllegalArgumentException if the duration does not fit the lock or its node set. The message says what to change
      */
     CompletableFuture<Renewal> renew(Optional<Duration> longer);
 

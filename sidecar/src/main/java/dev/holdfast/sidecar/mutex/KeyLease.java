@@ -1,5 +1,6 @@
 package dev.holdfast.sidecar.mutex;
 
+import dev.holdfast.contract.DurationText;
 import dev.holdfast.redlock.Environment;
 import dev.holdfast.redlock.Lease;
 import dev.holdfast.redlock.Lease.Departure;
@@ -10,6 +11,7 @@ import dev.holdfast.redlock.Tick;
 import dev.holdfast.sidecar.mutex.Mutex.Terms;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Collections;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
@@ -53,6 +55,7 @@ public final class KeyLease implements Grant {
     private final Caller caller;
     private final Optional<KeyNote.Group> group;
     private final Lease lease;
+    private final Supplier<Duration> longestLease;
     private final Instant since;
     private final Environment environment;
     private final Leases leases;
@@ -75,7 +78,8 @@ public final class KeyLease implements Grant {
     private @Nullable Ending ending;
 
     /** @param note of a new key, or as an earlier process saved it */
-    KeyLease(Lock lock, Key key, KeyNote note, Lease lease, Leases leases) {
+    KeyLease(Lock lock, Supplier<Duration> longestLease, Key key, KeyNote note, Lease lease, Leases leases) {
+        this.longestLease = longestLease;
         this.id = note.id();
         this.lock = lock.name();
         this.isOneOfSeveral = lock.holders() > 1;
@@ -218,7 +222,16 @@ public final class KeyLease implements Grant {
         if (!validFor().isPositive()) {
             return CompletableFuture.completedFuture(new Renewal.Lost());
         }
-        CompletableFuture<Renewal> renewal = lease.renew(longer.orElse(leaseDuration));
+        Duration longest = longestLease.get();
+        if (longer.filter(asked -> asked.compareTo(longest) > 0).isPresent()) {
+            throw new IllegalArgumentException(
+                    "leaseDuration " + DurationText.format(longer.get())
+                            + " is above the maxLeaseDuration " + DurationText.format(longest)
+                            + " of the lock or its node set; shorten leaseDuration, and renew the lease for as long as you need the key");
+        }
+        // The limit may have been lowered since the last request.
+        CompletableFuture<Renewal> renewal =
+                lease.renew(Collections.min(List.of(longer.orElse(leaseDuration), longest)));
         leaseDuration = longer.orElse(leaseDuration);
         renewedAt = environment.now();
         save();

@@ -34,13 +34,13 @@ public final class Mutex {
     private final Redlock redlock;
     private volatile Lock lock;
     private final Leases leases;
-    private final Duration longestLease;
+    private volatile Duration longestLease;
 
     /**
      * Creates a lock whose keys applications can acquire.
      *
      * @param lock its name and its settings, which apply to each key
-     * @param longestLease the node set's {@code maxLeaseDuration}
+     * @param longestLease the {@code maxLeaseDuration} of the lock, or else of the node set
      * @throws IllegalArgumentException if the lock's durations do not fit each other or the node set
      */
     public Mutex(Redlock redlock, Lock lock, Leases leases, Duration longestLease) {
@@ -68,12 +68,17 @@ public final class Mutex {
         leases.held().stream().filter(held -> held.lock().equals(terms.name())).forEach(held -> held.change(terms));
     }
 
+    /** Changes the longest lease for later requests. A lease that is held keeps its length. */
+    public void limitLeases(Duration longest) {
+        longestLease = longest;
+    }
+
     /** The default length of a key's lease. */
     public Duration leaseDuration() {
         return lock.leaseDuration();
     }
 
-    /** The longest lease on the nodes. */
+    /** The longest lease that a caller gets. */
     public Duration longestLease() {
         return longestLease;
     }
@@ -188,7 +193,7 @@ public final class Mutex {
 
     /** @param asked the lock's settings when the caller asked */
     private KeyLease keep(Lock asked, Key key, KeyNote note, Lease lease) {
-        KeyLease held = new KeyLease(asked, key, note, lease, leases);
+        KeyLease held = new KeyLease(asked, this::longestLease, key, note, lease, leases);
         held.save();
         leases.add(held);
         held.watch();
@@ -237,7 +242,7 @@ public final class Mutex {
                             resumed.complete(false);
                             return null;
                         }
-                        KeyLease held = new KeyLease(now, key, note, lease, leases);
+                        KeyLease held = new KeyLease(now, this::longestLease, key, note, lease, leases);
                         leases.addResumed(held);
                         held.watch();
                         held.resume();

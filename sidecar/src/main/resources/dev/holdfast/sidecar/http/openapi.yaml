@@ -342,7 +342,7 @@ paths:
               properties:
                 leaseDuration:
                   description: |
-                    From 100ms to the node set's maxLeaseDuration. The default is the lock's leaseDuration. To hold the key for longer,
+                    From 100ms to the maxLeaseDuration of the lock or its node set. The default is the lock's leaseDuration. To hold the key for longer,
                     renew it, or set `autoRenew`.
                   $ref: "#/components/schemas/Duration"
                 wait:
@@ -588,7 +588,7 @@ paths:
               properties:
                 leaseDuration:
                   description: |
-                    From 100ms to the node set's maxLeaseDuration. The default is the last one. It applies to later renewals as well. A
+                    From 100ms to the maxLeaseDuration of the lock or its node set. The default is the last one. It applies to later renewals as well. A
                     shorter one moves only your own deadline. If this sidecar vanishes, the key is free as late as before.
                   $ref: "#/components/schemas/Duration"
             example: {leaseDuration: 30s}

@@ -47,7 +47,8 @@ class SettingsReachTheSidecarTest {
                 flag,
                 number + 1,
                 List.of(Map.of("size", "size-" + number)),
-                number + 2);
+                number + 2,
+                Optional.of(new LockFile.LeaseLimit(seconds.multipliedBy(4), flag)));
     }
 
     @Test

@@ -106,6 +106,43 @@ class SettingsTest {
     }
 
     @Test
+    void maxLeaseDurationOfAMutexLimitsAcquisitionsAndRenewals() throws Exception {
+        JsonObject config = SidecarProcess.config(
+                SidecarProcess.MUTEX,
+                "Mutex",
+                LEASE,
+                cluster.set(),
+                cluster.set().nodes());
+        Path file = Files.createDirectories(directory.resolve("locks")).resolve(SidecarProcess.MUTEX + ".json");
+        Files.writeString(file, config.put("maxLeaseDuration", "6s").encode());
+        Map<String, String> environment = Map.of("HOLDFAST_CONFIG", directory.toString());
+        try (var a = new SidecarProcess(
+                "pod-a", "payments", LEASE, cluster.set(), cluster.set().nodes(), environment, List.of())) {
+            a.await(PATIENCE, _ -> true);
+            assertThat(a.acquireLater("k", "{\"leaseDuration\":\"7s\"}").join().body())
+                    .contains("100ms to 6s");
+            String lease = new JsonObject(a.acquireLater("k", "{\"leaseDuration\":\"6s\",\"wait\":\"20s\"}")
+                            .join()
+                            .body())
+                    .getString("leaseId");
+            String renew = "/v1/leases/" + lease + "/renew";
+            assertThat(a.send("POST", renew, "{\"leaseDuration\":\"7s\"}")
+                            .join()
+                            .statusCode())
+                    .isEqualTo(400);
+
+            Files.writeString(file, config.put("maxLeaseDuration", "7s").encode());
+            await().atMost(PATIENCE)
+                    .until(() -> a.send("POST", renew, "{}").join().statusCode() == 200
+                            && a.log().contains("settings have changed"));
+            assertThat(a.send("POST", renew, "{\"leaseDuration\":\"7s\"}")
+                            .join()
+                            .statusCode())
+                    .isEqualTo(200);
+        }
+    }
+
+    @Test
     void newMaxHoldAppliesToTheCurrentHolder() throws Exception {
         try (SidecarProcess a = sidecar("pod-a")) {
             JsonObject held = a.await(PATIENCE, state -> state.getBoolean("held"));

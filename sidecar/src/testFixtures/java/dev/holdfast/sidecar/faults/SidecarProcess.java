@@ -28,7 +28,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
@@ -37,7 +36,7 @@ import org.jspecify.annotations.Nullable;
 /** A real sidecar in its own JVM, with one Leader lock and the Mutex lock {@code orders}. It ends with this JVM. */
 public final class SidecarProcess implements AutoCloseable {
 
-    private static final String MUTEX = "orders";
+    static final String MUTEX = "orders";
 
     private final String pod;
     private final String lock;
@@ -316,8 +315,13 @@ public final class SidecarProcess implements AutoCloseable {
     /** Sends SIGTERM, waits for the end, and returns the exit code. */
     public int terminate() throws InterruptedException {
         process.destroy();
-        if (!process.waitFor(10, TimeUnit.SECONDS)) {
-            throw new AssertionError(pod + " did not end on SIGTERM");
+        return awaitExit(Duration.ofSeconds(10));
+    }
+
+    /** Returns the exit code. */
+    public int awaitExit(Duration patience) throws InterruptedException {
+        if (!process.waitFor(patience)) {
+            throw new AssertionError(pod + " did not end");
         }
         return process.exitValue();
     }
