@@ -4,19 +4,17 @@ import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.net.Socket;
-import java.net.SocketException;
 import java.security.GeneralSecurityException;
 import java.security.KeyStore;
 import java.security.cert.Certificate;
 import java.security.cert.CertificateFactory;
 import java.util.Optional;
+import javax.net.ssl.SSLSocket;
 import org.jspecify.annotations.Nullable;
 import redis.clients.jedis.ClientSetInfoConfig;
 import redis.clients.jedis.CommandArguments;
 import redis.clients.jedis.Connection;
 import redis.clients.jedis.DefaultJedisClientConfig;
-import redis.clients.jedis.DefaultJedisSocketFactory;
-import redis.clients.jedis.HostAndPort;
 import redis.clients.jedis.JedisClientConfig;
 import redis.clients.jedis.JedisSocketFactory;
 import redis.clients.jedis.Protocol;
@@ -50,18 +48,49 @@ final class NodeConnection extends Connection {
 
     /** Connects and logs in. */
     static NodeConnection open(NodeSet.Endpoint endpoint, NodeSet.Security security) {
-        JedisClientConfig config = config(security);
-        return open(new Sockets(new HostAndPort(endpoint.host(), endpoint.port()), config), config);
+        return open(endpoint, security, (_, _, connection) -> connection);
     }
 
-    static NodeConnection open(JedisSocketFactory sockets, JedisClientConfig config) {
+    /** Takes a new connection with its sockets. */
+    interface Opened<T> {
+        /** The socket {@code plain} is {@code socket}, or decrypts it. */
+        T take(PolledSocket socket, Socket plain, NodeConnection connection);
+    }
+
+    static <T> T open(NodeSet.Endpoint node, NodeSet.Security security, Opened<T> opened) {
+        JedisClientConfig config = config(security);
+        try {
+            PolledSocket socket =
+                    PolledSocket.open(node, config.getConnectionTimeoutMillis(), config.getSocketTimeoutMillis());
+            try {
+                Socket plain = config.getSslOptions() == null ? socket : secure(socket, node, config.getSslOptions());
+                return opened.take(socket, plain, open(() -> plain, config));
+            } catch (IOException | GeneralSecurityException | RuntimeException | Error e) {
+                socket.close();
+                throw e;
+            }
+        } catch (IOException | GeneralSecurityException e) {
+            throw new JedisConnectionException(e);
+        }
+    }
+
+    private static Socket secure(Socket socket, NodeSet.Endpoint node, SslOptions options)
+            throws IOException, GeneralSecurityException {
+        SSLSocket secured = (SSLSocket)
+                options.createSslContext().getSocketFactory().createSocket(socket, node.host(), node.port(), true);
+        // Not earlier, because creating the context adds the check of the host name to these parameters.
+        secured.setSSLParameters(options.getSslParameters());
+        return secured;
+    }
+
+    private static NodeConnection open(JedisSocketFactory sockets, JedisClientConfig config) {
         NodeConnection connection = new NodeConnection(sockets, config);
         connection.opened = true;
         return connection;
     }
 
     /** The settings of a new connection, with the present password and authority. */
-    static JedisClientConfig config(NodeSet.Security security) {
+    private static JedisClientConfig config(NodeSet.Security security) {
         DefaultJedisClientConfig.Builder config = DefaultJedisClientConfig.builder()
                 .resp3()
                 .connectionTimeoutMillis(CONNECT_MILLIS)
@@ -189,23 +218,6 @@ final class NodeConnection extends Connection {
             return out.toByteArray();
         } catch (IOException | GeneralSecurityException e) {
             throw new IllegalStateException("ca.crt is not PEM of certificates: " + e.getMessage(), e);
-        }
-    }
-
-    private static final class Sockets extends DefaultJedisSocketFactory {
-        Sockets(HostAndPort address, JedisClientConfig config) {
-            super(address, config);
-        }
-
-        @Override
-        public Socket createSocket() {
-            Socket socket = super.createSocket();
-            try {
-                socket.setSendBufferSize(PolledSocket.SEND_BUFFER);
-            } catch (SocketException e) {
-                throw new JedisConnectionException("cannot set up the connection", e);
-            }
-            return socket;
         }
     }
 }

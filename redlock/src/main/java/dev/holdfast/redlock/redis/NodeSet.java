@@ -8,6 +8,7 @@ import dev.holdfast.redlock.SystemEnvironment;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
@@ -153,8 +154,22 @@ public record NodeSet(
         return new NodeKeys(uid);
     }
 
-    /** A node's address. */
-    public record Endpoint(String host, int port) {
+    /**
+     * A node's address.
+     *
+     * @param fallbackHost another name of the same server, for when {@code host} cannot be reached. TLS still checks {@code host}
+     */
+    public record Endpoint(String host, int port, Optional<String> fallbackHost) {
+
+        /** An address without a fallback. */
+        public Endpoint(String host, int port) {
+            this(host, port, Optional.empty());
+        }
+
+        /** The same address, with the fallback that the function returns for its host. */
+        public Endpoint withFallback(Function<String, Optional<String>> ofHost) {
+            return new Endpoint(host, port, ofHost.apply(host));
+        }
 
         /**
          * Parses {@code host:port}. An IPv6 address needs brackets.

@@ -2,12 +2,8 @@ package dev.holdfast.redlock.redis;
 
 import java.io.IOException;
 import java.net.Socket;
-import java.security.GeneralSecurityException;
 import java.util.List;
 import java.util.function.Consumer;
-import javax.net.ssl.SSLSocket;
-import redis.clients.jedis.JedisClientConfig;
-import redis.clients.jedis.SslOptions;
 import redis.clients.jedis.exceptions.JedisConnectionException;
 
 /** A connection that blocks only during its handshake. Afterwards a {@link ReplyReader} reads it, while a task writes. */
@@ -30,29 +26,8 @@ final class PolledConnection {
 
     /** Connects and logs in. */
     static PolledConnection open(NodeSet.Endpoint node, NodeSet.Security security, ReplyReader reader) {
-        JedisClientConfig config = NodeConnection.config(security);
-        try {
-            PolledSocket socket =
-                    PolledSocket.open(node, config.getConnectionTimeoutMillis(), config.getSocketTimeoutMillis());
-            try {
-                Socket plain = config.getSslOptions() == null ? socket : secure(socket, node, config.getSslOptions());
-                return new PolledConnection(socket, plain, NodeConnection.open(() -> plain, config), reader);
-            } catch (IOException | GeneralSecurityException | RuntimeException | Error e) {
-                socket.close();
-                throw e;
-            }
-        } catch (IOException | GeneralSecurityException e) {
-            throw new JedisConnectionException(e);
-        }
-    }
-
-    private static Socket secure(Socket socket, NodeSet.Endpoint node, SslOptions options)
-            throws IOException, GeneralSecurityException {
-        SSLSocket secured = (SSLSocket)
-                options.createSslContext().getSocketFactory().createSocket(socket, node.host(), node.port(), true);
-        // Not earlier, because creating the context adds the check of the host name to these parameters.
-        secured.setSSLParameters(options.getSslParameters());
-        return secured;
+        return NodeConnection.open(
+                node, security, (socket, plain, commands) -> new PolledConnection(socket, plain, commands, reader));
     }
 
     /** For the handshake, and afterwards only for writes. */

@@ -38,9 +38,26 @@ final class PolledSocket extends Socket {
         this.blocking = channel.socket();
     }
 
-    /** Tries the addresses of the node's name in a random order, as Jedis does. The socket blocks at first. */
+    /** A fallback shares the timeout, so that a node that is down costs no more time. The socket blocks at first. */
     static PolledSocket open(NodeSet.Endpoint node, int connectMillis, int readMillis) throws IOException {
-        List<InetAddress> addresses = new ArrayList<>(List.of(InetAddress.getAllByName(node.host())));
+        if (node.fallbackHost().isEmpty()) {
+            return open(node.host(), node.port(), connectMillis, readMillis);
+        }
+        try {
+            return open(node.host(), node.port(), connectMillis / 2, readMillis);
+        } catch (IOException first) {
+            try {
+                return open(node.fallbackHost().get(), node.port(), connectMillis / 2, readMillis);
+            } catch (IOException second) {
+                first.addSuppressed(second);
+                throw first;
+            }
+        }
+    }
+
+    /** Tries the addresses of the name in a random order, as Jedis does. */
+    private static PolledSocket open(String host, int port, int connectMillis, int readMillis) throws IOException {
+        List<InetAddress> addresses = new ArrayList<>(List.of(InetAddress.getAllByName(host)));
         Collections.shuffle(addresses);
         while (true) {
             SocketChannel channel = SocketChannel.open();
@@ -51,7 +68,7 @@ final class PolledSocket extends Socket {
                 socket.setSoLinger(true, 0); // Closing drops the requests that have not left yet.
                 socket.setSendBufferSize(SEND_BUFFER);
                 socket.setSoTimeout(readMillis);
-                socket.connect(new InetSocketAddress(addresses.removeLast(), node.port()), connectMillis);
+                socket.connect(new InetSocketAddress(addresses.removeLast(), port), connectMillis);
                 return new PolledSocket(channel);
             } catch (IOException e) {
                 channel.close();

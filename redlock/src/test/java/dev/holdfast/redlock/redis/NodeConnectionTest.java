@@ -3,6 +3,8 @@ package dev.holdfast.redlock.redis;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import java.util.List;
+import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import redis.clients.jedis.CommandArguments;
@@ -11,6 +13,20 @@ import redis.clients.jedis.exceptions.JedisConnectionException;
 
 @Timeout(30)
 class NodeConnectionTest {
+
+    @Test
+    void fallbackIsUsedOnlyIfTheHostCannotBeReached() throws Exception {
+        try (RedisProcess server = RedisProcess.any()) {
+            int port = server.endpoint().port();
+            for (var endpoint : List.of(
+                    new NodeSet.Endpoint("[no name]", port, Optional.of("127.0.0.1")),
+                    new NodeSet.Endpoint("127.0.0.1", port, Optional.of("[no name]")))) {
+                try (NodeConnection connection = NodeConnection.open(endpoint, NodeSet.Security.none())) {
+                    assertThat(connection.info()).contains("redis_version");
+                }
+            }
+        }
+    }
 
     /** Otherwise the answer to that command would be matched to a command of the old connection. */
     @Test
