@@ -51,6 +51,7 @@ clusterNodeSet:
   enabled: true
   nodes: 3
   pods: 1000
+  trustWallClocks: ""
 webhook:
   failurePolicy: Ignore
   timeoutSeconds: 5

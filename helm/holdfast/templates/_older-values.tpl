@@ -8,7 +8,7 @@
 {{/* The spec of the cluster's node set, as JSON. */}}
 {{- define "holdfast.clusterNodeSet" -}}
 {{- $older := .Values.defaultNodeSet | default dict -}}
-{{- $spec := mergeOverwrite (deepCopy $older) (omit .Values.clusterNodeSet "enabled") -}}
+{{- $spec := mergeOverwrite (deepCopy $older) (omit .Values.clusterNodeSet "enabled" "trustWallClocks") -}}
 {{- if and $older.nodes (eq (int $spec.nodes) 3) -}}
 {{- $_ := set $spec "nodes" $older.nodes -}}
 {{- end -}}

@@ -91,6 +91,10 @@ spec:
             {{- if .Values.clusterNodeSet.enabled }}
             - name: HOLDFAST_CLUSTER_NODE_SET
               value: {{ include "holdfast.clusterNodeSet" . | quote }}
+            {{- if kindIs "bool" .Values.clusterNodeSet.trustWallClocks }}
+            - name: HOLDFAST_TRUST_WALL_CLOCKS
+              value: {{ .Values.clusterNodeSet.trustWallClocks | quote }}
+            {{- end }}
             {{- end }}
             {{- with .Values.clusterName }}
             - name: HOLDFAST_CLUSTER_NAME

@@ -229,6 +229,17 @@ class ChartTest {
         assertThat(environment(container, "HOLDFAST_SIDECAR_RESUME")).isEqualTo(variable);
     }
 
+    @ParameterizedTest
+    @CsvSource({"true", "false"})
+    void trustInWallClocksIsASettingOfTheOperatorAndNoFieldOfTheSet(String value) {
+        JsonNode container = Rendered.chart("clusterNodeSet.trustWallClocks", value)
+                .the("Deployment", "holdfast-operator")
+                .at("/spec/template/spec/containers/0");
+
+        assertThat(environment(container, "HOLDFAST_TRUST_WALL_CLOCKS")).isEqualTo(value);
+        assertThat(environment(container, "HOLDFAST_CLUSTER_NODE_SET")).doesNotContain("trustWallClocks");
+    }
+
     /** After {@code helm upgrade --reuse-values} from an older chart, the value is 10m. */
     @ParameterizedTest
     @CsvSource({"'', UNLESS_UPGRADED, 10m", "auto, ALWAYS, 10m", "10m, NEVER, 10m", "0, NEVER, 0", "null, NEVER, ''"})

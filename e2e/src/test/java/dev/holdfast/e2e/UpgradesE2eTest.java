@@ -244,14 +244,31 @@ class UpgradesE2eTest {
 
     @Test
     @Order(5)
-    void rollbackKeepsTheHolders() {
+    void rollbackKeepsTheHoldersAndErasesTheBoundsOfQuarantines() {
+        Kube fresh = installation.namespace("bounds");
+        fresh.apply("""
+                apiVersion: holdfast.dev/v1alpha1
+                kind: DistributedLock
+                metadata: {name: short}
+                spec: {leaseDuration: 3s}
+                """);
+        await("a bound").atMost(PATIENCE).until(this::hasBounds);
+
         assertHoldersStay("helm rollback", () -> {
             helm("rollback", "holdfast", "--wait");
             awaitOperator(older);
             if (!isFormat0) { // Its operator cannot manage the sets of a later one; see compatibility/UPGRADING.md.
                 nodeSets.forEach(RedisPods::awaitWell);
+                await("no bounds").atMost(PATIENCE).until(() -> !hasBounds());
             }
         });
+        fresh.end();
+    }
+
+    private boolean hasBounds() {
+        return operator.resource("v1", "Secret", "holdfast-cluster-nodes")
+                .path("data")
+                .has("lease-bounds");
     }
 
     @Test
@@ -284,13 +301,13 @@ class UpgradesE2eTest {
         assertThat(workloads.getFirst().awaitWork("orders").since(began).longestGap())
                 .as(Leaders.BROKEN)
                 .isGreaterThan(Workers.LEASE);
-        // An owner works on while its old lease is valid, so the gap of a shard may be shorter.
+        // An owner works on while its old lease is valid, and keeps its shard if the nodes return in that time.
         for (WorkLog shard : workloads.getFirst().awaitWorkOnShards()) {
             List<WorkLog.Step> steps = shard.since(began).steps();
             assertThat(steps)
                     .as(Leaders.BROKEN)
-                    .filteredOn(step -> !step.by().equals(steps.getFirst().by()))
                     .isNotEmpty()
+                    .filteredOn(step -> !step.by().equals(steps.getFirst().by()))
                     .allMatch(step -> step.at().isAfter(began.plus(Workers.LEASE)));
         }
         workloads.forEach(Workers::awaitSpread);

@@ -112,7 +112,9 @@ final class OperatorApp implements AutoCloseable {
                         config.namespace(),
                         config.secretPropagationTimeout(),
                         config.clusterNodeSet(),
-                        config.clusterName()),
+                        config.clusterName(),
+                        config.trustsWallClocks().orElse(!installation.isUpgraded()),
+                        config.injection().sidecarImage()),
                 config.ownNodeSet(),
                 MicrometerMetrics.withoutPerResourceMetrics(metrics.forNewLoops()),
                 election);

@@ -4,6 +4,7 @@ import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.core.type.TypeReference;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.holdfast.contract.DurationText;
+import dev.holdfast.operator.nodeset.NodeSetReconciler;
 import dev.holdfast.operator.webhook.InjectionSettings;
 import dev.holdfast.operator.webhook.InjectionSettings.AutoCpu;
 import io.fabric8.kubernetes.api.model.ResourceRequirements;
@@ -29,6 +30,7 @@ import java.util.stream.Collectors;
  * @param secretPropagationTimeout how long kubelets may take to bring a changed Secret to pods
  * @param ownNodeSet the spec of the RedisNodeSet for a namespace that asks for its own nodes, from the chart
  * @param clusterName for node sets that clusters share; empty if the cluster has no name
+ * @param trustsWallClocks see {@link NodeSetReconciler.Settings}; empty for true unless the installation was upgraded
  */
 record OperatorConfig(
         String namespace,
@@ -40,7 +42,8 @@ record OperatorConfig(
         int healthPort,
         Duration secretPropagationTimeout,
         Map<String, Object> ownNodeSet,
-        String clusterName) {
+        String clusterName,
+        Optional<Boolean> trustsWallClocks) {
 
     private static final int WEBHOOK_PORT = 9443;
     private static final int HEALTH_PORT = 8080;
@@ -88,7 +91,12 @@ record OperatorConfig(
                         "a duration such as 90s or 5m",
                         text -> DurationText.ofResource(text).orElseThrow()),
                 variables.parse("HOLDFAST_OWN_NODE_SET", Map.of(), "a JSON object", OperatorConfig::object),
-                variables.text("HOLDFAST_CLUSTER_NAME", ""));
+                variables.text("HOLDFAST_CLUSTER_NAME", ""),
+                variables.parse(
+                        "HOLDFAST_TRUST_WALL_CLOCKS",
+                        Optional.empty(),
+                        "true or false",
+                        text -> Optional.of(truth(text))));
     }
 
     private static Map<String, Object> object(String text) throws JsonProcessingException {

@@ -1,13 +1,16 @@
 package dev.holdfast.operator;
 
+import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.access.NamespaceNodeSets;
+import dev.holdfast.operator.access.Quarantines;
 import dev.holdfast.operator.access.TenantDirectory;
 import dev.holdfast.operator.api.EventRecorder;
 import dev.holdfast.operator.api.Poller;
 import dev.holdfast.operator.lock.HolderSweep;
 import dev.holdfast.operator.lock.LockReconciler;
+import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.nodeset.ClusterNodeSet;
 import dev.holdfast.operator.nodeset.NodeBars;
 import dev.holdfast.operator.nodeset.NodeClient;
@@ -17,6 +20,7 @@ import dev.holdfast.operator.nodeset.OwnNodeSet;
 import dev.holdfast.operator.nodeset.SharedSets;
 import io.fabric8.kubernetes.api.model.HasMetadata;
 import io.fabric8.kubernetes.api.model.ListOptionsBuilder;
+import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import io.fabric8.kubernetes.client.KubernetesClientException;
 import io.javaoperatorsdk.operator.Operator;
@@ -78,7 +82,8 @@ final class Reconciliation implements AutoCloseable {
         this.settings = settings;
         Clock wallClock = Clock.systemUTC();
         NodeClient patient = new YieldingClient(nodes, threads);
-        this.namespaces = new NamespaceNodeSets(patient, threads, System::nanoTime);
+        this.namespaces = new NamespaceNodeSets(
+                patient, threads, new Quarantines(client, settings, new LivingPods(), wallClock), System::nanoTime);
         this.operator = new Operator(overrides -> overrides
                 .withKubernetesClient(client)
                 .withCloseClientOnStop(false)
@@ -102,6 +107,7 @@ final class Reconciliation implements AutoCloseable {
                 System::nanoTime,
                 settings,
                 namespaces::provide,
+                namespaces::cover,
                 new OwnNodeSet(client, ownNodeSet),
                 new NodeBars(patient, setReconciler::credentials),
                 sharedSets);
@@ -119,6 +125,25 @@ final class Reconciliation implements AutoCloseable {
                         () -> nodeSets.getEventSourceManager()
                                 .getControllerEventSource()
                                 .list()));
+    }
+
+    private final class LivingPods implements Quarantines.LivingPods {
+        @Override
+        public Stream<Pod> cached() {
+            return lockReconciler.cachedPods().filter(pod -> !LockHolders.isOver(pod));
+        }
+
+        @Override
+        public Stream<Pod> list(String namespace) {
+            return client
+                    .pods()
+                    .inNamespace(namespace)
+                    .withLabel(PodContract.INJECT_LABEL, "true")
+                    .list()
+                    .getItems()
+                    .stream()
+                    .filter(pod -> !LockHolders.isOver(pod));
+        }
     }
 
     private boolean mayRead(String namespace) {

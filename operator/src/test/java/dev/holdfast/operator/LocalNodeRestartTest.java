@@ -73,7 +73,8 @@ class LocalNodeRestartTest {
         this.authority = OpensslAuthority.create(scratch, "genrsa 2048", "");
         this.client =
                 OperatorClient.builder().withConfig(server.config().build()).build();
-        var settings = new NodeSetReconciler.Settings("holdfast-system", Duration.ZERO, Optional.empty(), "ams");
+        var settings = new NodeSetReconciler.Settings(
+                "holdfast-system", Duration.ZERO, Optional.empty(), "ams", false, "sidecar");
         this.operator =
                 new Reconciliation(client, nodes, Set.of(namespace.name()), settings, Map.of(), Metrics.NOOP, null);
     }
@@ -141,7 +142,8 @@ class LocalNodeRestartTest {
         // The witness has withdrawn from the node that was away.
         await().atMost(SOON).until(() -> turnOn(ports.get(1)) == null);
 
-        for (int port : ports) {
+        // Only where fra has the turn, because the witness may take it on the other node meanwhile.
+        for (int port : List.of(ports.get(0), ports.get(2))) {
             try (Jedis redis = connect(port)) {
                 redis.auth("holdfast", "first");
                 redis.del(turnKey());

@@ -106,7 +106,7 @@ class NamespaceNodeSetsTest {
                 client,
                 nodes,
                 Set.of(shop.name(), bank.name()),
-                new NodeSetReconciler.Settings(operator.name(), PROPAGATION, Optional.of(spec), ""),
+                new NodeSetReconciler.Settings(operator.name(), PROPAGATION, Optional.of(spec), "", false, "sidecar"),
                 Map.of(),
                 Metrics.NOOP,
                 null);
@@ -404,7 +404,7 @@ class NamespaceNodeSetsTest {
         assertThat(new SharedNodes(nodes).delete(uid)).hasSize(3).allMatch(Outcome.Done.class::isInstance);
         reconcile();
 
-        await().atMost(SOON).until(() -> provide(shop).summary(), "0 of 3 nodes vote"::equals);
+        await().atMost(SOON).until(() -> provide(shop).summary(), summary -> summary.startsWith("0 of 3 nodes vote"));
         Callable<Boolean> allVote = () -> operator.nodeSetCondition("cluster", "AllNodesVoting")
                 .getReason()
                 .equals("AllVote");

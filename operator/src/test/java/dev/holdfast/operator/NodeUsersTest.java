@@ -43,7 +43,8 @@ class NodeUsersTest {
                         server.client(),
                         nodes,
                         Set.of(namespace.name()),
-                        new NodeSetReconciler.Settings("holdfast-system", PROPAGATION, Optional.empty(), ""),
+                        new NodeSetReconciler.Settings(
+                                "holdfast-system", PROPAGATION, Optional.empty(), "", false, "sidecar"),
                         Map.of(),
                         Metrics.NOOP,
                         null)) {

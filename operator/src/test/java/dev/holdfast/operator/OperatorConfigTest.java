@@ -44,7 +44,8 @@ class OperatorConfigTest {
                         8080,
                         Duration.ofMinutes(5),
                         Map.of(),
-                        ""));
+                        "",
+                        Optional.empty()));
     }
 
     @Test
@@ -60,6 +61,7 @@ class OperatorConfigTest {
                 "HOLDFAST_WEBHOOK_PORT", "10443",
                 "HOLDFAST_HEALTH_PORT", "10080",
                 "HOLDFAST_SECRET_PROPAGATION_TIMEOUT", "1m30s"));
+        environment.put("HOLDFAST_TRUST_WALL_CLOCKS", "false");
         environment.put("HOLDFAST_SIDECAR_RESOURCES", "{\"limits\":{\"cpu\":\"500m\"}}");
         environment.put(
                 "HOLDFAST_CLUSTER_NODE_SET",
@@ -86,7 +88,8 @@ class OperatorConfigTest {
                         10080,
                         Duration.ofSeconds(90),
                         Map.of(),
-                        ""));
+                        "",
+                        Optional.of(false)));
     }
 
     @ParameterizedTest

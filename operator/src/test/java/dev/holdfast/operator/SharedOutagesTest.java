@@ -298,9 +298,10 @@ class SharedOutagesTest {
         cluster.startOperator();
 
         await().atMost(SOON).until(() -> cluster.system.exists(Secret.class, SharedInstallation.RECORD));
-        assertThat(Objects.requireNonNull(cluster.system.secret(SharedInstallation.RECORD))
-                        .getData())
-                .isEqualTo(record.getData());
+        Secret restored = Objects.requireNonNull(cluster.system.secret(SharedInstallation.RECORD));
+        // The bounds of quarantines must not return; see QuarantineBoundsTest.
+        List.of(record, restored).forEach(secret -> secret.getData().remove("lease-bounds"));
+        assertThat(restored.getData()).isEqualTo(record.getData());
         awaitAllVotesForAll();
     }
 

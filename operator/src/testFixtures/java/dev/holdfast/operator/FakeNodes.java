@@ -5,8 +5,10 @@ import dev.holdfast.crds.RedisNodeSetStatus.Node;
 import dev.holdfast.crds.RedisNodeSetStatus.State;
 import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.nodeset.NodeClient;
+import dev.holdfast.redlock.EarlyAdmission;
 import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.redlock.redis.SharedNodes;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -68,9 +70,15 @@ final class FakeNodes implements NodeClient {
     }
 
     @Override
-    public void watchQuarantine(RedisNodeSet set, Set<String> uids, Credentials credentials) {
-        real(set).ifPresent(nodes -> nodes.watchQuarantine(set, uids, credentials));
+    public Map<String, Instant> watchQuarantine(
+            RedisNodeSet set,
+            Set<String> uids,
+            Function<String, Optional<EarlyAdmission>> early,
+            Credentials credentials) {
         reconciliations.merge(set.getMetadata().getName(), 1, Integer::sum);
+        return real(set)
+                .map(nodes -> nodes.watchQuarantine(set, uids, early, credentials))
+                .orElse(Map.of());
     }
 
     /** How many have come to their last step, in which they write the status. */

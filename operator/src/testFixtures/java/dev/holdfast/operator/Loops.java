@@ -33,7 +33,7 @@ final class Loops implements AutoCloseable {
                 nodes,
                 Set.of(namespace.name()),
                 new NodeSetReconciler.Settings(
-                        "holdfast-system", SECRET_PROPAGATION_TIMEOUT, Optional.empty(), cluster),
+                        "holdfast-system", SECRET_PROPAGATION_TIMEOUT, Optional.empty(), cluster, false, "sidecar"),
                 Map.of(),
                 Metrics.NOOP,
                 null);

@@ -50,7 +50,7 @@ final class NamedCluster implements AutoCloseable {
     void run(String name) {
         stop();
         var settings = new NodeSetReconciler.Settings(
-                "holdfast-system", Loops.SECRET_PROPAGATION_TIMEOUT, Optional.empty(), name);
+                "holdfast-system", Loops.SECRET_PROPAGATION_TIMEOUT, Optional.empty(), name, false, "sidecar");
         operator = new Reconciliation(client, nodes, Set.of(shop.name()), settings, Map.of(), Metrics.NOOP, null);
         operator.start();
     }

@@ -46,6 +46,7 @@ final class Replicas {
                 0,
                 Loops.SECRET_PROPAGATION_TIMEOUT,
                 Map.of(),
-                "");
+                "",
+                Optional.empty());
     }
 }

@@ -237,7 +237,8 @@ final class Claim {
         private final Tick startedAt = engine.now();
         private boolean isDecided;
 
-        RepeatedRelease(BitSet concerned, long token, Departure departure, String successor, Consumer<Boolean> decided) {
+        RepeatedRelease(
+                BitSet concerned, long token, Departure departure, String successor, Consumer<Boolean> decided) {
             this.unheard = (BitSet) concerned.clone();
             this.token = token;
             this.departure = departure;

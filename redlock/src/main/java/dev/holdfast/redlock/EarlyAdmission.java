@@ -21,6 +21,8 @@ public interface EarlyAdmission {
     CompletionStage<Boolean> mayUseClock(Duration watchedFor);
 
     /**
+     * How long the quarantine must last.
+     *
      * @param duration no lease, with its {@code lockDelay}, and no roster entry has needed a longer quarantine
      * @param alsoByClock whether it is worth calling {@link #mayUseClock}
      */

@@ -283,7 +283,8 @@ final class Quarantine {
 
     /** Without a quorum, too few nodes can be read, so the nodes that make it up are admitted by the clock. */
     private Optional<Instant> expectQuorum() {
-        long missing = engine.quorum - nodes.stream().filter(node -> node.state == State.VOTING).count();
+        long missing = engine.quorum
+                - nodes.stream().filter(node -> node.state == State.VOTING).count();
         int times = nodes.stream().anyMatch(node -> node.state == State.UNREACHABLE) ? 2 : 1;
         return missing <= 0
                 ? Optional.empty()

@@ -66,7 +66,8 @@ public sealed interface Reply {
          * An empty node has stored a renewal or a roster entry in its quarantine. That can extend a vote of this node,
          * but never creates one.
          */
-        public static final NoVote STORED = new NoVote("it is in quarantine, and only extends a vote that is still valid");
+        public static final NoVote STORED =
+                new NoVote("it is in quarantine, and only extends a vote that is still valid");
     }
 
     /** No answer. The reason is for people. The node may have carried out the request, or may still do so. */

@@ -10,7 +10,11 @@ import dev.holdfast.redlock.Statistics.Count;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.ExecutionException;
+import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -65,6 +69,31 @@ class EarlyAdmissionTest {
         }
     }
 
+    /** Random schedules rarely lose a majority just after a holder with a long delay has vanished. */
+    @ParameterizedTest
+    @CsvSource({"30, true", "10, false"})
+    void lockDelayOutlastsALossOnlyIfTheBoundIncludesIt(int bound, boolean isKept) {
+        Lock lock = new Lock("a", ofSeconds(10), ofSeconds(20), Optional.empty(), 1, true);
+        VirtualNodes nodes = new VirtualNodes(1);
+        VirtualProcess holder = new VirtualProcess(nodes);
+        List<Acquisition> results = new ArrayList<>();
+        nodes.operator(LONGEST, ofSeconds(bound));
+        nodes.client("holder", LONGEST, holder)
+                .contend(lock, Contender.FOREVER, results::add)
+                .start();
+        nodes.pass(ofSeconds(1));
+        holder.kill();
+        IntStream.range(0, 3).forEach(node -> nodes.restart(node, ZERO));
+        nodes.client("next", LONGEST, new VirtualProcess(nodes))
+                .contend(lock, Contender.FOREVER, results::add)
+                .start();
+
+        nodes.pass(ofSeconds(29));
+        assertThat(results).hasSize(isKept ? 1 : 2);
+        nodes.pass(ofSeconds(10));
+        assertThat(results).hasSize(2);
+    }
+
     /** The guarantees name this limit. */
     @Test
     void afterTwoTotalLossesWallClocksMustAgreeWithinTheShortenedQuarantine() {
@@ -88,7 +117,8 @@ class EarlyAdmissionTest {
         }
 
         assertThat(expected).isCloseTo(operator.wallTime(), within(1200, ChronoUnit.MILLIS));
-        assertThat(Duration.between(lostAt, operator.wallTime())).isBetween(ofSeconds(seconds - 2), ofSeconds(seconds + 1));
+        assertThat(Duration.between(lostAt, operator.wallTime()))
+                .isBetween(ofSeconds(seconds - 2), ofSeconds(seconds + 1));
         assertThat(operator.quorumExpectedAt()).isEmpty();
     }
 }

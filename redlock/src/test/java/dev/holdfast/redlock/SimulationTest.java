@@ -51,7 +51,9 @@ class SimulationTest {
         Statistics early = Campaign.run(Settings::early, 1, 20, THREADS).statistics();
         for (Count count : EnumSet.complementOf(EnumSet.copyOf(Count.OF_CLUSTERS))) {
             boolean isExternal = count == Count.MOVES || count == Count.FAILOVERS || count == Count.EXPELLED;
-            assertThat((isExternal ? external : count == Count.EARLY ? early : own).get(count)).as(count.text).isPositive();
+            assertThat((isExternal ? external : count == Count.EARLY ? early : own).get(count))
+                    .as(count.text)
+                    .isPositive();
         }
     }
 

@@ -101,7 +101,11 @@ final class Settings {
     }
 
     private Settings(
-            long seed, Optional<Mistake> mistake, Optional<ClusterScene> scene, Optional<ElectionFault> election, boolean admitsEarly) {
+            long seed,
+            Optional<Mistake> mistake,
+            Optional<ClusterScene> scene,
+            Optional<ElectionFault> election,
+            boolean admitsEarly) {
         this.admitsEarly = admitsEarly;
         this.election = election;
         this.mistake = mistake;
@@ -124,7 +128,8 @@ final class Settings {
         this.lease = leaseMillis * 1_000_000L;
         this.mixedLeases = random.percent(15) || plays(ClusterScene.OTHER_MAX_LEASE);
         long longestMillis = leaseMillis * (random.percent(70) ? 10L : 15L) / 10;
-        this.longest = Duration.ofMillis(admitsEarly ? 6L * leaseMillis : mixedLeases ? 2L * leaseMillis : longestMillis);
+        this.longest =
+                Duration.ofMillis(admitsEarly ? 6L * leaseMillis : mixedLeases ? 2L * leaseMillis : longestMillis);
         this.timing = LeaseTiming.of(Duration.ofMillis(leaseMillis), drift);
         boolean permanent = focus != Focus.EXPIRY && random.percent(40);
         Duration delay = Duration.ofNanos(random.percent(30) ? random.oneOf(lease / 2, lease / 2, 2 * lease) : 0);

@@ -13,8 +13,7 @@ final class SimOperator {
         PUBLISHES_FIRST,
         LOWERS_THE_BOUND,
         READS_A_CACHE,
-        KEEPS_THE_BOUND_IN_A_ROLLBACK,
-        LEAVES_OUT_LOCK_DELAY
+        KEEPS_THE_BOUND_IN_A_ROLLBACK
     }
 
     Fault fault = Fault.NONE;
@@ -95,8 +94,7 @@ final class SimOperator {
         @Override
         public CompletionStage<Bound> readBound() {
             Duration lease = Duration.ofNanos(fault == Fault.READS_A_CACHE ? cached : bound);
-            Duration delay = fault == Fault.LEAVES_OUT_LOCK_DELAY ? Duration.ZERO : settings.lockDelay();
-            return respond(new Bound(lease.plus(delay), settings.seed % 4 != 2));
+            return respond(new Bound(lease.plus(settings.lockDelay()), settings.seed % 4 != 2));
         }
 
         @Override

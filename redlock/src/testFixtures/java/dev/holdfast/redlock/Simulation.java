@@ -175,8 +175,7 @@ final class Simulation {
         // A leader may wait for a listener that hangs, and then stand down for a second.
         long delay = settings.lockDelay().toNanos() + (settings.election.isPresent() ? SimLeader.TIMEOUT * 3 / 2 : 0);
         int leases = settings.admitsEarly ? 8 : settings.mixedLeases ? 4 : 2;
-        return (long) (1.4 * (leases * settings.lease + delay + quarantine))
-                + 8 * settings.operationTimeout;
+        return (long) (1.4 * (leases * settings.lease + delay + quarantine)) + 8 * settings.operationTimeout;
     }
 
     private void checkNothingLeft(long healed) {

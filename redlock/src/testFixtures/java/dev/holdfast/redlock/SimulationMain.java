@@ -10,7 +10,7 @@ import java.util.function.LongFunction;
  *
  * <p>System properties: {@code simulation.schedules} (1,000,000), {@code simulation.first} (1, the first seed),
  * {@code simulation.threads} (2), {@code simulation.external} (false; external nodes, with each mistake in turn),
- * {@code simulation.clusters} (false; two clusters, with each scene in turn).
+ * {@code simulation.clusters} (false; two clusters, with each scene in turn), {@code simulation.early} (false; the operator ends quarantines early).
  */
 final class SimulationMain {
 
@@ -21,7 +21,7 @@ final class SimulationMain {
         long schedules = Long.getLong("simulation.schedules", 1_000_000);
         LongFunction<Settings> settings = Boolean.getBoolean("simulation.clusters")
                 ? Settings::across
-                : Boolean.getBoolean("simulation.external") ? Settings::external : Settings::of;
+                : Boolean.getBoolean("simulation.external") ? Settings::external : Boolean.getBoolean("simulation.early") ? Settings::early : Settings::of;
         Campaign campaign = Campaign.run(settings, first, schedules, Integer.getInteger("simulation.threads", 2));
         System.out.println("Run on " + LocalDate.now(ZoneId.systemDefault()) + ", seeds " + first + " to "
                 + (first + schedules - 1) + ":");

@@ -57,7 +57,10 @@ final class TargetedSchedules {
     }
 
     static boolean has(String rule) {
-        return BY_RULE.containsKey(rule) || ExternalSchedules.has(rule) || RestartSchedules.has(rule) || TotalLosses.has(rule);
+        return BY_RULE.containsKey(rule)
+                || ExternalSchedules.has(rule)
+                || RestartSchedules.has(rule)
+                || TotalLosses.has(rule);
     }
 
     /** Runs the schedule of a rule. Returns the violation, or null if there was none. */

@@ -19,8 +19,10 @@ final class TotalLosses {
 
     /** For each rule, how far the first holder's wall clock is ahead. */
     private static final Map<String, Duration> BY_RULE = Map.of(
-            "the floor leads by the skipped quarantine", Duration.ofSeconds(59),
-            "the floor leads by no more", Duration.ZERO);
+            "the floor leads by the skipped quarantine",
+            Duration.ofSeconds(59),
+            "the floor leads by no more",
+            Duration.ZERO);
 
     private TotalLosses() {}
 

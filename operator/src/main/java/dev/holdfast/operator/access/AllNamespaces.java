@@ -7,10 +7,14 @@ import dev.holdfast.operator.api.ApplyErrors;
 import dev.holdfast.operator.nodeset.Capacity;
 import dev.holdfast.operator.nodeset.NodeFiles;
 import dev.holdfast.operator.nodeset.Tenants;
+import dev.holdfast.redlock.EarlyAdmission;
 import io.javaoperatorsdk.operator.processing.event.source.informer.InformerEventSource;
+import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Function;
 
 /** The pods of all namespaces on the cluster's Redis. Each namespace has its own user, and its own logical set. */
 record AllNamespaces(
@@ -45,6 +49,16 @@ record AllNamespaces(
     @Override
     public Set<String> withoutAllVotes() {
         return namespaces.withoutAllVotes();
+    }
+
+    @Override
+    public Function<String, Optional<EarlyAdmission>> earlyAdmissions() {
+        return namespaces.earlyAdmissions();
+    }
+
+    @Override
+    public void expectQuorums(Map<String, Instant> byUid) {
+        namespaces.expectQuorums(byUid);
     }
 
     @Override

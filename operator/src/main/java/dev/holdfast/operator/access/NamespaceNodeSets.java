@@ -13,12 +13,15 @@ import dev.holdfast.operator.nodeset.NodeBootstrap;
 import dev.holdfast.operator.nodeset.NodeClient;
 import dev.holdfast.operator.nodeset.NodeClient.Yielding;
 import dev.holdfast.operator.nodeset.NodeFiles;
+import dev.holdfast.redlock.EarlyAdmission;
 import dev.holdfast.redlock.redis.Functions;
 import dev.holdfast.redlock.redis.NodeUser;
 import dev.holdfast.redlock.redis.NodeUser.Rights;
 import dev.holdfast.redlock.redis.SharedNodes;
 import dev.holdfast.redlock.redis.SharedNodes.Outcome;
+import io.fabric8.kubernetes.api.model.Secret;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.HashMap;
@@ -61,6 +64,7 @@ public final class NamespaceNodeSets {
 
     private final NodeClient nodes;
     private final Yielding patience;
+    private final Quarantines quarantines;
     private final LongSupplier nanoClock;
     /** Allows one change of the nodes' users at a time. */
     private final ReentrantLock changing = new ReentrantLock();
@@ -74,6 +78,9 @@ public final class NamespaceNodeSets {
 
     private volatile boolean isSettled = true;
 
+    /** When the logical sets that lack a quorum will probably have one, by their uid. */
+    private volatile Map<String, Instant> quorumsExpectedAt = Map.of();
+
     /** For the logical sets of deleted namespaces, by their uid. */
     private final LeaseExpiryWait deleted;
     /** Since when a node that answers has no vote on a logical set, by the uid of the set. */
@@ -86,7 +93,8 @@ public final class NamespaceNodeSets {
      * @param patience lets other reconciliations continue while one waits here
      * @param nanoClock monotonic, in nanoseconds
      */
-    public NamespaceNodeSets(NodeClient nodes, Yielding patience, LongSupplier nanoClock) {
+    public NamespaceNodeSets(NodeClient nodes, Yielding patience, Quarantines quarantines, LongSupplier nanoClock) {
+        this.quarantines = quarantines;
         this.nodes = nodes;
         this.patience = patience;
         this.nanoClock = nanoClock;
@@ -117,6 +125,15 @@ public final class NamespaceNodeSets {
             return user(namespace)
                     .filter(user -> !user.passwordHashes().isEmpty() && secrets.hasCredentials(set, user))
                     .isPresent();
+        }
+
+        /** By the uids of their sets. */
+        Map<String, String> namespaces() {
+            Map<String, String> namespaces = new HashMap<>();
+            files.users()
+                    .forEach(
+                            user -> NodeSetSecrets.namespace(user).ifPresent(name -> namespaces.put(user.uid(), name)));
+            return namespaces;
         }
 
         /** The uids of the sets that pods can use. */
@@ -150,8 +167,26 @@ public final class NamespaceNodeSets {
                     "the operator cannot write Secret \"" + PodContract.CLUSTER_CREDENTIALS + "\"; see its log");
         }
         String uid = user.get().uid();
-        LockNodes.Ready ready = LockNodes.ready(cluster.set, uid, true, cluster.votes.on(uid));
+        LockNodes.Ready ready = LockNodes.ready(cluster.set, uid, true, cluster.votes.on(uid))
+                .withQuorumExpectedAt(quorumsExpectedAt.get(uid));
         return load.shortage().map(it -> it.addTo(ready, namespace)).orElse(ready);
+    }
+
+    /**
+     * Makes the quarantine on a logical set long enough for a lock. Call it before the lock's Secret changes.
+     *
+     * @param configurations that Secret as it is, and as it will be
+     * @throws io.fabric8.kubernetes.client.KubernetesClientException if the Secret must not change
+     */
+    public void cover(String uid, List<Secret> configurations) {
+        RedisNodeSet set = Objects.requireNonNull(latest).set;
+        PublishedFiles files = new PublishedFiles(configurations);
+        if (quarantines.isTooLow(set, uid, files)) {
+            inTurn(() -> {
+                quarantines.raise(set, uid, files);
+                return files;
+            });
+        }
     }
 
     /**
@@ -181,6 +216,7 @@ public final class NamespaceNodeSets {
             }
             List<String> all = List.copyOf(wanted);
             List<NodeUser> fresh = admit(cluster, all);
+            quarantines.begin(cluster.set, fresh.stream().map(NodeUser::uid).toList());
             Cluster created = keep(cluster.set, cluster.secrets, users -> withMissing(users, fresh));
             wanted.removeAll(all);
             return created;
@@ -230,7 +266,15 @@ public final class NamespaceNodeSets {
 
     /** Updates the users of all namespaces. */
     NodeFiles keep(RedisNodeSet set, NodeSetSecrets secrets) {
-        return inTurn(() -> keep(set, secrets, users -> withoutGone(set, secrets, users)).files);
+        return inTurn(() -> {
+            Cluster cluster = keep(set, secrets, users -> withoutGone(set, secrets, users));
+            if (cluster.isAdmitted) {
+                quarantines.compareVersions(
+                        version -> each(it -> it.raiseVersion(version)), cluster.votes.doAllRespond());
+            }
+            quarantines.review(set, cluster.namespaces(), secrets.cached());
+            return cluster.files;
+        });
     }
 
     private Cluster keep(RedisNodeSet set, NodeSetSecrets secrets, UnaryOperator<List<NodeUser>> change) {
@@ -358,6 +402,18 @@ public final class NamespaceNodeSets {
     Set<String> withoutAllVotes() {
         Cluster cluster = Objects.requireNonNull(latest);
         return cluster.votes.incomplete(cluster.uids());
+    }
+
+    /** What ends quarantines early, by the uid of a logical set or of the set itself. */
+    Function<String, Optional<EarlyAdmission>> earlyAdmissions() {
+        Cluster cluster = Objects.requireNonNull(latest);
+        Map<String, String> namespaces = cluster.namespaces();
+        SharedNodes shared = nodes.shared(cluster.set, cluster.files.credentials(), Function.identity());
+        return uid -> Optional.of(quarantines.of(cluster.set, uid, namespaces, shared));
+    }
+
+    void expectQuorums(Map<String, Instant> byUid) {
+        quorumsExpectedAt = Map.copyOf(byUid);
     }
 
     /** How many connections the busiest node has. This is about the number of pods that take part. */

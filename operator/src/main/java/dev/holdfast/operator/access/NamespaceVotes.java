@@ -27,6 +27,10 @@ record NamespaceVotes(List<Optional<Set<String>>> byNode) {
                 .count();
     }
 
+    boolean doAllRespond() {
+        return !byNode.isEmpty() && byNode.stream().allMatch(Optional::isPresent);
+    }
+
     /** The sets on which a node that answers has no vote. */
     Set<String> incomplete(Collection<String> uids) {
         return uids.stream()

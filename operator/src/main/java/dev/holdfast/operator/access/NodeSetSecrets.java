@@ -123,7 +123,7 @@ final class NodeSetSecrets {
                         .filter(login -> login.secret().isEmpty() || login.isNew())
                         .collect(Collectors.toMap(login -> login.user().uid(), SidecarPassword::password)));
         outdated.add(uid); // Before the write, because its answer may be lost.
-        store.write(record, owned(set, files.nodes(set)));
+        store.write(record, LeaseBoundsStore.carryOver(record, owned(set, files.nodes(set))));
         latest.put(uid, files);
         // Before any sidecar learns of a new user. A quota that refuses the copy must not stop the set.
         new ApplyErrors()
@@ -160,6 +160,11 @@ final class NodeSetSecrets {
         }
         announce(set, request, before, after);
         return files;
+    }
+
+    /** All Secrets that the operator created, also those of locks. */
+    List<Secret> cached() {
+        return store.cache().list().toList();
     }
 
     /** Whether most nodes have accepted the users of the last {@link #keep}. */

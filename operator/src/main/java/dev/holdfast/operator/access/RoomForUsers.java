@@ -3,6 +3,7 @@ package dev.holdfast.operator.access;
 import dev.holdfast.operator.nodeset.NodeFiles;
 import dev.holdfast.redlock.redis.NodeUser;
 import dev.holdfast.redlock.redis.NodeUser.Rights;
+import io.fabric8.kubernetes.api.model.Secret;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.Collections;
@@ -43,6 +44,14 @@ final class RoomForUsers {
             }
         }
         return fitting;
+    }
+
+    /** Whether the API server accepts so much data. */
+    static boolean fits(Secret secret) {
+        return secret.getData().values().stream()
+                        .mapToInt(base64 -> base64.length() / 4 * 3)
+                        .sum()
+                <= SECRET;
     }
 
     private static int size(NodeUser user) {

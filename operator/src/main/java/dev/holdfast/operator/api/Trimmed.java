@@ -7,6 +7,9 @@ public final class Trimmed {
 
     public static final String ANNOTATION = "holdfast.dev/too-large";
 
+    /** An annotation of each trimmed pod, which has no containers any more. It also exists only in memory. */
+    public static final String SIDECAR_IMAGE = "holdfast.dev/image-of-sidecar";
+
     private Trimmed() {}
 
     public static boolean isIncomplete(HasMetadata object) {

@@ -96,6 +96,11 @@ final class LockEventSources {
         return Objects.requireNonNull(knownSets);
     }
 
+    Stream<Pod> pods() {
+        InformerEventSource<Pod, DistributedLock> cache = injectedPods;
+        return cache == null || !cache.isRunning() ? Stream.empty() : cache.list();
+    }
+
     /** The cached pods that name a lock; none while the cache is not filled. */
     List<Pod> podsOf(String namespace, String lock) {
         InformerEventSource<Pod, DistributedLock> cache = injectedPods;
@@ -119,10 +124,7 @@ final class LockEventSources {
     }
 
     private Stream<ResourceID> locksOnMachine(String machine) {
-        InformerEventSource<Pod, DistributedLock> cache = injectedPods;
-        return cache == null || !cache.isRunning()
-                ? Stream.empty()
-                : cache.list(pod -> machine.equals(pod.getSpec().getNodeName())).flatMap(pod -> locksOf(pod).stream());
+        return pods().filter(pod -> machine.equals(pod.getSpec().getNodeName())).flatMap(pod -> locksOf(pod).stream());
     }
 
     private static Set<ResourceID> locksOf(Pod pod) {

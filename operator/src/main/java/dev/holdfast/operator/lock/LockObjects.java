@@ -20,12 +20,17 @@ import io.javaoperatorsdk.operator.api.reconciler.EventSourceUtils;
 import io.javaoperatorsdk.operator.processing.event.ResourceID;
 import io.javaoperatorsdk.operator.processing.event.source.EventSource;
 import java.util.List;
+import java.util.Optional;
+import java.util.function.BiConsumer;
+import java.util.stream.Stream;
 
 /** Writes what {@link LockResources} builds, and the labels of the holders. Thread-safe for different locks. */
 final class LockObjects {
 
     private final OwnNodeSet ownNodeSet;
     private final PodPatches patches;
+    private final BiConsumer<String, List<Secret>> cover;
+    private final String sidecarImage;
     private final ManagedResources<Secret, DistributedLock> secrets = new ManagedResources<>(Secret.class);
     private final ManagedResources<Service, DistributedLock> services =
             new ManagedResources<>(Service.class, (_, service) -> LockResources.isHolderService(service));
@@ -34,7 +39,11 @@ final class LockObjects {
     private final ManagedResources<RoleBinding, DistributedLock> roleBindings =
             new ManagedResources<>(RoleBinding.class, LockResources::isSidecarBinding);
 
-    LockObjects(OwnNodeSet ownNodeSet, PodPatches patches) {
+    /** See {@link LockReconciler} for the parameters. */
+    LockObjects(
+            OwnNodeSet ownNodeSet, PodPatches patches, BiConsumer<String, List<Secret>> cover, String sidecarImage) {
+        this.cover = cover;
+        this.sidecarImage = sidecarImage;
         this.ownNodeSet = ownNodeSet;
         this.patches = patches;
     }
@@ -46,6 +55,7 @@ final class LockObjects {
     /** Applies the Secret, the RoleBindings and the Service. */
     void apply(
             DistributedLock lock,
+            Optional<Secret> present,
             Division division,
             LockHolders holders,
             boolean isPausedElsewhere,
@@ -59,14 +69,30 @@ final class LockObjects {
         }
         if (division.nodes() instanceof LockNodes.Ready ready) {
             // Without nodes, the sidecars keep their old configuration.
-            errors.collect(
-                    "Secret",
-                    () -> secrets.apply(
-                            lock, List.of(wanted.configuration(ready.nodes(), division, isPausedElsewhere)), context));
+            SidecarVersions sidecars = isOnCluster(lock) && lock.getSpec().maxLeaseDuration() != null
+                    ? present.map(wanted::sidecarVersions)
+                            .orElse(SidecarVersions.ANY)
+                            .next(sidecarImage, holders.living())
+                    : SidecarVersions.ANY;
+            errors.collect("Secret", () -> {
+                Secret next = wanted.configuration(ready.nodes(), division, isPausedElsewhere, sidecars);
+                if (isOnCluster(lock)
+                        && present.filter(it -> it.getData().equals(next.getData()))
+                                .isEmpty()) {
+                    cover.accept(
+                            ready.nodes().uid(),
+                            Stream.concat(present.stream(), Stream.of(next)).toList());
+                }
+                secrets.apply(lock, List.of(next), context);
+            });
         }
         errors.collect(
                 "RoleBinding", () -> roleBindings.apply(lock, wanted.roleBindings(holders.serviceAccounts()), context));
         errors.collect("Service", () -> services.apply(lock, wanted.services(), context));
+    }
+
+    private static boolean isOnCluster(DistributedLock lock) {
+        return lock.getSpec().nodeSet() == null;
     }
 
     /** Corrects the pods that wrongly say that they hold. */

@@ -15,6 +15,7 @@ import dev.holdfast.operator.nodeset.NodeSetReconciler;
 import dev.holdfast.operator.nodeset.OwnNodeSet;
 import dev.holdfast.operator.nodeset.SharedSets;
 import io.fabric8.kubernetes.api.model.Pod;
+import io.fabric8.kubernetes.api.model.Secret;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import io.javaoperatorsdk.operator.api.config.informer.Informer;
 import io.javaoperatorsdk.operator.api.reconciler.Context;
@@ -28,6 +29,7 @@ import io.javaoperatorsdk.operator.processing.retry.GradualRetry;
 import java.time.Clock;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BiConsumer;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
 import java.util.stream.Stream;
@@ -59,6 +61,7 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
      * @param nanoClock monotonic, in nanoseconds
      * @param nodeSets the settings of the node sets
      * @param clusterNodes returns a namespace's nodes on the cluster's Redis; may block
+     * @param cover prepares a set on the cluster's Redis, by its uid, for the old and the new Secret of a lock; may block
      * @param ownNodeSet creates the set of a namespace that asks for its own nodes
      * @param bars makes the nodes refuse suspended locks
      * @param sharedSets knows what other clusters do with a lock
@@ -69,6 +72,7 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
             LongSupplier nanoClock,
             NodeSetReconciler.Settings nodeSets,
             Function<String, LockNodes> clusterNodes,
+            BiConsumer<String, List<Secret>> cover,
             OwnNodeSet ownNodeSet,
             NodeBars bars,
             SharedSets sharedSets) {
@@ -85,7 +89,7 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
                 new Suspension(bars, patches, nanoClock),
                 bars,
                 sources.ended,
-                new LockObjects(ownNodeSet, patches),
+                new LockObjects(ownNodeSet, patches, cover, nodeSets.sidecarImage()),
                 new Handover(client, patches, events, sources.cordoned::of, wallClock),
                 new PodNudges(patches, wallClock),
                 new LockStatus(client, events, wallClock),
@@ -127,6 +131,11 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
                 .monitorSizeOf(withoutWorker, WITHOUT_WORKER_METRIC);
         return Stream.concat(tools.objects().eventSources(context).stream(), sources.prepare(context).stream())
                 .toList();
+    }
+
+    /** The pods with a sidecar; none while the cache is not filled. Thread-safe. */
+    public Stream<Pod> cachedPods() {
+        return sources.pods();
     }
 
     /**

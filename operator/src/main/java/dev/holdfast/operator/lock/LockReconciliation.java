@@ -163,7 +163,7 @@ final class LockReconciliation {
     }
 
     private void configure(Division division, LockHolders holders, AcrossClusters across) {
-        tools.objects.apply(lock, division, holders, across.isPausedElsewhere(), errors, context);
+        tools.objects.apply(lock, secret, division, holders, across.isPausedElsewhere(), errors, context);
         tools.objects.withdrawClaims(holders, errors);
     }
 

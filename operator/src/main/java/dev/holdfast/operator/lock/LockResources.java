@@ -48,6 +48,9 @@ final class LockResources {
     /** An annotation of the Secret; see {@link Division#longestLease}. */
     private static final String LONGEST_LEASE = "holdfast.dev/longest-lease";
 
+    /** An annotation of the Secret; see {@link SidecarVersions#older}. */
+    private static final String OLDER_SIDECAR = "holdfast.dev/older-sidecar";
+
     private static final String HOLDER = "holder";
     private static final String SERVICE_NAME = "kubernetes.io/service-name";
 
@@ -62,9 +65,11 @@ final class LockResources {
     }
 
     /** The Secret with the configuration of the lock's sidecars. */
-    Secret configuration(LockFile.Nodes nodes, Division division, boolean isPausedElsewhere) {
+    Secret configuration(LockFile.Nodes nodes, Division division, boolean isPausedElsewhere, SidecarVersions sidecars) {
         LockFile file = spec.file(name, namespace, nodes)
-                .withShards(division.shards(), division.resize().next());
+                .withShards(division.shards(), division.resize().next())
+                .withLeaseLimit(Optional.ofNullable(spec.maxLeaseDuration())
+                        .map(longest -> new LockFile.LeaseLimit(longest, sidecars.isLimitRequired())));
         return new SecretBuilder()
                 .withNewMetadata()
                 .withName(PodContract.lockObject(name))
@@ -74,6 +79,11 @@ final class LockResources {
                         division.shards() == 0
                                 ? Map.of()
                                 : Map.of(LONGEST_LEASE, DurationText.format(division.longestLease())))
+                // Also if it is empty, because an update removes no annotation.
+                .addToAnnotations(
+                        spec.maxLeaseDuration() == null
+                                ? Map.of()
+                                : Map.of(OLDER_SIDECAR, sidecars.older().orElse("")))
                 .endMetadata()
                 .withType("Opaque")
                 .addToData(
@@ -81,6 +91,13 @@ final class LockResources {
                         SecretStore.encode(Json.indented(
                                 (isPausedElsewhere || division.resize().pauses() ? file.suspended() : file).toJson())))
                 .build();
+    }
+
+    /** What {@link #configuration} was given for this Secret. */
+    SidecarVersions sidecarVersions(Secret secret) {
+        return new SidecarVersions(
+                LockFile.requiresLeaseLimit(Json.fieldsOf(SecretStore.value(secret, LockFile.name(name)))),
+                Optional.of(SecretStore.annotation(secret, OLDER_SIDECAR)).filter(image -> !image.isEmpty()));
     }
 
     /** What {@link #configuration} has recorded in this Secret. */

@@ -4,8 +4,10 @@ import dev.holdfast.contract.LockFile;
 import dev.holdfast.contract.Sharing;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.api.NodeSetNames;
+import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /** The nodes that the sidecars of a lock may use. */
 public sealed interface LockNodes {
@@ -16,7 +18,13 @@ public sealed interface LockNodes {
      * @param quorum whether enough of them vote
      * @param summary for people, such as {@code 3 of 3 nodes vote}
      */
-    record Ready(LockFile.Nodes nodes, boolean quorum, String summary) implements LockNodes {}
+    record Ready(LockFile.Nodes nodes, boolean quorum, String summary) implements LockNodes {
+
+        /** Adds to the summary until when a quarantine lasts, if the lock waits for one. */
+        public Ready withQuorumExpectedAt(@Nullable Instant at) {
+            return quorum ? this : new Ready(nodes, false, summary + NodeSetStatus.expectation(at));
+        }
+    }
 
     /** Sidecars cannot use any nodes yet. A condition shows the reason and the message. */
     record Waiting(String reason, String message) implements LockNodes {
@@ -41,7 +49,9 @@ public sealed interface LockNodes {
             return new Waiting("NodeSetStarting", "the nodes of RedisNodeSet \"" + name + "\" are starting");
         }
         Optional<Sharing> sharing = clusters.isEmpty() ? Optional.empty() : Optional.of(new Sharing(cluster, clusters));
-        return ready(set, NodeSetNames.uid(set), false, set.getStatus().voting(), sharing);
+        String expectedAt = set.getStatus().quorumExpectedAt();
+        return ready(set, NodeSetNames.uid(set), false, set.getStatus().voting(), sharing)
+                .withQuorumExpectedAt(expectedAt == null ? null : Instant.parse(expectedAt));
     }
 
     /**

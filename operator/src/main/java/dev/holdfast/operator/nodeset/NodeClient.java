@@ -2,8 +2,11 @@ package dev.holdfast.operator.nodeset;
 
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.crds.RedisNodeSetStatus.Node;
+import dev.holdfast.redlock.EarlyAdmission;
 import dev.holdfast.redlock.redis.SharedNodes;
+import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Function;
@@ -34,8 +37,14 @@ public interface NodeClient {
      * may have no sidecar now. Returns at once, and continues for two minutes after the last call.
      *
      * @param uids the sets on these nodes that lack a vote; this set itself, and those of namespaces
+     * @param early what ends the quarantine of a set early, by its uid
+     * @return by uid, when the sets that lack a quorum will probably have one
      */
-    void watchQuarantine(RedisNodeSet set, Set<String> uids, Credentials credentials);
+    Map<String, Instant> watchQuarantine(
+            RedisNodeSet set,
+            Set<String> uids,
+            Function<String, Optional<EarlyAdmission>> early,
+            Credentials credentials);
 
     /**
      * What the operator logs in with.
@@ -78,8 +87,12 @@ public interface NodeClient {
         }
 
         @Override
-        public void watchQuarantine(RedisNodeSet set, Set<String> uids, Credentials credentials) {
-            nodes.watchQuarantine(set, uids, credentials);
+        public Map<String, Instant> watchQuarantine(
+                RedisNodeSet set,
+                Set<String> uids,
+                Function<String, Optional<EarlyAdmission>> early,
+                Credentials credentials) {
+            return nodes.watchQuarantine(set, uids, early, credentials);
         }
     }
 }

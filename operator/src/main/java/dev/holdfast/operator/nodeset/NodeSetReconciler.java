@@ -157,12 +157,16 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
      * @param secretPropagationTimeout how long kubelets may take to bring a changed Secret to pods
      * @param clusterNodeSet the spec of the cluster's node set; empty if there is none
      * @param clusterName for sets that clusters share; empty if the cluster has no name
+     * @param trustsWallClocks whether the cluster's Redis votes again early after the loss of a majority
+     * @param sidecarImage what new pods get
      */
     public record Settings(
             String operatorNamespace,
             Duration secretPropagationTimeout,
             Optional<Map<String, Object>> clusterNodeSet,
-            String clusterName) {
+            String clusterName,
+            boolean trustsWallClocks,
+            String sidecarImage) {
 
         /**
          * The namespaces that can have node sets. These are the given ones and the namespace of the cluster's node set.
@@ -308,7 +312,8 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
                 Optional.empty(),
                 Optional.empty(),
                 login.defect(),
-                local.map(it -> LocalNodeCondition.of(it, seen)));
+                local.map(it -> LocalNodeCondition.of(it, seen)),
+                Optional.empty());
     }
 
     private NodeSetStatus keep(RedisNodeSet set, Tenants tenants, Context<RedisNodeSet> context) {
@@ -327,8 +332,10 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
         // Before the bootstrap, no node votes. So the operator can replace a node that does not start.
         Supplier<List<Node>> inspection = () -> admitted.isOver() ? inspect(set, tenants, files, before) : List.of();
         List<Node> seen = inspection.get();
-        // Before a pod is Ready, because the next node may be evicted then.
+        // Before a short quarantine ends, and before a pod is Ready, because the next node may be evicted then.
         copyKeptKeys(set, files.credentials(), seen);
+        // Before the other steps, because a quarantine counts from the time at which it is first seen.
+        Optional<Instant> quorumExpectedAt = watchQuarantine(set, tenants, seen, files.credentials());
         errors.applyOrThrow("Pod", () -> replacement.showVotes(before, seen));
         Optional<Instant> heldUntil =
                 NodeCertificates.heldUntil(files, settings.secretPropagationTimeout(), wallClock.instant());
@@ -342,7 +349,6 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
                         && allowsEviction(set, context)
                         && allVote(set, inspection.get()),
                 errors);
-        watchQuarantine(set, tenants, seen, files.credentials());
         return new NodeSetStatus(
                 set,
                 admitted,
@@ -354,7 +360,8 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
                 admitted.isOver() ? tenants.fit() : Optional.empty(),
                 placed,
                 Optional.empty(),
-                Optional.empty());
+                Optional.empty(),
+                quorumExpectedAt);
     }
 
     private void copyKeptKeys(RedisNodeSet set, NodeClient.Credentials credentials, List<Node> seen) {
@@ -406,6 +413,10 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
             ApplyErrors errors) {
         NetworkPolicy policy = resources.networkPolicy(settings.operatorNamespace(), tenants.areInAllNamespaces());
         errors.collect("Service", () -> services.apply(set, resources.services(), context));
+        if (settings.isForAll(set)) {
+            // They only save time, so a quota that refuses them must not show as a fault.
+            new ApplyErrors().collect("Service", () -> services.apply(set, resources.clusterIpServices(), context));
+        }
         errors.collect("NetworkPolicy", () -> networkPolicies.apply(set, List.of(policy), context));
         errors.collect("PodDisruptionBudget", () -> budgets.apply(set, List.of(resources.budget()), context));
         errors.collect(
@@ -423,18 +434,22 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
         return tenants.addVotes(seen, ready);
     }
 
-    private void watchQuarantine(
+    /** Returns when the last of the set and its logical sets will probably have a quorum again. */
+    private Optional<Instant> watchQuarantine(
             RedisNodeSet set, Tenants tenants, List<Node> seen, NodeClient.Credentials credentials) {
         Set<String> uids = new HashSet<>(tenants.withoutAllVotes());
         if (seen.stream().anyMatch(node -> node.state() == State.Quarantined)) {
             uids.add(set.getMetadata().getUid());
         }
-        nodes.watchQuarantine(set, uids, credentials);
+        Map<String, Instant> expected = nodes.watchQuarantine(set, uids, tenants.earlyAdmissions(), credentials);
+        tenants.expectQuorums(expected);
+        return expected.values().stream().max(Comparator.naturalOrder());
     }
 
     private UpdateControl<RedisNodeSet> show(NodeSetStatus view, Tenants tenants) {
         boolean isSettled = view.isWell() && tenants.isSettled();
-        Duration weak = view.bootstrap().isOver() ? LOOK_WHEN_WEAK : LOOK_WHEN_STARTING;
+        boolean stopsAllLocks = tenants.areInAllNamespaces() && !view.hasQuorum();
+        Duration weak = view.bootstrap().isOver() && !stopsAllLocks ? LOOK_WHEN_WEAK : LOOK_WHEN_STARTING;
         Duration well =
                 view.spread().filter(SpreadCondition::awaitsMachine).isPresent() ? LOOK_WHEN_CROWDED : LOOK_WHEN_WELL;
         Duration next = isSettled ? well : weak;

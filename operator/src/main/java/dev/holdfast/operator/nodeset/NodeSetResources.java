@@ -2,6 +2,7 @@ package dev.holdfast.operator.nodeset;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.crds.RedisNodeSetSpec;
 import dev.holdfast.crds.RedisNodeSetSpec.Scheduling;
@@ -113,6 +114,17 @@ final class NodeSetResources {
     /** One for each node. */
     List<Service> services() {
         return IntStream.range(0, spec.nodes()).mapToObj(this::service).toList();
+    }
+
+    /** See {@link PodContract#clusterIpService}. The headless Services stay, because older operators cannot change that field back. */
+    List<Service> clusterIpServices() {
+        List<Service> services = services();
+        for (Service service : services) {
+            service.getMetadata()
+                    .setName(PodContract.clusterIpService(service.getMetadata().getName()));
+            service.getSpec().setClusterIP(null);
+        }
+        return services;
     }
 
     Service service(int slot) {

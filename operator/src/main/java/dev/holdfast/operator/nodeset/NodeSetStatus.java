@@ -12,8 +12,11 @@ import dev.holdfast.operator.nodeset.NodeReplacement.ReplacementPlan;
 import dev.holdfast.operator.nodeset.placement.SpreadCondition;
 import io.fabric8.kubernetes.api.model.Condition;
 import java.time.Clock;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What a reconciliation has found out about a node set, and the status that follows from it.
@@ -27,6 +30,7 @@ import java.util.Optional;
  * @param spread whether nodes share machines; absent for external nodes, and for a set of one node
  * @param secretDefect why pods cannot mount the Secret of external nodes; absent if they can
  * @param localNode absent unless this cluster runs one of the set's external nodes
+ * @param quorumExpectedAt absent unless locks wait for a quarantine
  */
 record NodeSetStatus(
         RedisNodeSet set,
@@ -39,7 +43,8 @@ record NodeSetStatus(
         Optional<Capacity> capacity,
         Optional<SpreadCondition> spread,
         Optional<String> secretDefect,
-        Optional<LocalNodeCondition> localNode) {
+        Optional<LocalNodeCondition> localNode,
+        Optional<Instant> quorumExpectedAt) {
 
     /** The status before the nodes are inspected. */
     static NodeSetStatus of(RedisNodeSet set, Progress bootstrap) {
@@ -51,6 +56,7 @@ record NodeSetStatus(
                 "",
                 false,
                 "",
+                Optional.empty(),
                 Optional.empty(),
                 Optional.empty(),
                 Optional.empty(),
@@ -71,11 +77,23 @@ record NodeSetStatus(
                 Optional.empty(),
                 Optional.empty(),
                 Optional.empty(),
+                Optional.empty(),
                 Optional.empty());
     }
 
     boolean isWell() {
         return voting() == size() && plan.map(ReplacementPlan::isOver).orElse(true) && !isPasswordChanging;
+    }
+
+    boolean hasQuorum() {
+        return voting() > size() / 2;
+    }
+
+    /** The end of a message about a missing quorum. */
+    static String expectation(@Nullable Instant quorumAt) {
+        return quorumAt == null
+                ? ""
+                : "; a quorum is expected after the quarantine, at " + quorumAt.truncatedTo(ChronoUnit.SECONDS);
     }
 
     boolean allVote() {
@@ -97,9 +115,11 @@ record NodeSetStatus(
     /** @param agreement absent unless this cluster shares the set with others */
     RedisNodeSetStatus status(Clock wallClock, Optional<ClusterAgreement> agreement) {
         int quorum = size() / 2 + 1;
-        boolean isQuorate = voting() >= quorum;
+        boolean isQuorate = hasQuorum();
+        Instant expectedAt = quorumExpectedAt.filter(_ -> !isQuorate).orElse(null);
         MissingVotes missing = MissingVotes.among(seen);
-        String votes = voting() + " of " + size() + " nodes vote, " + quorum + " needed" + missing.text();
+        String votes = voting() + " of " + size() + " nodes vote, " + quorum + " needed" + missing.text()
+                + expectation(expectedAt);
         String strength = allVote() ? "AllVote" : "SomeDoNotVote";
         List<Condition> before =
                 set.getStatus() == null ? List.of() : set.getStatus().conditions();
@@ -136,7 +156,14 @@ record NodeSetStatus(
                 usage.isEmpty() ? "no lock uses it" : usage);
         capacity.ifPresent(it -> it.addTo(conditions));
         return new RedisNodeSetStatus(
-                conditions.list(), seen, voting(), quorum, set.getMetadata().getGeneration());
+                conditions.list(),
+                seen,
+                voting(),
+                quorum,
+                set.getMetadata().getGeneration(),
+                expectedAt == null
+                        ? null
+                        : expectedAt.truncatedTo(ChronoUnit.SECONDS).toString());
     }
 
     private String whyNot(String votes, Optional<ClusterAgreement> agreement) {

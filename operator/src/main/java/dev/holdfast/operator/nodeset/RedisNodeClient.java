@@ -2,11 +2,13 @@ package dev.holdfast.operator.nodeset;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.crds.RedisNodeSetStatus.Node;
 import dev.holdfast.crds.RedisNodeSetStatus.State;
 import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.nodeset.NodeClient.Credentials;
+import dev.holdfast.redlock.EarlyAdmission;
 import dev.holdfast.redlock.NodeStatus;
 import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
@@ -15,6 +17,7 @@ import dev.holdfast.redlock.redis.NodeSetAdmin;
 import dev.holdfast.redlock.redis.NodeSetAdmin.UnusableNodeException;
 import dev.holdfast.redlock.redis.SharedNodes;
 import dev.holdfast.redlock.redis.SharedQuarantine;
+import java.time.Instant;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -114,7 +117,11 @@ public final class RedisNodeClient implements NodeClient, AutoCloseable {
     }
 
     @Override
-    public void watchQuarantine(RedisNodeSet set, Set<String> uids, Credentials credentials) {
+    public Map<String, Instant> watchQuarantine(
+            RedisNodeSet set,
+            Set<String> uids,
+            Function<String, Optional<EarlyAdmission>> early,
+            Credentials credentials) {
         synchronized (watched) {
             Reached nodes = new Reached(set.getMetadata().getUid(), NodeSetNames.addresses(set), credentials);
             watched.entrySet().removeIf(entry -> {
@@ -126,10 +133,10 @@ public final class RedisNodeClient implements NodeClient, AutoCloseable {
                 }
                 return isOutdated || entry.getValue().isIdle();
             });
-            if (!uids.isEmpty() || watched.containsKey(nodes)) {
-                watched.computeIfAbsent(nodes, _ -> new SharedQuarantine(nodeSet(set, credentials)))
-                        .watch(uids);
-            }
+            return uids.isEmpty() && !watched.containsKey(nodes)
+                    ? Map.of()
+                    : watched.computeIfAbsent(nodes, _ -> new SharedQuarantine(nodeSet(set, credentials)))
+                            .watch(uids, early);
         }
     }
 
@@ -153,7 +160,11 @@ public final class RedisNodeClient implements NodeClient, AutoCloseable {
         return new NodeSet(
                 set.getMetadata().getName(),
                 NodeSetNames.uid(set),
-                NodeSetNames.addresses(set).stream().map(endpoints).toList(),
+                NodeSetNames.addresses(set).stream()
+                        .map(endpoints)
+                        .map(node ->
+                                set.getSpec().external() == null ? node.withFallback(PodContract::fallbackHost) : node)
+                        .toList(),
                 set.getSpec().maxLeaseDuration(),
                 NodeSetNames.isDurable(set),
                 false,

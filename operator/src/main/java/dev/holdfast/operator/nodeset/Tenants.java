@@ -6,12 +6,16 @@ import dev.holdfast.crds.RedisNodeSetStatus.Node;
 import dev.holdfast.operator.api.ApplyErrors;
 import dev.holdfast.operator.api.EventRecorder;
 import dev.holdfast.operator.api.SecretStore;
+import dev.holdfast.redlock.EarlyAdmission;
 import io.javaoperatorsdk.operator.processing.event.ResourceID;
 import io.javaoperatorsdk.operator.processing.event.source.informer.InformerEventSource;
+import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
@@ -46,6 +50,14 @@ public interface Tenants {
 
     /** The uids of the tenants' own logical sets on which a node that answers has no vote. */
     Set<String> withoutAllVotes();
+
+    /** What ends quarantines early, by the uid of a logical set or of the set itself. */
+    default Function<String, Optional<EarlyAdmission>> earlyAdmissions() {
+        return _ -> Optional.empty();
+    }
+
+    /** Notes when the logical sets that lack a quorum will probably have one. */
+    default void expectQuorums(Map<String, Instant> byUid) {}
 
     /** Whether the nodes are large enough; empty if the operator does not check that. */
     Optional<Capacity> fit();

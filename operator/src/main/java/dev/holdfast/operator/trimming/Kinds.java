@@ -69,6 +69,7 @@ final class Kinds {
     private static final Fields OWN_KEYS = fields().andRest(OWN_KEY.asMatchPredicate());
 
     private static final Fields ANNOTATIONS = OWN_KEYS.with(text(16 * KIB), "holdfast.dev/rotate-credentials")
+            .with(NAME, "holdfast.dev/older-sidecar")
             .with(
                     WORD,
                     "holdfast.dev/password-since",
@@ -235,13 +236,20 @@ final class Kinds {
                 .where((container, _) -> !container.path("ports").isEmpty());
         Shape gates = items(PodContract.MOST_LOCKS, fields().with(text(80), "conditionType"))
                 .where((gate, _) -> isOwn(gate.path("conditionType")));
+        Shape initContainers = items(
+                        11, fields().with(ports, "ports").with(WORD, "name").with(NAME, "image"))
+                .where((container, _) -> !container.path("ports").isEmpty() || isSidecar(container));
         Fields spec = fields().with(NAME, "nodeName", "serviceAccountName")
                 .with(gates, "readinessGates")
-                .with(containers, "containers", "initContainers");
+                .with(containers, "containers")
+                .with(initContainers, "initContainers");
         return new Resource(
                 STATUS.with(metadata, "metadata").with(spec, "spec").with(podStatus(), "status"),
                 40 * KIB,
-                (pod, _) -> joinPorts(pod));
+                (pod, _) -> {
+                    noteSidecarImage(pod);
+                    joinPorts(pod);
+                });
     }
 
     private static Fields podStatus() {
@@ -253,13 +261,14 @@ final class Kinds {
                 .where((it, _) -> isOwn(it.path("type"))
                         || Set.of("Ready", "ContainersReady")
                                 .contains(it.path("type").asText()));
-        Fields state = fields().with(fields().with(WORD, "startedAt", "finishedAt"), "running", "terminated");
+        Fields state =
+                fields().with(fields().with(WORD, "startedAt", "finishedAt", "exitCode"), "running", "terminated");
         Shape sidecar = items(
                         1,
                         fields().with(WORD, "name")
                                 .with(start(128), "containerID")
                                 .with(state, "state", "lastState"))
-                .where((container, _) -> container.path("name").asText().equals(PodContract.SIDECAR));
+                .where((container, _) -> isSidecar(container));
         // Only these pods need them, and all pods are cached.
         Shape application = items(
                         8,
@@ -279,6 +288,18 @@ final class Kinds {
 
     private static boolean isOwn(JsonNode conditionType) {
         return conditionType.asText().startsWith(PodContract.conditionType(""));
+    }
+
+    private static boolean isSidecar(JsonNode container) {
+        return container.path("name").asText().equals(PodContract.SIDECAR);
+    }
+
+    private static void noteSidecarImage(ObjectNode pod) {
+        pod.at("/spec/initContainers")
+                .valueStream()
+                .filter(Kinds::isSidecar)
+                .forEach(sidecar -> annotate(
+                        pod, Trimmed.SIDECAR_IMAGE, sidecar.path("image").asText()));
     }
 
     /** Keeps the first 100 named ports in one container, because the Service of a lock may refer to them. */

@@ -16,7 +16,7 @@ final class Ownership {
     private static final String PREFIX = "holdfast-";
 
     /** How the names of a set's objects end, after the name of the set. */
-    private static final Pattern OF_A_SET = Pattern.compile("|-\\d|-credentials|-nodes|-backup|-tls");
+    private static final Pattern OF_A_SET = Pattern.compile("|-\\d|-\\d-ip|-credentials|-nodes|-backup|-tls");
 
     private static final Pattern OF_A_NODE = Pattern.compile("-\\d");
     private static final Pattern OF_A_NODE_POD = Pattern.compile("-\\d-0");

@@ -42,6 +42,7 @@ class MissingVotesTest {
                         Optional.empty(),
                         Optional.empty(),
                         Optional.empty(),
+                        Optional.empty(),
                         Optional.empty())
                 .status(clock);
     }

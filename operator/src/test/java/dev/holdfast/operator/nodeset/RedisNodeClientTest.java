@@ -183,7 +183,7 @@ class RedisNodeClientTest {
 
             await().atMost(SOON).until(() -> inspect(nodes, set, login).state() == State.Quarantined);
             long began = System.nanoTime();
-            nodes.watchQuarantine(set, Set.of(set.getMetadata().getUid()), login);
+            nodes.watchQuarantine(set, Set.of(set.getMetadata().getUid()), _ -> Optional.empty(), login);
             await().atMost(SOON).until(() -> inspect(nodes, set, login).state() == State.Voting);
             assertThat(Duration.ofNanos(System.nanoTime() - began)).isGreaterThan(QUARANTINE);
         }
@@ -198,11 +198,11 @@ class RedisNodeClientTest {
             RedisNodeSet set = set(Tls.Off, Optional.of(new External(endpoints, null, Tls.Off)));
             assertThat(LockNodes.ready(set, "uid", false, 3).nodes().external()).isTrue();
 
-            nodes.watchQuarantine(set, Set.of(set.getMetadata().getUid()), Credentials.NONE);
+            nodes.watchQuarantine(set, Set.of(set.getMetadata().getUid()), _ -> Optional.empty(), Credentials.NONE);
             await().atMost(SOON)
                     .untilAsserted(() -> assertThat(nodes.inspect(set, Credentials.NONE))
                             .allMatch(node -> node.state() == State.Voting));
-            nodes.watchQuarantine(set, Set.of(), Credentials.NONE);
+            nodes.watchQuarantine(set, Set.of(), _ -> Optional.empty(), Credentials.NONE);
 
             servers.address(0)
                     .leadTo(servers.server(0).endpoint(), servers.newServer().endpoint());
@@ -223,7 +223,7 @@ class RedisNodeClientTest {
         try (ConfiguredRedis node = new ConfiguredRedis(server, files(set, secrets));
                 RedisNodeClient nodes = reaching(node)) {
             await().atMost(SOON).pollInterval(QUARANTINE).until(() -> {
-                nodes.watchQuarantine(set, uids, login);
+                nodes.watchQuarantine(set, uids, _ -> Optional.empty(), login);
                 return nodes.shared(set, login, it -> it.voting(uids))
                         .equals(List.of(new SharedNodes.Outcome.Done<>(uids)));
             });
@@ -247,7 +247,7 @@ class RedisNodeClientTest {
 
             await().atMost(SOON).until(() -> inspect(nodes, set, login).state() == State.Quarantined);
             assertThat(node.log()).doesNotContain("NOPERM");
-            nodes.watchQuarantine(set, Set.of(set.getMetadata().getUid()), login);
+            nodes.watchQuarantine(set, Set.of(set.getMetadata().getUid()), _ -> Optional.empty(), login);
             await().atMost(SOON).until(() -> inspect(nodes, set, login).state() == State.Voting);
         }
     }
@@ -331,7 +331,7 @@ class RedisNodeClientTest {
         String authority = new String(text.toCharArray()); // Not the constant, which is never collected.
         Credentials credentials = new Credentials("", "", authority);
         nodes.inspect(set, credentials);
-        nodes.watchQuarantine(set, Set.of(set.getMetadata().getUid()), credentials);
+        nodes.watchQuarantine(set, Set.of(set.getMetadata().getUid()), _ -> Optional.empty(), credentials);
         return new WeakReference<>(authority);
     }
 

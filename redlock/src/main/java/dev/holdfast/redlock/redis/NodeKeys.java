@@ -70,4 +70,9 @@ final class NodeKeys {
     String copied() {
         return prefix + "copied";
     }
+
+    /** See {@link SharedNodes#raiseVersion}. */
+    String version() {
+        return prefix + "version";
+    }
 }

@@ -232,7 +232,10 @@ final class Scripts {
             case Request.Release release -> {
                 boolean named = !release.successor().isEmpty();
                 if (release.departure() == Departure.IN_ORDER && !named) {
-                    command.add("X").add(release.attempt() + ' ').add(release.keepMillis()).add(digits(release.token()));
+                    command.add("X")
+                            .add(release.attempt() + ' ')
+                            .add(release.keepMillis())
+                            .add(digits(release.token()));
                 } else {
                     command.add(named ? "Z" : "Y")
                             .add(release.attempt())
@@ -245,7 +248,11 @@ final class Scripts {
                 }
             }
             case Request.Keep keep ->
-                command.add("K").add(keep.attempt()).add(keep.until()).add(keep.millis()).add(digits(keep.token()));
+                command.add("K")
+                        .add(keep.attempt())
+                        .add(keep.until())
+                        .add(keep.millis())
+                        .add(digits(keep.token()));
             case Request.Observe observe -> {
                 if (observe.waiter().isEmpty()) {
                     command.add("O").add("-");

@@ -13,6 +13,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import redis.clients.jedis.BuilderFactory;
 import redis.clients.jedis.CommandArguments;
@@ -214,14 +215,23 @@ public final class SharedNodes {
         }
     }
 
-    /** Each node's wall clock minus that of this process. It is off by half a round trip at most. */
-    public List<Outcome<Duration>> clockOffsets() {
+    /** Each node's wall clock minus the given one. It is off by half a round trip at most. */
+    public List<Outcome<Duration>> clockOffsets(Supplier<Instant> wallClock) {
         return NodeCalls.onEach(nodes, (_, connection) -> {
-            Instant sent = Instant.now();
+            Instant sent = wallClock.get();
             List<?> time = (List<?>) connection.call(new CommandArguments(Command.TIME));
-            Instant own = sent.plus(Duration.between(sent, Instant.now()).dividedBy(2));
+            Instant own = sent.plus(Duration.between(sent, wallClock.get()).dividedBy(2));
             long micros = Long.parseLong(Replies.text(time, 1));
             return Duration.between(own, Instant.ofEpochSecond(Long.parseLong(Replies.text(time, 0)), micros * 1000));
+        });
+    }
+
+    /** Stores a version number, which never falls, and returns the stored one. The operator notices a restored API server by it. */
+    public List<Outcome<Long>> raiseVersion(long version) {
+        String key = nodes.keys().version();
+        return NodeCalls.onEach(nodes, (_, connection) -> {
+            connection.call(NodeCalls.command(Command.ZADD, key, "GT", Long.toString(version), "greatest"));
+            return ((Double) connection.call(NodeCalls.command(Command.ZSCORE, key, "greatest"))).longValue();
         });
     }
 

@@ -3,8 +3,8 @@ package dev.holdfast.redlock.election;
 import static java.time.Duration.ofMinutes;
 import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
 
 import dev.holdfast.redlock.Extent;
 import dev.holdfast.redlock.election.VirtualPod.Habit;

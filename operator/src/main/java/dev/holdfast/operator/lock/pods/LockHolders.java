@@ -303,6 +303,16 @@ public record LockHolders(String lock, List<Hold> holds, List<Pod> claims, List<
         return sidecar(pod).anyMatch(container -> endedSince(Instant.EPOCH.toString(), container.getLastState()));
     }
 
+    /** Whether the pod's sidecar has exited with the code for an invalid configuration. */
+    public static boolean hasRefusedConfiguration(Pod pod) {
+        return sidecar(pod)
+                .flatMap(container -> Stream.of(container.getState(), container.getLastState()))
+                .anyMatch(state -> state != null
+                        && state.getTerminated() != null
+                        && Integer.valueOf(PodContract.EXIT_BAD_CONFIGURATION)
+                                .equals(state.getTerminated().getExitCode()));
+    }
+
     private static Stream<ContainerStatus> sidecar(Pod pod) {
         return Stream.ofNullable(pod.getStatus())
                 .flatMap(status -> status.getInitContainerStatuses().stream())

@@ -1,0 +1,388 @@
+package dev.holdfast.operator;
+
+import static dev.holdfast.operator.TestNamespace.SOON;
+import static java.time.Duration.ofSeconds;
+import static java.util.Objects.requireNonNull;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import dev.holdfast.contract.LockFile;
+import dev.holdfast.crds.DistributedLock;
+import dev.holdfast.crds.RedisNodeSet;
+import dev.holdfast.operator.api.Json;
+import dev.holdfast.operator.api.SecretStore;
+import dev.holdfast.operator.nodeset.ClusterRedis;
+import dev.holdfast.operator.nodeset.NodeClient;
+import dev.holdfast.operator.nodeset.NodeSetReconciler;
+import dev.holdfast.operator.nodeset.RedisNodeClient;
+import dev.holdfast.redlock.EarlyAdmission;
+import io.fabric8.kubernetes.api.model.Secret;
+import io.fabric8.kubernetes.client.KubernetesClient;
+import io.fabric8.kubernetes.client.dsl.base.PatchContext;
+import io.fabric8.kubernetes.client.dsl.base.PatchType;
+import io.javaoperatorsdk.operator.api.monitoring.Metrics;
+import java.io.IOException;
+import java.lang.reflect.Proxy;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** How long the operator keeps a node of the cluster's Redis in quarantine, with a real API server and real Redis servers. */
+@Tag("slice-8")
+@Timeout(120)
+@ExtendWith(RealApiServer.class)
+class QuarantineBoundsTest {
+
+    private static final Duration LONGEST = ofSeconds(4);
+    private static final String NODES = "holdfast-cluster-nodes";
+    private static final String BOUNDS = "lease-bounds";
+
+    private final List<Reconciliation> leaders = new ArrayList<>();
+    private final List<RedisNodeClient> connections = new ArrayList<>();
+    private ApiServer server;
+    private KubernetesClient client;
+    private TestNamespace operator;
+    private TestNamespace shop;
+    private ClusterRedis redis;
+    private String maxLeaseDuration = "4s";
+    private String uid = "";
+    private volatile Function<String, Optional<EarlyAdmission>> early = _ -> Optional.empty();
+
+    @BeforeEach
+    void prepare(ApiServer given) throws IOException {
+        server = given;
+        operator = TestNamespace.create(server.client());
+        shop = TestNamespace.create(server.client());
+        client = OperatorClient.builder().withConfig(server.config().build()).build();
+        redis = new ClusterRedis(server.client(), operator.name());
+    }
+
+    /** With the lock {@code payments}, whose lease is a second. */
+    private void start() throws IOException {
+        startLeader();
+        await().atMost(SOON).until(() -> operator.exists(Secret.class, NODES));
+        for (int slot = 0; slot < 3; slot++) {
+            redis.start("holdfast-cluster-" + slot);
+        }
+        operator.bringUpNodes("cluster", 3);
+        operator.awaitNodeSet("cluster", "Ready", "Ready");
+        uid = apply("payments", "{leaseDuration: 1s}").nodeSet().uid();
+        assertThat(bound()).isEqualTo(ofSeconds(1));
+    }
+
+    @SuppressWarnings("unchecked")
+    private void startLeader() {
+        RedisNodeClient nodes = redis.nodes();
+        connections.add(nodes);
+        NodeClient observed = (NodeClient) Proxy.newProxyInstance(
+                NodeClient.class.getClassLoader(), new Class<?>[] {NodeClient.class}, (_, method, arguments) -> {
+                    if (method.getName().equals("watchQuarantine")) {
+                        early = (Function<String, Optional<EarlyAdmission>>) arguments[2];
+                    }
+                    return method.invoke(nodes, arguments);
+                });
+        var settings = new NodeSetReconciler.Settings(
+                operator.name(),
+                ofSeconds(1),
+                Optional.of(Map.of("maxLeaseDuration", maxLeaseDuration)),
+                "",
+                true,
+                "sidecar");
+        var leader = new Reconciliation(client, observed, Set.of(shop.name()), settings, Map.of(), Metrics.NOOP, null);
+        leaders.add(leader);
+        leader.start();
+        leader.applyClusterNodeSet();
+    }
+
+    private void stopLeaders() {
+        leaders.forEach(Reconciliation::close);
+        leaders.clear();
+    }
+
+    @AfterEach
+    void stop() {
+        stopLeaders();
+        connections.forEach(RedisNodeClient::close);
+        client.close();
+        redis.close();
+    }
+
+    private LockFile apply(String lock, String spec) {
+        String before = shop.configuration(lock);
+        shop.createLockOnCluster(lock, spec);
+        await().atMost(SOON).until(() -> shop.configuration(lock), now -> now != null && !now.equals(before));
+        return file(lock);
+    }
+
+    private LockFile file(String lock) {
+        return LockFile.ofJson(Json.fieldsOf(requireNonNull(shop.configuration(lock))));
+    }
+
+    /** No garbage collector runs here. */
+    private void delete(String lock) {
+        server.client()
+                .resources(DistributedLock.class)
+                .inNamespace(shop.name())
+                .withName(lock)
+                .delete();
+        await().during(ofSeconds(1))
+                .atMost(SOON)
+                .until(() -> server.client()
+                        .secrets()
+                        .inNamespace(shop.name())
+                        .withName("holdfast-" + lock + "-lock")
+                        .delete()
+                        .isEmpty());
+    }
+
+    /** What the engine would get now, in a reconciliation that this call causes. */
+    private Duration bound() {
+        for (int round = 0; round < 2; round++) {
+            var before = early;
+            server.client()
+                    .resources(RedisNodeSet.class)
+                    .inNamespace(operator.name())
+                    .withName("cluster")
+                    .patch(
+                            PatchContext.of(PatchType.JSON_MERGE),
+                            "{\"metadata\":{\"annotations\":{\"holdfast.dev/test\":\"" + UUID.randomUUID() + "\"}}}");
+            await().atMost(SOON).until(() -> !early.equals(before));
+        }
+        return read();
+    }
+
+    private Duration read() {
+        return early.apply(uid)
+                .orElseThrow()
+                .readBound()
+                .toCompletableFuture()
+                .join()
+                .duration();
+    }
+
+    private void awaitBound(Duration wanted) {
+        await().atMost(SOON).pollInSameThread().until(this::bound, wanted::equals);
+    }
+
+    private void edit(TestNamespace namespace, String name, Consumer<Secret> change) {
+        await().atMost(SOON).ignoreExceptions().until(() -> {
+            Secret secret = requireNonNull(namespace.secret(name));
+            change.accept(secret);
+            return server.client().resource(secret).update() != null;
+        });
+    }
+
+    /** As an operator of format 3 does it, without a bound. */
+    private void publishLease(String from, String to) {
+        edit(
+                shop,
+                "holdfast-payments-lock",
+                secret -> secret.getData()
+                        .put(
+                                "payments.json",
+                                SecretStore.encode(SecretStore.value(secret, "payments.json")
+                                        .replace('"' + from + '"', '"' + to + '"'))));
+    }
+
+    @Test
+    void boundCoversEveryLeaseThatWasEverPublished() throws IOException {
+        start();
+        apply("payments", "{leaseDuration: 1s, lockDelay: 1s}");
+        apply("payments", "{leaseDuration: 1s}");
+        assertThat(bound()).isEqualTo(ofSeconds(2));
+
+        apply("rows", "{mode: Shards, shards: 4, leaseDuration: 1500ms}");
+        delete("rows");
+        apply("rows", "{mode: Shards, shards: 4, leaseDuration: 1s}");
+        stopLeaders();
+        startLeader();
+        assertThat(bound()).isEqualTo(ofSeconds(3));
+    }
+
+    @Test
+    void longerLeaseIsNotPublishedWhileItsBoundCannotBeWritten() throws IOException {
+        start();
+        edit(operator, NODES, secret -> secret.setImmutable(true));
+
+        shop.createLockOnCluster("payments", "{leaseDuration: 3s}");
+
+        shop.awaitLock("payments", "Ready", "ObjectRefused");
+        assertThat(file("payments").leaseDuration()).isEqualTo(ofSeconds(1));
+    }
+
+    @Test
+    void twoLeadersLoseNoBound() throws IOException {
+        start();
+        startLeader();
+        for (int millis = 1200; millis <= 3000; millis += 200) {
+            apply("payments", "{leaseDuration: " + millis + "ms}");
+            apply("payments", "{leaseDuration: 1s}");
+
+            assertThat(read()).isGreaterThanOrEqualTo(Duration.ofMillis(millis));
+        }
+        assertThat(bound()).isEqualTo(ofSeconds(3));
+    }
+
+    @Test
+    void fileOfAnOlderLeaderThatHasNotNoticedItsEndCounts() throws IOException {
+        start();
+        stopLeaders();
+        publishLease("1s", "3s");
+        assertThat(read()).isEqualTo(ofSeconds(3));
+
+        startLeader();
+        await().atMost(SOON).until(() -> file("payments").leaseDuration(), ofSeconds(1)::equals);
+        assertThat(bound()).isEqualTo(ofSeconds(3));
+    }
+
+    @Test
+    void afterARollbackTheBoundWaitsForAllOlderPodsAndTheirLeases() throws IOException {
+        start();
+        shop.pods().create("older", "10.0.0.1", "payments");
+        stopLeaders();
+        edit(operator, NODES, secret -> secret.getData().remove(BOUNDS));
+        publishLease("1s", "3s");
+        publishLease("3s", "1s");
+        assertThat(read()).isEqualTo(LONGEST);
+
+        startLeader();
+        await().during(LONGEST.multipliedBy(2)).atMost(SOON).pollInSameThread().until(this::bound, LONGEST::equals);
+        shop.pods().create("newer", "10.0.0.2", "payments");
+        Instant goneAt = Instant.now();
+        shop.pods().delete("older");
+
+        awaitBound(ofSeconds(1));
+        assertThat(Instant.now()).isAfter(goneAt.plus(LONGEST));
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"replaced", "created", "from the backup"})
+    void restoredSecretHasNoBounds(String how) throws IOException {
+        start();
+        shop.pods().create("older", "10.0.0.1", "payments");
+        Secret copy = requireNonNull(operator.secret(NODES));
+        copy.getMetadata().setResourceVersion(null);
+        apply("payments", "{leaseDuration: 3s}");
+        apply("payments", "{leaseDuration: 1s}");
+        stopLeaders();
+
+        if (!how.equals("replaced")) {
+            server.client().resource(copy).delete();
+        }
+        switch (how) {
+            case "replaced" -> server.client().resource(copy).update();
+            case "created" -> server.client().resource(copy).create();
+            default ->
+                assertThat(operator.exists(Secret.class, "holdfast-cluster-backup"))
+                        .isTrue();
+        }
+
+        assertThat(read()).isEqualTo(LONGEST);
+        startLeader();
+        assertThat(bound()).isEqualTo(LONGEST);
+    }
+
+    /** A restore of etcd also brings the Secret's uid and managers back. */
+    @Test
+    void nodesRevealARestoredApiServerToANewReplica() throws IOException {
+        start();
+        shop.pods().create("older", "10.0.0.1", "payments");
+        Secret copy = requireNonNull(operator.secret(NODES));
+        apply("payments", "{leaseDuration: 3s}");
+        apply("payments", "{leaseDuration: 1s}");
+        assertThat(bound()).isEqualTo(ofSeconds(3));
+        stopLeaders();
+
+        copy.getMetadata().setResourceVersion(null);
+        server.client()
+                .raw(
+                        "/api/v1/namespaces/" + operator.name() + "/secrets/" + NODES
+                                + "?fieldManager=holdfast-lease-bounds",
+                        "PUT",
+                        copy);
+        startLeader();
+
+        assertThat(bound()).isEqualTo(LONGEST);
+    }
+
+    @Test
+    void pausedLockKeepsTheWholeQuarantine() throws IOException {
+        start();
+        apply("payments", "{leaseDuration: 1s, suspend: true}");
+        awaitBound(LONGEST);
+
+        apply("payments", "{leaseDuration: 1s}");
+        awaitBound(ofSeconds(1));
+    }
+
+    @Test
+    void mutexCountsAsItsLimitOnlyWhileOlderSidecarsRefuseItsFile() throws IOException {
+        start();
+        assertThat(apply("orders", "{mode: Mutex, leaseDuration: 1s, maxLeaseDuration: 2s}")
+                        .isLeaseLimitRequired())
+                .isTrue();
+        assertThat(bound()).isEqualTo(ofSeconds(2));
+
+        shop.pods().create("older", "10.0.0.1", "orders");
+        shop.pods().killSidecar("older", 2);
+
+        await().atMost(SOON).until(() -> !file("orders").isLeaseLimitRequired());
+        assertThat(read()).isEqualTo(LONGEST);
+        shop.pods().delete("older");
+        await().during(ofSeconds(2)).atMost(SOON).until(() -> !file("orders").isLeaseLimitRequired());
+    }
+
+    @Test
+    void limitThatIsDeclaredLaterCountsAfterTheOlderPods() throws IOException {
+        start();
+        shop.pods().create("older", "10.0.0.1", "orders");
+        apply("orders", "{mode: Mutex, leaseDuration: 1s}");
+        apply("orders", "{mode: Mutex, leaseDuration: 1s, maxLeaseDuration: 2s}");
+        assertThat(bound()).isEqualTo(LONGEST);
+
+        shop.pods().delete("older");
+        awaitBound(ofSeconds(2));
+    }
+
+    /** Without a bound, the nodes would vote only after ten minutes. */
+    @Test
+    void nodesThatRestartAtOnceVoteWhenTheStatusHasSaid() throws IOException {
+        maxLeaseDuration = "10m";
+        start();
+        apply("payments", "{leaseDuration: 6s}");
+        Instant lostAt = Instant.now();
+        for (int slot = 0; slot < 3; slot++) {
+            redis.replace("holdfast-cluster-" + slot);
+            operator.makeUnready("holdfast-cluster-" + slot);
+        }
+
+        String expectedAt = await().atMost(SOON)
+                .until(
+                        () -> operator.nodeSet("cluster").getStatus().quorumExpectedAt(),
+                        at -> at != null && Instant.parse(at).isBefore(lostAt.plus(SOON)));
+        await().atMost(SOON)
+                .until(
+                        () -> shop.lockCondition("payments", "Ready").getMessage(),
+                        message -> message.contains("a quorum is expected after the quarantine, at "));
+        shop.awaitLock("payments", "Ready", "Ready");
+
+        assertThat(Instant.now()).isAfter(Instant.parse(expectedAt)).isAfter(lostAt.plusSeconds(6));
+        assertThat(SecretStore.value(requireNonNull(operator.secret(NODES)), BOUNDS))
+                .contains("\nclock ");
+    }
+}

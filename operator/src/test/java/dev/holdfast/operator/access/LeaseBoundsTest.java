@@ -1,0 +1,69 @@
+package dev.holdfast.operator.access;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.holdfast.operator.access.LeaseBounds.Bound;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Random;
+import org.junit.jupiter.api.Test;
+
+class LeaseBoundsTest {
+
+    private static final Duration LONGEST = Duration.ofMinutes(1);
+
+    private final Random random = new Random(70);
+
+    private Duration duration() {
+        return Duration.ofNanos(random.nextLong(2 * LONGEST.toNanos()));
+    }
+
+    private Optional<Instant> instant() {
+        return Optional.of(Instant.ofEpochMilli(random.nextLong(1L << 42))).filter(_ -> random.nextBoolean());
+    }
+
+    private LeaseBounds any() {
+        Map<String, Bound> bounds = new HashMap<>();
+        random.ints(random.nextInt(6), 0, 6)
+                .forEach(uid -> bounds.put("u" + uid, new Bound(duration().dividedBy(2), instant())));
+        return new LeaseBounds(bounds, instant());
+    }
+
+    @Test
+    void readsWhatItWritesOnlyWithTheSameHeader() {
+        for (int i = 0; i < 500; i++) {
+            LeaseBounds bounds = any();
+
+            assertThat(LeaseBounds.parse(bounds.text("a"), "a")).isEqualTo(bounds);
+            assertThat(LeaseBounds.parse(bounds.text("a"), "b")).isEqualTo(LeaseBounds.NONE);
+        }
+    }
+
+    @Test
+    void textOfAnotherVersionHasNoBounds() {
+        for (int i = 0; i < 500; i++) {
+            StringBuilder text = new StringBuilder(any().text("a"));
+            text.insert(random.nextInt(text.length() + 1), random.nextBoolean() ? " ? " : "\n?\n");
+
+            assertThat(LeaseBounds.parse(text.toString(), "a")).isEqualTo(LeaseBounds.NONE);
+        }
+    }
+
+    @Test
+    void raisedBoundCoversTheNeedAndNoBoundFalls() {
+        for (int i = 0; i < 500; i++) {
+            LeaseBounds before = any();
+            Duration needed = duration();
+            LeaseBounds after = before.raised(Map.of("u0", needed), LONGEST);
+
+            assertThat(after.of("u0").orElse(LONGEST.multipliedBy(2))).isGreaterThanOrEqualTo(needed);
+            for (int uid = 0; uid < 6; uid++) {
+                assertThat(after.of("u" + uid).orElse(LONGEST))
+                        .isGreaterThanOrEqualTo(before.of("u" + uid).orElse(LONGEST));
+            }
+        }
+    }
+}

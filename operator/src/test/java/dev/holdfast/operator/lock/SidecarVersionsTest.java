@@ -1,0 +1,40 @@
+package dev.holdfast.operator.lock;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.fabric8.kubernetes.api.model.Pod;
+import io.fabric8.kubernetes.client.utils.Serialization;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+
+class SidecarVersionsTest {
+
+    private static final String NEW = "registry.example/sidecar:2";
+    private static final SidecarVersions REQUIRED = new SidecarVersions(true, Optional.empty());
+
+    private static List<Pod> pod(String image, int lastExitCode) {
+        return List.of(Serialization.unmarshal("""
+                metadata: {annotations: {holdfast.dev/image-of-sidecar: '%s'}}
+                status: {initContainerStatuses: [{name: holdfast, lastState: {terminated: {exitCode: %d}}}]}
+                """.formatted(image, lastExitCode), Pod.class));
+    }
+
+    @Test
+    void limitIsRequiredOnceAllPodsHaveTheInjectedImage() {
+        assertThat(SidecarVersions.ANY.next(NEW, pod("sidecar:1", 0))).isEqualTo(SidecarVersions.ANY);
+        assertThat(SidecarVersions.ANY.next(NEW, pod("mirror.example/sidecar:2", 0)))
+                .isEqualTo(REQUIRED);
+        assertThat(REQUIRED.next("sidecar:3", pod(NEW, 137))).isEqualTo(REQUIRED);
+    }
+
+    @Test
+    void sidecarThatRefusesTheFileGetsAnotherUntilItsImageIsGone() {
+        SidecarVersions relaxed = REQUIRED.next("sidecar:1", pod("sidecar:1", 2));
+
+        assertThat(relaxed).isEqualTo(new SidecarVersions(false, Optional.of("sidecar:1")));
+        assertThat(relaxed.next("sidecar:1", List.of())).isEqualTo(relaxed);
+        assertThat(relaxed.next(NEW, pod("sidecar:1", 0))).isEqualTo(relaxed);
+        assertThat(relaxed.next(NEW, pod(NEW, 0))).isEqualTo(REQUIRED);
+    }
+}
