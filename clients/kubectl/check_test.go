@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"strings"
 	"testing"
 )
 
@@ -105,5 +106,22 @@ func TestCheckTriesTheWebhook(t *testing.T) {
 	} {
 		newMock(t, healthy).on("create*", failure(answer))
 		assertRun(t, "check", code, []string{"??  webhook   whether it answers; the dry run", "!!  webhook   it does not give a new pod"}[code])
+	}
+}
+
+func TestCheckMentionsALockThatKeepsTheQuarantineLong(t *testing.T) {
+	set := edited(nodeSet(), `"status":{"conditions"`, `"spec":{"maxLeaseDuration":"1m"},"status":{"conditions"`)
+	for spec, remark := range map[string]string{
+		`{"mode":"Mutex","leaseDuration":"10s"}`:                          "at 1m0s, so two Redis restarts can stop all locks there for so long\n                Set its maxLeaseDuration",
+		`{"mode":"Shards","leaseDuration":"20s","lockDelay":"5s"}`:        "at 45s",
+		`{"mode":"Mutex","leaseDuration":"10s","maxLeaseDuration":"10s"}`: "",
+		`{"mode":"Mutex","leaseDuration":"10s","nodeSet":"own"}`:          "",
+	} {
+		lock := object{"metadata": object{"namespace": "shop", "name": "pay"}, "spec": json.RawMessage(spec)}
+		newMock(t, "no pods").on("list distributedlocks*", items(lock)).on("list redisnodesets*", set)
+		_, out := execute(t.Context(), "check", "-A")
+		if strings.Contains(out, "it keeps the quarantine of its namespace "+remark) != (remark != "") {
+			t.Errorf("%s:\n%s", spec, out)
+		}
 	}
 }

@@ -7,6 +7,7 @@ type Lock struct {
 	Metadata Metadata
 	Spec     struct {
 		Mode, LeaseDuration, LockDelay, NodeSet string
+		MaxLeaseDuration                        string
 		Holders, Shards                         int
 		Prefer                                  []map[string]string
 		Suspend                                 bool

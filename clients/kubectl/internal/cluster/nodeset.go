@@ -4,8 +4,9 @@ package cluster
 type NodeSet struct {
 	Metadata Metadata
 	Spec     struct {
-		Storage  *struct{}
-		External struct {
+		MaxLeaseDuration string
+		Storage          *struct{}
+		External         struct {
 			Clusters []string
 			Durable  bool
 			Nodes    map[string]struct{ Run bool }

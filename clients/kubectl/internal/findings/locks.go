@@ -51,6 +51,9 @@ func (r *Report) checkLock(lock cluster.Lock) {
 	if preferred := lock.Condition("Preferred"); len(lock.Spec.Prefer) > 0 && preferred.Status == "False" && preferred.Reason != "NoHolder" {
 		r.addAboutLock(Remark, lock, rules.Preferred(lock), "")
 	}
+	if why, next := rules.LongQuarantine(lock, set); why != "" {
+		r.addAboutLock(Remark, lock, why, next)
+	}
 	if move := lock.Condition("HandedOver"); move.Status == "False" {
 		r.addAboutLock(Remark, lock, "hand-over: "+move.Message, describe)
 	}
