@@ -17,7 +17,7 @@ record BenchmarkOptions(
         Path home) {
     /** These rows look at one part in detail, and have reports of their own. */
     private static final Set<String> ON_REQUEST =
-            Set.of("clients", "busy", "tuning", "pod", "failover", "contention", "elections");
+            Set.of("clients", "busy", "tuning", "pod", "failover", "restarts", "contention", "elections");
 
     static final String USAGE = """
             usage: benchmarks/run [--quick] [--only ROW]... [--contestant NAME]... [--redis-server PATH] [--report FILE]

@@ -49,7 +49,8 @@ final class Contestants {
                 new Footprint(this, image),
                 new Tuning(this, image),
                 new PodCost(this),
-                new Failover(cluster),
+                Failover.ofLeaders(cluster),
+                Failover.ofBadDays(cluster),
                 new CpuContention(cluster),
                 new ManyElections(cluster));
     }

@@ -10,6 +10,9 @@ record Elector(String name, String namespace, String timings) implements Contest
     /** Its sidecar has the CPU request of an upgraded installation. */
     static final Elector SMALL_REQUEST = new Elector("Holdfast, 10m", "benchmark-small", "");
 
+    /** Its Mutex lock has no {@code maxLeaseDuration}, as in a namespace that predates that field. */
+    static final Elector UNLIMITED_MUTEX = new Elector("Holdfast, whole quarantine", "benchmark-unlimited", "");
+
     static final Elector DEFAULTS = new Elector(
             "client-go, its defaults", "benchmark-defaults", "-lease=15s -renew-deadline=10s -retry-period=2s");
 

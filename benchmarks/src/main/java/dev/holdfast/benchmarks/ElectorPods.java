@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.stream.Collectors;
 
 /** The namespace of one contestant, with Deployments of two candidates each. These run on the machines 2 and 3. */
-record ElectorPods(Elector elector, Kubectl kubectl, BenchmarkCluster cluster) {
+record ElectorPods(Elector elector, Kubectl kubectl, BenchmarkCluster cluster, boolean hasMutex) {
     private static final String LOCK = """
             ---
             {apiVersion: holdfast.dev/v1alpha1, kind: DistributedLock, metadata: {name: NAME}, spec: {}}
@@ -28,9 +28,19 @@ record ElectorPods(Elector elector, Kubectl kubectl, BenchmarkCluster cluster) {
                     "--role=leases",
                     "--serviceaccount=" + kubectl.namespace() + ":default");
         }
-        var pods = new ElectorPods(elector, kubectl, cluster);
+        var pods = new ElectorPods(elector, kubectl, cluster, false);
         Files.deleteIfExists(pods.logFile());
         return pods;
+    }
+
+    /** Its pods also get the lock {@code orders} of the README. */
+    ElectorPods withMutex() throws IOException, InterruptedException {
+        if (elector.hasSidecar()) {
+            var spec =
+                    elector.equals(Elector.UNLIMITED_MUTEX) ? "{mode: Mutex}" : "{mode: Mutex, maxLeaseDuration: 10s}";
+            kubectl.create(LOCK.replace("NAME", "orders").replace("{}", spec));
+        }
+        return new ElectorPods(elector, kubectl, cluster, true);
     }
 
     /** @param step how often a leader logs */
@@ -78,7 +88,10 @@ record ElectorPods(Elector elector, Kubectl kubectl, BenchmarkCluster cluster) {
             """.formatted(
                         name,
                         hasSidecar ? ", holdfast.dev/inject: 'true'" : "",
-                        hasSidecar ? "holdfast.dev/locks: '" + String.join(",", elections) + "'" + request : "",
+                        hasSidecar
+                                ? "holdfast.dev/locks: '" + String.join(",", elections) + (hasMutex ? ",orders'" : "'")
+                                        + request
+                                : "",
                         logFile().getParent(),
                         options,
                         "/shared/" + logFile().getFileName(),

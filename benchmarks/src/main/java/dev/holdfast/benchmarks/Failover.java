@@ -1,52 +1,53 @@
 package dev.holdfast.benchmarks;
 
-import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.EnumMap;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.Set;
 import java.util.stream.Stream;
 
-/** Measures on real pods for how long no leader works after an event, with Holdfast and with client-go. */
-record Failover(BenchmarkCluster cluster) implements Row {
+/**
+ * Measures on real pods for how long no leader works after an event, with Holdfast and with client-go.
+ *
+ * @param faults in the order of a round
+ * @param hasMutex whether Holdfast's pods also have the README's Mutex lock
+ * @param method what the report says about the events
+ */
+record Failover(
+        BenchmarkCluster cluster,
+        String name,
+        List<Contestant> contestants,
+        Set<Fault> faults,
+        boolean hasMutex,
+        String method)
+        implements Row {
     static final Duration STEP = Duration.ofMillis(20);
-    private static final Duration OUTAGE = Duration.ofMinutes(1);
 
-    /** After this time, the status of the node set shows a fault, even if that has hit the operator too. */
-    private static final Duration STATUS_DELAY = Duration.ofSeconds(30);
-
-    /** In the order of a round. The rollout brings new pods, whose first restart the kubelet does not delay. */
-    private enum Event {
-        ROLLOUT("a rollout"),
-        CRASH("the application crashes"),
-        SECOND_CRASH("it crashes again"),
-        DRAIN("its Kubernetes node is drained"),
-        LOSS("its Kubernetes node is lost"),
-        NO_API_SERVER("a minute without the API server");
-
-        private final String text;
-
-        Event(String text) {
-            this.text = text;
-        }
-
-        boolean hitsMachine() {
-            return this == DRAIN || this == LOSS;
-        }
+    /** The rollout brings new pods, whose first restart the kubelet does not delay. */
+    static Failover ofLeaders(BenchmarkCluster cluster) {
+        return new Failover(
+                cluster,
+                "failover",
+                Elector.ALL,
+                EnumSet.range(Fault.ROLLOUT, Fault.NO_API_SERVER),
+                false,
+                "Each event hits all three leaders at once, at a random moment. A drained or lost Kubernetes node also has one of Holdfast's Redis nodes, and the next event waits until all vote again.");
     }
 
-    @Override
-    public String name() {
-        return "failover";
-    }
-
-    @Override
-    public List<Contestant> contestants() {
-        return Elector.ALL;
+    static Failover ofBadDays(BenchmarkCluster cluster) {
+        return new Failover(
+                cluster,
+                "restarts",
+                List.of(Elector.DEFAULTS, Elector.EQUAL, Elector.HOLDFAST, Elector.UNLIMITED_MUTEX),
+                EnumSet.range(Fault.FREEZE, Fault.REBOOT_AND_LOSS),
+                true,
+                "Holdfast is a new installation, and its pods have the README's two locks. In the last column, the Mutex lock has no `maxLeaseDuration`, so its namespace keeps the whole quarantine."
+                        + " The machines that reboot or are lost each have a candidate and a Redis node. In the last event, the standbys' machine reboots, and the leaders' machine is lost 20 s later."
+                        + " The next event waits until all Redis nodes vote again.");
     }
 
     @Override
@@ -55,14 +56,14 @@ record Failover(BenchmarkCluster cluster) implements Row {
         var lines = new ArrayList<List<String>>();
         try {
             for (var contestant : present) {
-                all.add(ElectorPods.create(cluster, (Elector) contestant, name()));
+                var pods = ElectorPods.create(cluster, (Elector) contestant, name);
+                all.add(hasMutex ? pods.withMutex() : pods);
                 all.getLast().start();
                 all.getLast().deploy("worker", List.of("leader"), STEP);
             }
             for (var result : runRounds(quick ? 1 : 3, all).entrySet()) {
-                var event = result.getKey();
                 var runs = result.getValue();
-                var line = new ArrayList<>(List.of(event.text, Integer.toString(runs.size())));
+                var line = new ArrayList<>(List.of(result.getKey().text, Integer.toString(runs.size())));
                 for (var contestant : present) {
                     var gaps = runs.stream()
                             .map(run -> run.get(present.indexOf(contestant)))
@@ -80,8 +81,8 @@ record Failover(BenchmarkCluster cluster) implements Row {
                 "Seconds without a working leader",
                 "Each contestant has two pods of one Go program, on two of three Kubernetes nodes. The leader logs a step every "
                         + STEP.toMillis()
-                        + " ms, and stops on SIGTERM. A figure is the longest time between two steps: the median, and the range of the runs."
-                        + " Each event hits all three leaders at once, at a random moment. A drained or lost Kubernetes node also has one of Holdfast's Redis nodes, and the next event waits until all vote again."
+                        + " ms, and stops on SIGTERM. A figure is the longest time between two steps: the median, and the range of the runs. "
+                        + method
                         + " client-go has `ReleaseOnCancel`, and `" + Elector.DEFAULTS.timings() + "` or `"
                         + Elector.EQUAL.timings() + "`.",
                 Stream.concat(Stream.of("event", "runs"), present.stream().map(Contestant::name))
@@ -90,14 +91,14 @@ record Failover(BenchmarkCluster cluster) implements Row {
                 List.of());
     }
 
-    private Map<Event, List<List<Double>>> runRounds(int rounds, List<ElectorPods> all) throws Exception {
-        var runs = new EnumMap<Event, List<List<Double>>>(Event.class);
+    private Map<Fault, List<List<Double>>> runRounds(int rounds, List<ElectorPods> all) throws Exception {
+        var runs = new EnumMap<Fault, List<List<Double>>>(Fault.class);
         for (var round = 1; round <= rounds; round++) {
-            for (var event : Event.values()) {
-                if (event != Event.NO_API_SERVER || round == rounds) {
-                    var gaps = gaps(event, all);
-                    System.err.println(event.text + ": " + gaps);
-                    runs.computeIfAbsent(event, _ -> new ArrayList<>()).add(gaps);
+            for (var fault : faults) {
+                if (fault != Fault.NO_API_SERVER || round == rounds) {
+                    var gaps = gaps(fault, all);
+                    System.err.println(fault.text + ": " + gaps);
+                    runs.computeIfAbsent(fault, _ -> new ArrayList<>()).add(gaps);
                 }
             }
         }
@@ -105,76 +106,25 @@ record Failover(BenchmarkCluster cluster) implements Row {
     }
 
     /** In seconds, for each contestant. */
-    private List<Double> gaps(Event event, List<ElectorPods> all) throws Exception {
+    private List<Double> gaps(Fault fault, List<ElectorPods> all) throws Exception {
         var machine = all.getLast().machineOf(all.getLast().awaitLeader());
         for (var pods : all) {
             pods.awaitStandby();
-            while (event.hitsMachine() && !pods.machineOf(pods.awaitLeader()).equals(machine)) {
+            while (fault.hitsMachine() && !pods.machineOf(pods.awaitLeader()).equals(machine)) {
                 pods.kubectl().run("delete", "pod", pods.awaitLeader());
                 pods.awaitStandby();
             }
         }
-        var system = cluster.kubectl("holdfast-system");
         cluster.awaitRedis();
         Thread.sleep(new Random().nextInt(3000, 7000));
         var begin = System.currentTimeMillis();
-        switch (event) {
-            case ROLLOUT -> rollOut(all);
-            case CRASH, SECOND_CRASH -> crash(all);
-            case DRAIN -> system.run("drain", machine, "--ignore-daemonsets", "--delete-emptydir-data", "--timeout=5m");
-            case LOSS -> cluster.machine("lose", machine);
-            case NO_API_SERVER -> freezeApiServer();
-        }
+        var repair = fault.cause(cluster, all, machine);
         var gaps = new ArrayList<Double>();
         for (var pods : all) {
             pods.awaitLeader();
             gaps.add(pods.log().longestGapAfter(begin));
         }
-        if (event == Event.DRAIN) {
-            system.run("uncordon", machine);
-        } else if (event == Event.LOSS) {
-            cluster.machine("start", machine);
-        }
-        if (event.hitsMachine()) {
-            Thread.sleep(STATUS_DELAY);
-        }
+        repair.run();
         return gaps;
-    }
-
-    private static void rollOut(List<ElectorPods> all) throws Exception {
-        for (var pods : all) {
-            pods.kubectl().run("rollout", "restart", "deployment/worker");
-        }
-        for (var pods : all) {
-            pods.awaitRollouts();
-        }
-    }
-
-    private static void crash(List<ElectorPods> all) throws Exception {
-        var leaders = new ArrayList<ProcessHandle>();
-        for (var pods : all) {
-            var leader = pods.awaitLeader();
-            for (var program : pods.programs()) {
-                if (Files.readString(Path.of("/proc/" + program.pid() + "/environ"))
-                        .contains("HOSTNAME=" + leader)) {
-                    leaders.add(program);
-                }
-            }
-        }
-        if (leaders.size() != all.size()) {
-            throw new IOException("found " + leaders.size() + " processes of " + all.size() + " leaders");
-        }
-        leaders.forEach(ProcessHandle::destroyForcibly);
-    }
-
-    private void freezeApiServer() throws IOException, InterruptedException {
-        var server = cluster.processes().stream()
-                .filter(process -> BenchmarkCluster.commandLine(process).contains("kube-apiserver "))
-                .findAny()
-                .orElseThrow();
-        Executables.shell(
-                cluster.home,
-                "trap 'kill -CONT %1$d' EXIT; kill -STOP %1$d && sleep %2$d"
-                        .formatted(server.pid(), OUTAGE.toSeconds()));
     }
 }

@@ -23,6 +23,7 @@ class ChartTest {
     void chartOfTheReadmeShowsTheReports() throws IOException {
         var bars = new ArrayList<>(barsOf("failover"));
         bars.addAll(barsOf("contention").subList(0, Elector.ALL.size()));
+        bars.addAll(barsOf("restarts"));
         var svg = new Chart("Seconds without a working leader", bars).svg();
         var file = Path.of("reports/failover.svg");
         if (System.getProperty("docs.update") != null) {

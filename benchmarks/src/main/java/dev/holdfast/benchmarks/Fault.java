@@ -1,0 +1,145 @@
+package dev.holdfast.benchmarks;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.Collectors;
+
+/** What {@link Failover} does to the leaders of all contestants at once. */
+enum Fault {
+    ROLLOUT("a rollout"),
+    CRASH("the application crashes"),
+    SECOND_CRASH("it crashes again"),
+    DRAIN("its Kubernetes node is drained"),
+    LOSS("its Kubernetes node is lost"),
+    NO_API_SERVER("a minute without the API server"),
+    FREEZE("the application freezes"),
+    TWO_REDIS_PODS("two Redis pods deleted, 20 s apart"),
+    ALL_REDIS_PODS("all Redis pods deleted"),
+    TWO_REBOOTS("two machines reboot"),
+    REBOOT_AND_LOSS("one reboots, then another is lost");
+
+    private static final Duration OUTAGE = Duration.ofMinutes(1);
+    private static final Duration APART = Duration.ofSeconds(20);
+
+    /** A leader works on for less than this without Redis. */
+    private static final Duration LEASE = Duration.ofSeconds(10);
+
+    /** After this time, the status of the node set shows a fault, even if that has hit the operator too. */
+    private static final Duration STATUS_DELAY = Duration.ofSeconds(30);
+
+    final String text;
+
+    Fault(String text) {
+        this.text = text;
+    }
+
+    /** Ends a fault, when all contestants have a leader again. */
+    interface Repair {
+        void run() throws Exception;
+    }
+
+    /** Whether all leaders must be on one machine. */
+    boolean hitsMachine() {
+        return this == DRAIN || this == LOSS || this == REBOOT_AND_LOSS;
+    }
+
+    /** Returns when a leader that still works has outlasted the fault. */
+    Repair cause(BenchmarkCluster cluster, List<ElectorPods> all, String machine) throws Exception {
+        var system = cluster.kubectl("holdfast-system");
+        var standby = machine.equals("node2") ? "node3" : "node2";
+        var later = Instant.now().plus(APART);
+        switch (this) {
+            case ROLLOUT -> rollOut(all);
+            case CRASH, SECOND_CRASH -> leaders(all).forEach(ProcessHandle::destroyForcibly);
+            case DRAIN -> {
+                system.run("drain", machine, "--ignore-daemonsets", "--delete-emptydir-data", "--timeout=5m");
+                return withStatusDelay(() -> system.run("uncordon", machine));
+            }
+            case LOSS -> {
+                cluster.machine("lose", machine);
+                return withStatusDelay(() -> cluster.machine("start", machine));
+            }
+            case NO_API_SERVER -> freezeApiServer(cluster);
+            case FREEZE -> {
+                var pids = leaders(all).stream()
+                        .map(leader -> Long.toString(leader.pid()))
+                        .collect(Collectors.joining(" "));
+                Executables.shell(cluster.home, "kill -STOP " + pids);
+                return () -> Executables.shell(cluster.home, "kill -CONT " + pids);
+            }
+            case TWO_REDIS_PODS -> {
+                system.run("delete", "pod", "holdfast-cluster-0-0", "--wait=false");
+                Thread.sleep(Duration.between(Instant.now(), later));
+                system.run("delete", "pod", "holdfast-cluster-1-0", "--wait=false");
+                Thread.sleep(LEASE);
+            }
+            case ALL_REDIS_PODS -> {
+                system.run("delete", "pod", "--selector=holdfast.dev/node-set=cluster", "--wait=false");
+                Thread.sleep(LEASE);
+            }
+            case TWO_REBOOTS -> {
+                Executables.shell(
+                        cluster.home,
+                        "cd ../e2e/cluster && ./machine lose 2 && ./machine lose 3 && ./machine start 2 && ./machine start 3");
+                Thread.sleep(LEASE);
+            }
+            case REBOOT_AND_LOSS -> {
+                cluster.machine("lose", standby);
+                cluster.machine("start", standby);
+                Thread.sleep(Duration.between(Instant.now(), later));
+                cluster.machine("lose", machine);
+                return withStatusDelay(() -> cluster.machine("start", machine));
+            }
+        }
+        return () -> {};
+    }
+
+    private static Repair withStatusDelay(Repair repair) {
+        return () -> {
+            repair.run();
+            Thread.sleep(STATUS_DELAY);
+        };
+    }
+
+    private static void rollOut(List<ElectorPods> all) throws Exception {
+        for (var pods : all) {
+            pods.kubectl().run("rollout", "restart", "deployment/worker");
+        }
+        for (var pods : all) {
+            pods.awaitRollouts();
+        }
+    }
+
+    private static List<ProcessHandle> leaders(List<ElectorPods> all) throws Exception {
+        var leaders = new ArrayList<ProcessHandle>();
+        for (var pods : all) {
+            var leader = pods.awaitLeader();
+            for (var program : pods.programs()) {
+                if (Files.readString(Path.of("/proc/" + program.pid() + "/environ"))
+                        .contains("HOSTNAME=" + leader)) {
+                    leaders.add(program);
+                }
+            }
+        }
+        if (leaders.size() != all.size()) {
+            throw new IOException("found " + leaders.size() + " processes of " + all.size() + " leaders");
+        }
+        return leaders;
+    }
+
+    private static void freezeApiServer(BenchmarkCluster cluster) throws IOException, InterruptedException {
+        var server = cluster.processes().stream()
+                .filter(process -> BenchmarkCluster.commandLine(process).contains("kube-apiserver "))
+                .findAny()
+                .orElseThrow();
+        Executables.shell(
+                cluster.home,
+                "trap 'kill -CONT %1$d' EXIT; kill -STOP %1$d && sleep %2$d"
+                        .formatted(server.pid(), OUTAGE.toSeconds()));
+    }
+}
