@@ -1,5 +1,8 @@
 package dev.holdfast.operator;
 
+import dev.holdfast.contract.PodContract;
+import dev.holdfast.redlock.redis.NodeSet.Endpoint;
+import io.fabric8.kubernetes.api.model.ServiceSpec;
 import static dev.holdfast.operator.TestNamespace.SOON;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -177,6 +180,23 @@ class NamespaceNodeSetsTest {
         loops.close();
         loops = loops(redis.nodes());
         assertThat(provide(shop)).isEqualTo(answer);
+    }
+
+    @Test
+    void fallbackOfEachAddressIsAServiceWithAClusterIpForTheSamePod() {
+        for (String address : provide(shop).nodes().addresses()) {
+            String host = Endpoint.parse(address).host();
+            ServiceSpec fallback = service(PodContract.fallbackHost(host).orElseThrow());
+
+            assertThat(fallback.getClusterIP()).isNotEqualTo("None");
+            assertThat(fallback.getPublishNotReadyAddresses()).isTrue();
+            assertThat(fallback.getSelector()).isEqualTo(service(host).getSelector());
+        }
+    }
+
+    private ServiceSpec service(String host) {
+        String[] labels = host.split("\\.", -1);
+        return server.client().services().inNamespace(labels[1]).withName(labels[0]).get().getSpec();
     }
 
     /** Released versions set the label. Argo CD 2 would prune the Secret for an Application named cluster. */
