@@ -13,7 +13,7 @@ import java.util.stream.Stream;
 /**
  * Measures on real pods for how long no leader works after an event, with Holdfast and with client-go.
  *
- * @param faults in the order of a round
+ * @param disruptions in the order of a round
  * @param hasMutex whether Holdfast's pods also have the README's Mutex lock
  * @param method what the report says about the events
  */
@@ -21,7 +21,7 @@ record Failover(
         BenchmarkCluster cluster,
         String name,
         List<Contestant> contestants,
-        Set<Fault> faults,
+        Set<Disruption> disruptions,
         boolean hasMutex,
         String method)
         implements Row {
@@ -33,7 +33,7 @@ record Failover(
                 cluster,
                 "failover",
                 Elector.ALL,
-                EnumSet.range(Fault.ROLLOUT, Fault.NO_API_SERVER),
+                EnumSet.range(Disruption.ROLLOUT, Disruption.NO_API_SERVER),
                 false,
                 "Each event hits all three leaders at once, at a random moment. A drained or lost Kubernetes node also has one of Holdfast's Redis nodes, and the next event waits until all vote again.");
     }
@@ -43,7 +43,7 @@ record Failover(
                 cluster,
                 "restarts",
                 List.of(Elector.DEFAULTS, Elector.EQUAL, Elector.HOLDFAST, Elector.UNLIMITED_MUTEX),
-                EnumSet.range(Fault.FREEZE, Fault.REBOOT_AND_LOSS),
+                EnumSet.range(Disruption.FREEZE, Disruption.REBOOT_AND_LOSS),
                 true,
                 "Holdfast is a new installation, and its pods have the README's two locks. In the last column, the Mutex lock has no `maxLeaseDuration`, so its namespace keeps the whole quarantine."
                         + " The machines that reboot or are lost each have a candidate and a Redis node. In the last event, the standbys' machine reboots, and the leaders' machine is lost 20 s later."
@@ -91,14 +91,14 @@ record Failover(
                 List.of());
     }
 
-    private Map<Fault, List<List<Double>>> runRounds(int rounds, List<ElectorPods> all) throws Exception {
-        var runs = new EnumMap<Fault, List<List<Double>>>(Fault.class);
+    private Map<Disruption, List<List<Double>>> runRounds(int rounds, List<ElectorPods> all) throws Exception {
+        var runs = new EnumMap<Disruption, List<List<Double>>>(Disruption.class);
         for (var round = 1; round <= rounds; round++) {
-            for (var fault : faults) {
-                if (fault != Fault.NO_API_SERVER || round == rounds) {
-                    var gaps = gaps(fault, all);
-                    System.err.println(fault.text + ": " + gaps);
-                    runs.computeIfAbsent(fault, _ -> new ArrayList<>()).add(gaps);
+            for (var disruption : disruptions) {
+                if (disruption != Disruption.NO_API_SERVER || round == rounds) {
+                    var gaps = gaps(disruption, all);
+                    System.err.println(disruption.text + ": " + gaps);
+                    runs.computeIfAbsent(disruption, _ -> new ArrayList<>()).add(gaps);
                 }
             }
         }
@@ -106,11 +106,12 @@ record Failover(
     }
 
     /** In seconds, for each contestant. */
-    private List<Double> gaps(Fault fault, List<ElectorPods> all) throws Exception {
+    private List<Double> gaps(Disruption disruption, List<ElectorPods> all) throws Exception {
         var machine = all.getLast().machineOf(all.getLast().awaitLeader());
         for (var pods : all) {
             pods.awaitStandby();
-            while (fault.hitsMachine() && !pods.machineOf(pods.awaitLeader()).equals(machine)) {
+            while (disruption.hitsMachine()
+                    && !pods.machineOf(pods.awaitLeader()).equals(machine)) {
                 pods.kubectl().run("delete", "pod", pods.awaitLeader());
                 pods.awaitStandby();
             }
@@ -118,7 +119,7 @@ record Failover(
         cluster.awaitRedis();
         Thread.sleep(new Random().nextInt(3000, 7000));
         var begin = System.currentTimeMillis();
-        var repair = fault.cause(cluster, all, machine);
+        var repair = disruption.cause(cluster, all, machine);
         var gaps = new ArrayList<Double>();
         for (var pods : all) {
             pods.awaitLeader();

@@ -1,12 +1,10 @@
 package dev.holdfast.operator;
 
-import dev.holdfast.contract.PodContract;
-import dev.holdfast.redlock.redis.NodeSet.Endpoint;
-import io.fabric8.kubernetes.api.model.ServiceSpec;
 import static dev.holdfast.operator.TestNamespace.SOON;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.operator.api.EventRecorder;
 import dev.holdfast.operator.api.Labels;
@@ -27,11 +25,13 @@ import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.redlock.redis.NodeSet.Credentials;
+import dev.holdfast.redlock.redis.NodeSet.Endpoint;
 import dev.holdfast.redlock.redis.NodeSet.Security;
 import dev.holdfast.redlock.redis.SharedNodes;
 import dev.holdfast.redlock.redis.SharedNodes.Outcome;
 import io.fabric8.kubernetes.api.model.Secret;
 import io.fabric8.kubernetes.api.model.SecretBuilder;
+import io.fabric8.kubernetes.api.model.ServiceSpec;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import io.fabric8.kubernetes.client.dsl.base.PatchContext;
 import io.fabric8.kubernetes.client.dsl.base.PatchType;
@@ -196,7 +196,12 @@ class NamespaceNodeSetsTest {
 
     private ServiceSpec service(String host) {
         String[] labels = host.split("\\.", -1);
-        return server.client().services().inNamespace(labels[1]).withName(labels[0]).get().getSpec();
+        return server.client()
+                .services()
+                .inNamespace(labels[1])
+                .withName(labels[0])
+                .get()
+                .getSpec();
     }
 
     /** Released versions set the label. Argo CD 2 would prune the Secret for an Application named cluster. */

@@ -21,7 +21,9 @@ final class SimulationMain {
         long schedules = Long.getLong("simulation.schedules", 1_000_000);
         LongFunction<Settings> settings = Boolean.getBoolean("simulation.clusters")
                 ? Settings::across
-                : Boolean.getBoolean("simulation.external") ? Settings::external : Boolean.getBoolean("simulation.early") ? Settings::early : Settings::of;
+                : Boolean.getBoolean("simulation.external")
+                        ? Settings::external
+                        : Boolean.getBoolean("simulation.early") ? Settings::early : Settings::of;
         Campaign campaign = Campaign.run(settings, first, schedules, Integer.getInteger("simulation.threads", 2));
         System.out.println("Run on " + LocalDate.now(ZoneId.systemDefault()) + ", seeds " + first + " to "
                 + (first + schedules - 1) + ":");

@@ -10,7 +10,7 @@ import java.util.List;
 import java.util.stream.Collectors;
 
 /** What {@link Failover} does to the leaders of all contestants at once. */
-enum Fault {
+enum Disruption {
     ROLLOUT("a rollout"),
     CRASH("the application crashes"),
     SECOND_CRASH("it crashes again"),
@@ -34,7 +34,7 @@ enum Fault {
 
     final String text;
 
-    Fault(String text) {
+    Disruption(String text) {
         this.text = text;
     }
 
