@@ -100,28 +100,28 @@ class FaultCampaignE2eTest {
     }
 
     @Test
-    void lockIsAcquiredAgainIfTwoNodesAreDeleted() {
-        moves("deletion of two Redis nodes of three", () -> {
+    void workGoesOnIfTwoNodesAreDeleted() {
+        staysOrMoves("deletion of two Redis nodes of three", () -> {
             kube.deleteAtOnce(node(0));
             kube.deleteAtOnce(node(1));
         });
     }
 
     @Test
-    void lockIsAcquiredAgainIfTwoNodesLoseTheirData() {
-        moves("kill -9 of two Redis nodes, which come back empty", () -> wipe(0, 1));
+    void workGoesOnIfTwoNodesLoseTheirData() {
+        staysOrMoves("kill -9 of two Redis nodes, which come back empty", () -> wipe(0, 1));
     }
 
     @Test
-    void lockIsAcquiredAgainIfAllNodesAreDeleted() {
-        moves(
+    void workGoesOnIfAllNodesAreDeleted() {
+        staysOrMoves(
                 "deletion of all Redis nodes",
                 () -> IntStream.range(0, 3).forEach(slot -> kube.deleteAtOnce(node(slot))));
     }
 
     @Test
-    void lockIsAcquiredAgainIfAllNodesLoseTheirData() {
-        moves("kill -9 of all Redis nodes, which come back empty", () -> wipe(0, 1, 2));
+    void workGoesOnIfAllNodesLoseTheirData() {
+        staysOrMoves("kill -9 of all Redis nodes, which come back empty", () -> wipe(0, 1, 2));
     }
 
     @Test
@@ -185,6 +185,14 @@ class FaultCampaignE2eTest {
         cause(what, () -> {
             fault.run();
             ledger.awaitAfter(before.entry(), entry -> entry.token() > before.token());
+        });
+    }
+
+    /** Causes a fault of most nodes. The holder keeps the lock only if they return in time. Work must go on after its old lease. */
+    private void staysOrMoves(String what, Runnable fault) {
+        cause(what, () -> {
+            fault.run();
+            pass(LEASE);
         });
     }
 
