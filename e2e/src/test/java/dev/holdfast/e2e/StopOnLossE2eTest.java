@@ -88,8 +88,15 @@ class StopOnLossE2eTest extends EachInItsNamespace {
         try (Kube operator = installation.operator()) {
             var redis = new RedisPods(operator, "cluster");
             Instant fault = Instant.now();
-            redis.pods()
-                    .forEach(node -> operator.deleteAtOnce(node.getMetadata().getName()));
+            kube.setSchedulable(false); // The Job would keep its lock if the nodes returned at once.
+            try {
+                redis.pods()
+                        .forEach(
+                                node -> operator.deleteAtOnce(node.getMetadata().getName()));
+                awaitPhase("first", "Failed");
+            } finally {
+                kube.setSchedulable(true);
+            }
             awaitPhase("second", "Running");
 
             assertStoppedInTime(shell, "all Redis nodes are lost", fault, "lock books");
