@@ -54,7 +54,8 @@ class OtherPlatformsE2eTest {
     private static void assertLocksWork(SmallCluster cluster) {
         cluster.install("clusterNodeSet.image=" + Images.redis().orElseThrow());
         Kube kube = cluster.kube;
-        kube.apply(Project.read(Example.named("keyed-mutex").folder().resolve("lock.yaml")));
+        kube.apply(Project.read(Example.named("keyed-mutex").folder().resolve("lock.yaml"))
+                .replace("maxLeaseDuration: 10s", "maxLeaseDuration: 60s"));
         // The example's short lease is for impatient readers. Here it must outlast the start of the other pod.
         Example.named("leader-election")
                 .applyTo(
