@@ -43,7 +43,7 @@ public final class Roster implements AutoCloseable {
      * Like {@link #enlist(String, Duration, Consumer)}, also for nodes in quarantine.
      *
      * @param onStored runs instead of {@code onRead} if a quorum has stored the entry, but too few of these nodes vote.
-     *     Whoever reads a quorum later finds the entry, but the entries of others may be lost
+     *     A later read of a quorum finds this entry, but the entries of other pods may be lost
      */
     public void enlist(String entry, Duration stays, Consumer<Optional<Map<String, Long>>> onRead, Runnable onStored) {
         Request request = new Request.Enlist(name, entry, stays.toMillis());

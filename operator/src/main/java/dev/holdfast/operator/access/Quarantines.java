@@ -77,7 +77,7 @@ public final class Quarantines {
         lastKnown = store.update(set, before -> before.withNew(uids));
     }
 
-    /** Whether these files need a {@link #raise} before they are published. */
+    /** Whether these files need a {@link #raise} before they are published. If so, any thread's next raise includes them. */
     boolean isTooLow(RedisNodeSet set, String uid, PublishedFiles files) {
         Duration needed = files.quarantine(uid, longest(set));
         LeaseBounds bounds = store.read(set);
