@@ -69,6 +69,7 @@ data:
     use strict;
     use warnings;
     use IO::Socket::IP;
+    use Socket;
 
     $SIG{TERM} = sub { exit 0 };
     $SIG{PIPE} = 'IGNORE';
@@ -95,6 +96,7 @@ data:
         // IO::Socket::IP->new(@port) or die "cannot listen: $@";
     while (1) {
         my $client = $server->accept or next;
+        $client->setsockopt(SOL_SOCKET, SO_RCVTIMEO, pack 'l!2', 1, 0); # A silent caller must not block all others.
         while (defined(my $line = <$client>)) { last if $line =~ /^\r?\n$/ }
         my $state = lock_state();
         my $leads = $state =~ /"held":true/ ? 'true' : 'false';

@@ -48,6 +48,7 @@ spec:
             - -MIO::Socket::IP
             - -e
             - |
+              use Socket;
               $SIG{TERM} = sub { exit 0 };
               $SIG{PIPE} = 'IGNORE';
               # Listens on IPv6 and IPv4, or on IPv4 alone if the kernel has no IPv6.
@@ -56,6 +57,7 @@ spec:
                   // IO::Socket::IP->new(@port) or die $@;
               while (1) {
                   my $client = $server->accept or next;
+                  $client->setsockopt(SOL_SOCKET, SO_RCVTIMEO, pack 'l!2', 1, 0); # A silent caller must not block all others.
                   while (defined(my $line = <$client>)) { last if $line =~ /^\r?\n$/ }
                   print $client "HTTP/1.0 200 OK\r\nContent-Type: application/json\r\n\r\n{\"pod\":\"$ENV{HOSTNAME}\"}\n";
                   close $client;
