@@ -217,6 +217,7 @@ class OutboxE2eTest {
         outbox.scale(2);
         outbox.awaitEven(2, SHARDS);
         List<String> pods = outbox.names();
+        List<String> containers = containers();
         long before = outbox.newestMessage();
 
         kube.apply(
@@ -226,10 +227,16 @@ class OutboxE2eTest {
         outbox.awaitSent();
         System.out.println("longest wait of a message, from 16 shards to 32: " + outbox.longestWaitAfter(before));
         assertThat(outbox.names()).isEqualTo(pods);
-        assertThat(outbox.senders())
-                .flatMap(pod -> pod.getStatus().getContainerStatuses())
-                .allMatch(container -> container.getRestartCount() == 0);
+        assertThat(containers()).isNotEmpty().hasSameElementsAs(containers);
         assertThat(reasons()).doesNotContain("ShardCountChanging");
+    }
+
+    /** Each restart gives a new id. A count would include the restarts of earlier tests. */
+    private List<String> containers() {
+        return outbox.senders().stream()
+                .flatMap(pod -> pod.getStatus().getContainerStatuses().stream())
+                .map(container -> container.getContainerID())
+                .toList();
     }
 
     /** Each pod ends before its replacement starts, so its shards stay with the others for a while. */
