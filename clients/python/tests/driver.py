@@ -9,6 +9,7 @@ import time
 from urllib.parse import quote, unquote
 
 import holdfast
+from holdfast.testing import InMemoryLocks
 
 OUTCOMES = {
     holdfast.HeldError: "held",
@@ -33,8 +34,7 @@ class Call:
 
     def report(self, action):
         try:
-            action()
-            self.log("result", "ok")
+            self.log("result", "done" if action() is False else "ok")
         except BaseException as error:
             self.log("result", OUTCOMES.get(type(error), repr(error)))
 
@@ -49,6 +49,10 @@ class Call:
             if self.behavior == "throw":
                 raise ArithmeticError("the work has failed")
             yield
+        except (holdfast.HoldfastError, asyncio.CancelledError):
+            if self.behavior == "fail":
+                raise ArithmeticError("the cleanup has gone wrong") from None
+            raise
         finally:
             for lease in leases:
                 self.log("stop", lease.fence, lease.fencing_token)
@@ -66,7 +70,9 @@ class ThreadCall(Call):
                 self.work(lease)
         elif self.kind == "keys":
             with self.client.keys(self.lock, self.keys, wait=self.wait) as leases:
-                self.work(*(leases[key] for key in self.keys))
+                self.work(*(leases[key] for key in dict.fromkeys(self.keys)))
+        elif self.kind == "once":
+            return self.client.once(self.lock, self.keys[0], self.work, keep_for=self.wait)
         elif self.kind == "leader":
             self.client.lead(self.lock, self.work)
         else:
@@ -78,7 +84,9 @@ class ThreadCall(Call):
             if self.behavior == "nest":
                 self.behavior = "return"
                 self.run()
-            elif self.behavior == "hold":
+            elif self.behavior == "busy":
+                time.sleep(0.3)
+            elif self.behavior in ("hold", "fail"):
                 leases[0].sleep(1000)
             elif self.behavior != "return":
                 with contextlib.suppress(holdfast.HoldfastError):
@@ -99,7 +107,9 @@ class TaskCall(Call):
                 await self.work(lease)
         elif self.kind == "keys":
             async with client.keys(self.lock, self.keys, wait=self.wait) as leases:
-                await self.work(*(leases[key] for key in self.keys))
+                await self.work(*(leases[key] for key in dict.fromkeys(self.keys)))
+        elif self.kind == "once":
+            return await client.once(self.lock, self.keys[0], self.work, keep_for=self.wait)
         elif self.kind == "leader":
             await client.lead(self.lock, self.work)
         else:
@@ -111,7 +121,9 @@ class TaskCall(Call):
             if self.behavior == "nest":
                 self.behavior = "return"
                 await self.run()
-            elif self.behavior == "hold":
+            elif self.behavior == "busy":
+                await asyncio.sleep(0.3)
+            elif self.behavior in ("hold", "fail"):
                 await asyncio.sleep(1000)
             elif self.behavior != "return":
                 with contextlib.suppress(asyncio.CancelledError):
@@ -120,6 +132,10 @@ class TaskCall(Call):
 
 
 async def main():
+    if sys.argv[2:]:
+        locks = InMemoryLocks()
+        locks.declare_shards(sys.argv[3], int(sys.argv[4]))
+        print(locks.url(), locks.url(), flush=True)
     kind, cancels = {"threads": ThreadCall, "asyncio": TaskCall}[sys.argv[1]], {}
     while words := [unquote(word) for word in (await asyncio.to_thread(sys.stdin.readline)).split()]:
         if words[1] == "cancel":

@@ -65,8 +65,9 @@ def test_only_a_whole_response_is_parsed():
 
 def test_wrong_calls_say_what_to_do(url):
     client = holdfast.Client(url)
-    blocks = [client.key("orders", key) for key in ("", 7, "\ud83d")]
-    for block in [*blocks, client.key("orders", "a", wait=None), client.keys("orders", "ab"), client.leader("")]:
+    blocks = [client.key("orders", key) for key in ("", True, 7.5, None, "\ud83d")]
+    blocks += [client.key("orders", "a", wait=wait) for wait in (None, "5", -1)]
+    for block in [*blocks, client.key("orders", "a", keep_for=0), client.keys("orders", "ab"), client.leader("")]:
         with pytest.raises(holdfast.HoldfastError, match=r"; (use|pass|name) "), block:
             pass
     with pytest.raises(holdfast.HoldfastError, match="use AsyncClient"):
@@ -90,7 +91,7 @@ def test_forked_process_has_its_own_connections_and_renewals(url):
 
 def test_blocked_event_loop_loses_the_lease_and_leaves_no_cancellation(url):
     async def main():
-        with pytest.raises(holdfast.LeaseLostError):
+        with pytest.raises(holdfast.LeaseLostError, match="this process was blocked"):
             async with holdfast.AsyncClient(url).key("orders", "a"):
                 time.sleep(1)
         await asyncio.sleep(0.01)

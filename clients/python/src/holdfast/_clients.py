@@ -1,20 +1,23 @@
 import asyncio
-import inspect
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator
-from contextlib import asynccontextmanager, contextmanager
+from contextlib import AbstractContextManager, asynccontextmanager, contextmanager, nullcontext, suppress
 from typing import NoReturn, TypeVar
 
+from ._clock import Duration
 from ._errors import HoldfastError, LeaseLostError
-from ._formats import key_name
+from ._formats import Key, key_name
 from ._keys import KeyCall
-from ._leader import await_leadership, campaign
-from ._lease import Lease, Shard, Term
+from ._leader import await_leadership, campaign, log_failure, warn_of_early_end
+from ._lease import Lease, Shard, lease_of
 from ._runtime import TASKS, THREADS, run_blocking
 from ._shards import ShardRun
-from ._sidecar import Sidecar, log
+from ._sidecar import Sidecar
+from ._term import Term
+from ._work import block, require_blocking
 from ._worker import new_worker
 
 T = TypeVar("T")
+K = TypeVar("K", bound=Key)
 
 
 class Client:
@@ -22,6 +25,7 @@ class Client:
 
     A thread cannot be stopped, so call ``lease.check()`` before each step, and wait with ``lease.sleep()``.
     A lock is released when its block has ended. Leaving a block whose lease was lost raises ``LeaseLostError``.
+    Durations are seconds or a ``timedelta``. Keys are a str, an int or a UUID.
     Each method can also raise ``NestedError``, ``ClosedError``, or ``HoldfastError`` for a wrong call.
     """
 
@@ -29,46 +33,66 @@ class Client:
         """The default URL is ``HOLDFAST_URL``, or else ``http://127.0.0.1:4040``."""
         self._sidecar = Sidecar(url, THREADS)
 
-    @contextmanager
-    def key(self, lock: str, key: str, *, wait: float = 0) -> Iterator[Lease]:
+    @block
+    def key(self, lock: str, key: Key, *, wait: Duration = 0, keep_for: Duration | None = None) -> Iterator[Lease]:
         """Holds a key of a lock of mode Mutex, or raises ``HeldError`` or ``UnavailableError``.
 
         It waits for ``wait`` seconds while another caller holds the key. With 0, it waits only until that holder shows
-        that it lives, for a third of its lease at most, and takes the key of a holder that has crashed.
+        that it lives, for a third of its lease at most, and takes the key if that holder releases it or has crashed.
+        So it does not skip a job that runs elsewhere; ``once`` does.
+
+        With ``keep_for``, from one second to 24 hours, no caller gets the key for that long after a block that has
+        succeeded.
         """
         name = key_name(key)
-        with _hold(run_blocking(KeyCall(self._sidecar, lock, name, wait).acquire())) as term:
-            yield term.lease(lock, name)
+        with _hold(run_blocking(KeyCall(self._sidecar, lock, name, wait, keep_for).acquire())) as term:
+            yield lease_of(term, lock, name)
 
-    @contextmanager
-    def keys(self, lock: str, keys: Iterable[str], *, wait: float = 0) -> Iterator[dict[str, Lease]]:
+    @block
+    def keys(self, lock: str, keys: Iterable[K], *, wait: Duration = 0) -> Iterator[dict[K, Lease]]:
         """Like ``key`` for all of 1 to 16 keys, or none. Such calls never deadlock, whatever the order of their keys.
 
         To get the keys of a holder that has crashed, wait for longer than a lease.
         """
         names = _names(keys)
         with _hold(run_blocking(KeyCall(self._sidecar, lock, [*names.values()], wait).acquire())) as term:
-            yield {key: term.lease(lock, name) for key, name in names.items()}
+            yield {key: lease_of(term, lock, name) for key, name in names.items()}
 
-    @contextmanager
+    def once(self, lock: str, key: Key, work: Callable[[Lease], object], *, keep_for: Duration) -> bool:
+        """Runs work once, even if many processes call this for the same key, and returns whether this call has run it.
+
+        It returns when the work is done. If the process that does it crashes or fails, one of the waiting processes
+        does it. The work counts as done for ``keep_for``, from one second to 24 hours. That must be longer than the
+        difference between the callers' schedules, and shorter than the time until the next run.
+
+        The work can run again if a process crashes just after it, or if most Redis nodes restart without storage. If it
+        must never run twice, record that it is done in the same transaction as its results.
+        """
+        work, name = require_blocking(work), key_name(key)
+        if term := run_blocking(KeyCall(self._sidecar, lock, name, 0, keep_for).acquire_unless_done()):
+            with _hold(term):
+                work(lease_of(term, lock, name))
+        return term is not None
+
+    @block
     def leader(self, lock: str) -> Iterator[Lease]:
         """Waits until this call leads a lock of mode Leader, also while the sidecar is unavailable, for one term.
 
         Of all processes in all pods that call it, one leads.
         """
-        with campaign(self._sidecar, lock) as worker, _hold(run_blocking(await_leadership(worker))) as term:
-            yield term.lease(lock)
+        with campaign(self._sidecar, lock) as worker:
+            term = run_blocking(await_leadership(worker))
+            with _hold(term), warn_of_early_end(worker, term):
+                yield lease_of(term, lock)
 
     def lead(self, lock: str, work: Callable[[Lease], T]) -> T:
         """Runs work in a ``leader`` block, and again after each ``LeaseLostError``, until it ends in another way."""
-        _require_blocking(work)
+        work = require_blocking(work)
         with campaign(self._sidecar, lock) as worker:
             while True:
-                try:
-                    with _hold(run_blocking(await_leadership(worker))) as term:
-                        return work(term.lease(lock))
-                except LeaseLostError as lost:
-                    log.info("this pod has stopped leading %s: %s", lock, lost)
+                term = run_blocking(await_leadership(worker))
+                with suppress(LeaseLostError), _hold(term, log_failure), warn_of_early_end(worker, term):
+                    return work(lease_of(term, lock))
 
     def join_shards(self, lock: str) -> None:
         """Returns when the other pods know this one. Call ``run_shards`` next.
@@ -85,7 +109,7 @@ class Client:
         each shard over when its work has ended, and raises.
         If several processes of a pod call it, each shard has one of them.
         """
-        _require_blocking(work)
+        work = require_blocking(work)
 
         async def run_round(_: Term, shard: Shard, delay: float) -> None:
             shard.sleep(delay)
@@ -95,7 +119,10 @@ class Client:
             run_blocking(ShardRun(worker, run_round).run())
 
     def close(self) -> None:
-        """Ends all waits and tells all work to stop, with ``ClosedError``. It does not block, and is optional."""
+        """Ends all waits and tells all work to stop, with ``ClosedError``. It is optional.
+
+        It never blocks, so a signal handler may call it.
+        """
         self._sidecar.is_closed = True
         for stop in self._sidecar.on_close.copy():
             stop()
@@ -106,6 +133,7 @@ class AsyncClient:
 
     Like ``asyncio.timeout``, it cancels a block before another pod can hold its lock, and raises ``LeaseLostError``.
     A blocked event loop delays that and all renewals, so call ``lease.check()`` after long computations.
+    If a block is cancelled or raises while ``asyncio.to_thread`` or the like runs a step, it ends only with that step.
     """
 
     def __init__(self, url: str | None = None) -> None:
@@ -113,35 +141,48 @@ class AsyncClient:
         self._sidecar = Sidecar(url, TASKS)
 
     @asynccontextmanager
-    async def key(self, lock: str, key: str, *, wait: float = 0) -> AsyncIterator[Lease]:
+    async def key(
+        self, lock: str, key: Key, *, wait: Duration = 0, keep_for: Duration | None = None
+    ) -> AsyncIterator[Lease]:
         """Holds a key, as ``Client.key`` does."""
         name = key_name(key)
-        async with _hold_async(await KeyCall(self._sidecar, lock, name, wait).acquire()) as term:
-            yield term.lease(lock, name)
+        async with _hold_async(await KeyCall(self._sidecar, lock, name, wait, keep_for).acquire()) as term:
+            yield lease_of(term, lock, name)
 
     @asynccontextmanager
-    async def keys(self, lock: str, keys: Iterable[str], *, wait: float = 0) -> AsyncIterator[dict[str, Lease]]:
+    async def keys(self, lock: str, keys: Iterable[K], *, wait: Duration = 0) -> AsyncIterator[dict[K, Lease]]:
         """Holds several keys, as ``Client.keys`` does."""
         names = _names(keys)
         async with _hold_async(await KeyCall(self._sidecar, lock, [*names.values()], wait).acquire()) as term:
-            yield {key: term.lease(lock, name) for key, name in names.items()}
+            yield {key: lease_of(term, lock, name) for key, name in names.items()}
+
+    async def once(
+        self, lock: str, key: Key, work: Callable[[Lease], Awaitable[object]], *, keep_for: Duration
+    ) -> bool:
+        """Runs work once for all callers of a key, as ``Client.once`` does."""
+        name = key_name(key)
+        if term := await KeyCall(self._sidecar, lock, name, 0, keep_for).acquire_unless_done():
+            async with _hold_async(term):
+                await work(lease_of(term, lock, name))
+        return term is not None
 
     @asynccontextmanager
     async def leader(self, lock: str) -> AsyncIterator[Lease]:
         """Leads for one term, as ``Client.leader`` does."""
         with campaign(self._sidecar, lock) as worker:
             async with _hold_async(await await_leadership(worker)) as term:
-                yield term.lease(lock)
+                with warn_of_early_end(worker, term):
+                    yield lease_of(term, lock)
 
     async def lead(self, lock: str, work: Callable[[Lease], Awaitable[T]]) -> T:
         """Runs work whenever this pod leads, as ``Client.lead`` does."""
         with campaign(self._sidecar, lock) as worker:
             while True:
-                try:
-                    async with _hold_async(await await_leadership(worker)) as term:
-                        return await work(term.lease(lock))
-                except LeaseLostError as lost:
-                    log.info("this pod has stopped leading %s: %s", lock, lost)
+                term = await await_leadership(worker)
+                with suppress(LeaseLostError):
+                    async with _hold_async(term, log_failure):
+                        with warn_of_early_end(worker, term):
+                            return await work(lease_of(term, lock))
 
     async def join_shards(self, lock: str) -> None:
         """Returns when the other pods know this one, as ``Client.join_shards`` does."""
@@ -160,31 +201,34 @@ class AsyncClient:
             await ShardRun(worker, run_round).run()
 
 
-def _names(keys: Iterable[str]) -> dict[str, str]:
-    if isinstance(keys, str):
-        raise HoldfastError(f"keys is the str {keys!r}; pass a list of keys")
+def _names(keys: Iterable[K]) -> dict[K, str]:
+    if isinstance(keys, str | bytes) or not isinstance(keys, Iterable):
+        raise HoldfastError(f"keys is {keys!r}; pass a list of keys")
     return {key: key_name(key) for key in keys}
 
 
-def _require_blocking(work: object) -> None:
-    if inspect.iscoroutinefunction(work):
-        raise HoldfastError("the work is a coroutine function, which Client would never run; use AsyncClient")
+Observer = Callable[[Term], AbstractContextManager[object]]
 
 
 @contextmanager
-def _hold(term: Term) -> Iterator[Term]:
+def _hold(term: Term, observer: Observer = nullcontext) -> Iterator[Term]:
+    has_failed = True
     try:
-        with term.guard():
+        with observer(term), term.guard():
             yield term
+        has_failed = False
     finally:
-        run_blocking(term.release())
+        run_blocking(term.finish(has_failed=has_failed))
 
 
 @asynccontextmanager
-async def _hold_async(term: Term) -> AsyncIterator[Term]:
+async def _hold_async(term: Term, observer: Observer = nullcontext) -> AsyncIterator[Term]:
+    has_failed = True
     try:
-        with term.guard():
+        term.threads.enter()
+        with observer(term), term.guard():
             async with term.cancel_in_time():
                 yield term
+        has_failed = False
     finally:
-        await term.release()
+        await term.finish(has_failed=has_failed)

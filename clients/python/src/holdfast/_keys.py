@@ -1,14 +1,16 @@
+import contextlib
 import math
 import os
-import time
 from contextvars import ContextVar
 from urllib.parse import quote
 
+from ._clock import Duration, now, to_seconds
 from ._errors import HeldError, HoldfastError, NestedError, UnavailableError
-from ._lease import RENEWALS_PER_LEASE, Term
 from ._sidecar import PING_TIMEOUT, RETRY_DELAY, TIMEOUT, Json, Request, Response, Sidecar, lock_path
+from ._term import Term
 
 _LONGEST_WAIT = 300
+_LONGEST_KEPT = 24 * 3600
 _MOST_LATE_RESPONSES = 3
 
 # The keys of the blocks from which a call comes.
@@ -18,15 +20,22 @@ _outer: ContextVar[tuple[tuple[str, Term], ...]] = ContextVar("holdfast", defaul
 class KeyCall:
     """One call for a key, or for a list of keys."""
 
-    def __init__(self, sidecar: Sidecar, lock: str, names: str | list[str], wait: float) -> None:
-        if not isinstance(wait, int | float) or not wait >= 0:
+    def __init__(
+        self, sidecar: Sidecar, lock: str, names: str | list[str], wait: Duration, keep_for: Duration | None = None
+    ) -> None:
+        self._wait = to_seconds("wait", wait)
+        if not self._wait >= 0:
             raise HoldfastError(f"wait is {wait!r}; use a number of seconds, from 0 to math.inf")
+        self._keep_for = None if keep_for is None else to_seconds("keep_for", keep_for)
+        if self._keep_for is not None and not 1 <= self._keep_for <= _LONGEST_KEPT:
+            raise HoldfastError(f"keep_for is {keep_for!r}; use one second to 24 hours")
         self._sidecar = sidecar
-        self._wait = wait
+        self._is_kept = False  # By the last refusal.
         self._path = lock_path(lock) + "/acquire"
-        self._body: Json = {"keys": names}
+        self._body: Json = {"keys": [*dict.fromkeys(names)]}
         if isinstance(names, str):
             self._path, self._body, names = f"{lock_path(lock)}/keys/{quote(names, safe='')}/acquire", {}, [names]
+        self._name = f"{lock}/{', '.join(names)}"
         self._ids = [f"{lock}/{name} at {sidecar.url}" for name in names]
         self._pending: Json | None = None  # A request without a response.
 
@@ -42,29 +51,41 @@ class KeyCall:
                 self._sidecar.runtime.start(lambda: self._abandon(pending))
             raise
         renewal = Request("POST", f"/v1/leases/{term.grant['leaseId']}/renew")
-        term.cancel_renewal = self._sidecar.runtime.start_after(
-            term.interval(RENEWALS_PER_LEASE), lambda: term.renew(renewal)
-        )
+        term.cancel_renewal = self._sidecar.runtime.start_after(term.renewal_interval(), lambda: term.renew(renewal))
+        if self._keep_for:
+            term.keeping = _deletion(term.grant, f"?keepFor={round(self._keep_for * 1000)}ms")
         if "slot" not in term.grant:
             _outer.set((*outer, *((key, term) for key in self._ids)))
         return term
 
+    async def acquire_unless_done(self) -> Term | None:
+        """Waits while another caller holds the key. Returns None if that caller has done the work."""
+        if not self._keep_for:
+            raise HoldfastError("keep_for is None; use one second to 24 hours")
+        while True:
+            with contextlib.suppress(HeldError):
+                return await self.acquire()
+            if self._is_kept:
+                return None
+            await self._sidecar.sleep(2 * RETRY_DELAY)
+
     async def _retry(self) -> Term:
-        begun, late = time.monotonic(), 0
+        begun, late = now(), 0
         while late < _MOST_LATE_RESPONSES:
             self._sidecar.require_open()
             earlier = self._pending
             response = await (self._find_lease(earlier, waits=True) if earlier else self._request(begun))
-            elapsed = time.monotonic() - begun
+            elapsed = now() - begun
             if response.status:
                 self._pending = None
             if "leaseId" in response.body:
-                term = Term(self._sidecar, response.body, response.sent_at, _deletion(response))
+                term = Term(self._sidecar, self._name, response.body, response.sent_at, _deletion(response.body))
                 if not term.error():
                     return term
                 await term.release()
                 late += 1
             elif response.status == 409:
+                self._is_kept = bool(response.body.get("keptForMs"))
                 if not earlier and elapsed >= self._wait:
                     raise HeldError(response.body.get("detail"))
             elif not response.may_retry() or elapsed >= max(self._wait, TIMEOUT):
@@ -74,7 +95,7 @@ class KeyCall:
         raise UnavailableError("each lease was over when its response came; raise leaseDuration")
 
     async def _request(self, begun: float) -> Response:
-        left = min(max(begun + self._wait - time.monotonic(), 0), _LONGEST_WAIT)
+        left = min(max(begun + self._wait - now(), 0), _LONGEST_WAIT)
         wait = (
             {"wait": f"{math.ceil(left * 1000)}ms"} if self._wait or "keys" in self._body else {"waitFor": "vanished"}
         )
@@ -95,8 +116,8 @@ class KeyCall:
     async def _abandon(self, original: Json) -> None:
         response = await self._find_lease(original, waits=False)
         if "leaseId" in response.body:
-            await self._sidecar.send(_deletion(response))
+            await self._sidecar.send(_deletion(response.body))
 
 
-def _deletion(acquired: Response) -> Request:
-    return Request("DELETE", f"/v1/leases/{acquired.body['leaseId']}")
+def _deletion(grant: Json, query: str = "") -> Request:
+    return Request("DELETE", f"/v1/leases/{grant['leaseId']}{query}")

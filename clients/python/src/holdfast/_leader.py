@@ -1,10 +1,14 @@
 import contextlib
 from collections.abc import Iterator
 
-from ._lease import POLLS_PER_LEASE, Term
+from ._clock import now
+from ._errors import LeaseLostError
 from ._runtime import Event, pause
-from ._sidecar import RETRY_DELAY, Sidecar
+from ._sidecar import RETRY_DELAY, Sidecar, log
+from ._term import POLLS_PER_LEASE, Term
 from ._worker import Worker, new_worker
+
+_AT_ONCE = 1.0
 
 
 @contextlib.contextmanager
@@ -21,7 +25,8 @@ async def await_leadership(worker: Worker) -> Term:
         # Only an older sidecar waits with its response.
         response = await worker.poll("Leader", "?until=held&timeout=30s", wait=30)
         if token := response.body.get("fencingToken"):
-            term = Term(sidecar, response.body, response.sent_at, worker.resignation({"fencingToken": token}))
+            resignation = worker.resignation({"fencingToken": token})
+            term = Term(sidecar, worker.lock, response.body, response.sent_at, resignation)
             if worker.may_start(0, term):
                 break
             await term.release()
@@ -31,7 +36,33 @@ async def await_leadership(worker: Worker) -> Term:
     changed = worker.changed
     term.cancel_renewal = changed.set
     sidecar.runtime.start(lambda: _keep_polling(worker, term, changed))
+    term.watch()
     return term
+
+
+@contextlib.contextmanager
+def warn_of_early_end(worker: Worker, term: Term) -> Iterator[None]:
+    begun = now()
+    yield
+    if now() - begun < _AT_ONCE and not term.error():
+        worker.warn_once(
+            "%s: the work has returned at once, so this process no longer leads; if it starts a scheduler or another"
+            " task in the background, stop that with lease.on_end, and wait in the work until the lease ends"
+        )
+
+
+@contextlib.contextmanager
+def log_failure(term: Term) -> Iterator[None]:
+    """Also logs what reaches the caller, because nobody may await the task or the future of ``lead``."""
+    try:
+        yield
+    except LeaseLostError as lost:
+        term.log_end(lost)
+        raise
+    except Exception as error:
+        if not term.error():
+            log.warning("%s: this process no longer leads, because the work has raised %r", term.name, error)
+        raise
 
 
 async def _keep_polling(worker: Worker, term: Term, changed: Event) -> None:
@@ -39,7 +70,7 @@ async def _keep_polling(worker: Worker, term: Term, changed: Event) -> None:
     delay = term.interval(POLLS_PER_LEASE, worker.poll_after)
     while not term.is_over:
         await pause(delay, changed)
-        if term.is_over or not (worker.poll_after or term.is_held()):
+        if term.is_over or term.is_inherited() or not (worker.poll_after or term.is_held()):
             return
         response = await worker.sidecar.send(worker.get(running=[term]))
         if response.may_retry():

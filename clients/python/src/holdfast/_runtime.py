@@ -5,16 +5,34 @@ The protocol is written once, as coroutines. With ``Threads`` they block instead
 
 import asyncio
 import contextlib
-import os
 import socket
 import threading
-import time
 from collections.abc import Callable, Coroutine
 from typing import Any, TypeVar, cast
 
+from ._clock import now
+from ._fork import after_fork
+
 T = TypeVar("T")
 Job = Callable[[], Coroutine[Any, Any, object]]
-Event = threading.Event | asyncio.Event
+
+
+class Wakeup:
+    """An event for one waiter, which ``wait`` clears. Unlike with ``threading.Event``, a signal handler may set it."""
+
+    def __init__(self) -> None:
+        self._lock = threading.Lock()  # By now, gevent may have replaced that class.
+        self._lock.acquire()
+
+    def set(self) -> None:
+        with contextlib.suppress(RuntimeError):  # It is set already.
+            self._lock.release()
+
+    def wait(self, seconds: float) -> None:
+        self._lock.acquire(timeout=max(seconds, 0))
+
+
+Event = Wakeup | asyncio.Event
 
 
 def run_blocking(coroutine: Coroutine[Any, Any, T]) -> T:
@@ -27,50 +45,55 @@ def run_blocking(coroutine: Coroutine[Any, Any, T]) -> T:
 
 async def pause(seconds: float, early: Event) -> None:
     """Sleeps until the event is set, and clears it."""
-    if isinstance(early, threading.Event):
+    if isinstance(early, Wakeup):
         early.wait(seconds)
     else:
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(seconds):
                 await early.wait()
-    early.clear()
+        early.clear()
 
 
 class Threads:
-    event = threading.Event
+    """Never waits for a mutex. Under gevent or in a signal handler, its holder may be the same thread."""
+
+    event = Wakeup
 
     def __init__(self) -> None:
         self._reset()
-        if hasattr(os, "register_at_fork"):
-            os.register_at_fork(after_in_child=self._reset)
+        after_fork(self._reset)
 
     def _reset(self) -> None:
-        self._mutex = threading.Lock()
         self._due: dict[Job, float] = {}
-        self._has_timer = False
+        self._has_timer = threading.Lock()
 
-    def start(self, job: Job) -> None:
-        threading.Thread(target=lambda: run_blocking(job()), name="holdfast", daemon=True).start()
+    def start(self, job: Job) -> Callable[[], bool]:
+        """Returns a function that says whether the job still runs."""
+        thread = threading.Thread(target=lambda: run_blocking(job()), name="holdfast", daemon=True)
+        thread.start()
+        return thread.is_alive
 
     def start_after(self, seconds: float, job: Job) -> Callable[[], object]:
         """Returns a function that cancels the start. One timer polls for all, because most jobs never start."""
-        with self._mutex:
-            if not self._has_timer:
+        self._due[job] = now() + seconds
+        try:
+            if not self._has_timer.locked():
                 self.start(self._run_timer)
-                self._has_timer = True
-            self._due[job] = time.monotonic() + seconds
+        except BaseException:
+            self._due.pop(job, None)  # Otherwise the next timer would renew a key without work.
+            raise
         return lambda: self._due.pop(job, None)
 
     async def _run_timer(self) -> None:
-        goes_on = True
-        while goes_on:
-            time.sleep(0.02)
-            with self._mutex:
-                self._has_timer = False  # If no thread can start, the next job gets a new timer.
+        # The check of the jobs follows the release, because their callers may have seen this timer.
+        while self._due and (has_timer := self._has_timer).acquire(blocking=False):
+            try:
+                Wakeup().wait(0.02)  # Tests often replace time.sleep.
                 for job, due in self._due.copy().items():
-                    if due <= time.monotonic() and self._due.pop(job, 0) > 0:
+                    if due <= now() and self._due.pop(job, 0) > 0:
                         self.start(job)
-                goes_on = self._has_timer = bool(self._due)
+            finally:
+                has_timer.release()  # Under gevent, this may have been forked meanwhile.
 
     async def send(self, sock: socket.socket, data: bytes, connect_to: tuple[str, int] | None, timeout: float) -> None:
         sock.settimeout(timeout)
@@ -89,10 +112,11 @@ class Tasks:
     def __init__(self) -> None:
         self._running: set[asyncio.Task[object]] = set()  # An event loop keeps only weak references.
 
-    def start(self, job: Job) -> None:
+    def start(self, job: Job) -> Callable[[], bool]:
         task = asyncio.create_task(job(), name="holdfast")
         self._running.add(task)
         task.add_done_callback(self._running.discard)
+        return lambda: not task.done()
 
     def start_after(self, seconds: float, job: Job) -> Callable[[], object]:
         return asyncio.get_running_loop().call_later(seconds, self.start, job).cancel

@@ -1,14 +1,16 @@
 import asyncio
 import contextlib
 import functools
-import time
 from collections.abc import Awaitable, Callable
 from typing import NoReturn
 
+from ._clock import now
+from ._fork import Origin
 from ._formats import fence_name
-from ._lease import POLLS_PER_LEASE, Shard, Term
-from ._runtime import pause
+from ._lease import Shard
+from ._runtime import Tasks, pause
 from ._sidecar import RETRY_DELAY, Response, log
+from ._term import POLLS_PER_LEASE, Term
 from ._worker import Worker
 
 _LONGEST_BACKOFF = 30
@@ -43,7 +45,11 @@ class ShardRun:
                 intervals = (term.interval(POLLS_PER_LEASE, worker.poll_after) for term in terms)
                 await pause(min(intervals, default=worker.poll_after or 1), self._changed)
         finally:
-            await self._drain()
+            self._stop()
+            if isinstance(self._sidecar.runtime, Tasks):  # A second cancellation must not end the renewals.
+                await self._sidecar.wait_while(self._sidecar.runtime.start(self._drain))
+            elif not worker.origin.is_inherited():
+                await self._drain()
 
     def _update(self, response: Response) -> None:
         if "of" not in response.body:
@@ -59,41 +65,61 @@ class ShardRun:
             term.update(grants.pop(number, {}), response.sent_at)
         for number, grant in grants.items():
             resignation = self._worker.resignation({"shard": number, "fencingToken": grant["fencingToken"]})
-            term = self._running[number] = Term(self._sidecar, grant, response.sent_at, resignation)
+            name = f"shard {number} of {self._lock}"
+            term = self._running[number] = Term(self._sidecar, name, grant, response.sent_at, resignation)
             fence = fence_name(self._lock, "", number)
             shard = Shard(term, term.token, fence, number, self._of, grant["shardSelector"])
             self._sidecar.runtime.start(functools.partial(self._own, term, shard))
 
     async def _own(self, term: Term, shard: Shard) -> None:
         try:
-            if self._worker.may_start(shard.number, term) and self._goes_on:
+            if self._worker.may_start(shard.number, term) and self._goes_on and not term.is_inherited():
+                term.origin = Origin()
+                term.watch()
+                if isinstance(self._sidecar.runtime, Tasks):
+                    term.threads.enter()
                 await self._repeat(term, shard)
         finally:
             with contextlib.suppress(asyncio.CancelledError):
-                await term.release()
+                await term.finish(has_failed=True)
             del self._running[shard.number]
             self._changed.set()
 
     async def _repeat(self, term: Term, shard: Shard) -> None:
         backoff, failed_at = self._failures.pop(shard.number, (0, 0))
-        delay = max(0, failed_at + backoff - time.monotonic())
+        delay = max(0, failed_at + backoff - now())
         try:
-            while not term.error():
+            while not term.error() and not term.is_inherited():
                 await self._run_round(term, shard, delay)
                 backoff, delay = 0, 1
-        except Exception:
-            if not term.error():
-                self._failures[shard.number] = (min(max(2 * backoff, 1), _LONGEST_BACKOFF), time.monotonic())
-                log.exception("the work has failed, so this pod gives up shard %d of %s", shard.number, self._lock)
+        except BaseException as error:  # In a thread or a task, SystemExit and a foreign cancellation would vanish.
+            if isinstance(self._sidecar.runtime, Tasks) and _ends_task(error):
+                raise
+            if term.error():
+                term.log_end(error)
+            else:
+                self._failures[shard.number] = (min(max(2 * backoff, 1), _LONGEST_BACKOFF), now())
+                log.exception("the work has failed, so this pod gives up %s", term.name)
+        else:
+            term.log_end(None)
 
-    async def _drain(self) -> None:
-        """Renews the shards until their work has ended. Only then does the pod leave, which ends all renewals."""
+    def _stop(self) -> None:
         self._goes_on = False
         for term in self._running.copy().values():
             term.stop()
+
+    async def _drain(self) -> None:
+        """Renews the shards until their work has ended. Only then does the pod leave, which ends all renewals."""
         while self._running:
             self._update(await self._sidecar.send(self._worker.get("?more=false", self._running.copy().values()), 1))
             await pause(RETRY_DELAY, self._changed)
         self._update(await self._sidecar.send(self._worker.resignation(), 1))
         while self._running:
             await pause(RETRY_DELAY, self._changed)
+
+
+def _ends_task(error: BaseException) -> bool:
+    if isinstance(error, asyncio.CancelledError):
+        task = asyncio.current_task()
+        return bool(task and task.cancelling())
+    return not isinstance(error, Exception)

@@ -1,17 +1,18 @@
 """The sidecar's HTTP API. It uses sockets, because the standard library has no HTTP client for asyncio."""
 
+import asyncio
 import contextlib
 import json
 import logging
 import os
 import re
 import socket
-import time
 import weakref
 from collections.abc import Callable
 from typing import Any, NamedTuple
 from urllib.parse import quote
 
+from ._clock import now
 from ._errors import ClosedError, HoldfastError, UnavailableError
 from ._runtime import Tasks, Threads, pause
 
@@ -84,7 +85,7 @@ class Sidecar:
         self.on_close: set[Callable[[], object]] = set()
         self._address = (address[1], int(address[2] or 80))
         self._idle: list[socket.socket] = []
-        self._pid = os.getpid()
+        self._origin = (os.getpid(), socket.socket)
         weakref.finalize(self, _close_all, self._idle)
 
     def require_open(self) -> None:
@@ -94,10 +95,22 @@ class Sidecar:
     async def sleep(self, seconds: float) -> None:
         await pause(seconds, self.runtime.event())
 
+    async def wait_while(self, work_goes_on: Callable[[], bool]) -> None:
+        """Like a TaskGroup, this passes a cancellation on only after the work has ended."""
+        cancellation = None
+        while work_goes_on():
+            try:
+                await self.sleep(0.01)
+            except asyncio.CancelledError as error:
+                cancellation = error
+        if cancellation:
+            raise cancellation
+
     async def open(self, request: Request, timeout: float) -> socket.socket:
-        if self._pid != os.getpid():  # A forked process must not read its parent's responses.
+        # A forked process must not read its parent's responses, and a socket from before gevent would block it.
+        if self._origin != (origin := (os.getpid(), socket.socket)):
             _close_all(self._idle)
-            self._pid = os.getpid()
+            self._origin = origin
         try:
             sock, address = self._idle.pop(), None
         except IndexError:
@@ -113,7 +126,7 @@ class Sidecar:
 
     async def send(self, request: Request, timeout: float = TIMEOUT, *, waits: bool = False) -> Response:
         """A request that waits ends with the client. It outlasts its timeout while the sidecar responds to others."""
-        sent_at, data, sock = time.monotonic(), b"", None
+        sent_at, data, sock = now(), b"", None
         try:
             sock = await self.open(request, min(timeout, TIMEOUT))
             while not (parsed := parse(data)):
@@ -124,7 +137,7 @@ class Sidecar:
                 except TimeoutError:
                     if waits:
                         self.require_open()
-                    if time.monotonic() - sent_at > timeout:
+                    if now() - sent_at > timeout:
                         if not waits or not await self._is_alive():
                             raise
                         timeout += PING_TIMEOUT
@@ -146,7 +159,7 @@ class Sidecar:
 
     async def state(self, lock: str, mode: str, poll: Request | None = None, wait: float = 0) -> Response:
         """Reads a lock of this mode, and retries until the sidecar responds."""
-        logged_at = time.monotonic()
+        logged_at = now()
         while True:
             self.require_open()
             response = await self.send(poll or Request("GET", lock_path(lock)), wait + TIMEOUT, waits=True)
@@ -156,7 +169,7 @@ class Sidecar:
                 raise HoldfastError(f"{lock} must be a DistributedLock with mode: {mode}")
             if not response.may_retry():
                 raise response.error()
-            if time.monotonic() - logged_at > TIMEOUT:
-                logged_at = time.monotonic()
+            if now() - logged_at > TIMEOUT:
+                logged_at = now()
                 log.warning("%s: %s", lock, response.error())
             await self.sleep(RETRY_DELAY)

@@ -4,12 +4,13 @@ import contextlib
 import os
 import socket
 import threading
-import time
 from collections.abc import Collection, Iterable, Iterator
 
-from ._errors import NestedError
-from ._lease import Term
+from ._clock import now
+from ._errors import HoldfastError, NestedError
+from ._fork import Origin, after_fork
 from ._sidecar import TIMEOUT, Json, Request, Response, Sidecar, lock_path, log
+from ._term import Term
 
 # A chunk with a comment, which only keeps a stream alive.
 _COMMENT = b"3\r\n:\n\n\r\n"
@@ -21,11 +22,21 @@ class _Candidate:
     def __init__(self) -> None:
         self.running = threading.Lock()
         self.tokens: dict[int, int] = {}  # The last one of each shard.
-        self.has_warned = False
+        self.warnings: set[str] = set()
+        self.runs_in_parent = False
 
 
 # An older sidecar cannot tell two workers of a pod apart, so all clients share their candidates.
 _candidates: dict[str, _Candidate] = {}
+
+
+def _on_fork() -> None:
+    for candidate in _candidates.values():
+        candidate.runs_in_parent |= candidate.running.locked()
+        candidate.running = threading.Lock()
+
+
+after_fork(_on_fork)
 
 
 class Worker:
@@ -33,10 +44,10 @@ class Worker:
         self.sidecar = sidecar
         self.lock = lock
         self.changed = sidecar.runtime.event()
+        self.origin = Origin()
         self.poll_after = 0.0  # In seconds, from the last response. It is 0 if the sidecar ignores ids.
         self._candidate = candidate
         self._id = os.urandom(16).hex()
-        self._pid = os.getpid()
         self._stream: socket.socket | None = None
         self._has_ended = False
 
@@ -61,23 +72,31 @@ class Worker:
         A term that arrives after the next poll is due has used up much of its validity, so new work would lose it at
         once. Unless work runs, one more poll replaces that response.
         """
+        if self.origin.is_inherited():  # Under the same id, both processes would get the term.
+            raise HoldfastError(f"a fork has copied the call for {self.lock}; call it after the fork, or use os._exit")
         response = await self.sidecar.state(self.lock, mode, self.get(suffix, running), wait)
+        if self._candidate.runs_in_parent and not response.body.get("pollAfterMs"):
+            raise NestedError(f"the parent of this process runs work for {self.lock}; upgrade the sidecar")
         self.on_poll(response)
         has_term = response.body.get("fencingToken") or response.body.get("shards")
-        if has_term and not running and 0 < self.poll_after < time.monotonic() - response.sent_at:
+        if has_term and not running and 0 < self.poll_after < now() - response.sent_at:
             response = await self.sidecar.state(self.lock, mode, self.get(suffix), wait)
             self.on_poll(response)
         return response
 
     def on_poll(self, response: Response) -> None:
         self.poll_after = response.body.get("pollAfterMs", 0) / 1000
-        if not self.poll_after and not self._candidate.has_warned:
-            self._candidate.has_warned = True
-            log.warning(
+        if not self.poll_after:
+            self.warn_once(
                 "%s: the sidecar is too old to tell processes apart, so run this work in only one process of the pod,"
-                " or upgrade the sidecar",
-                self.lock,
+                " or upgrade the sidecar"
             )
+
+    def warn_once(self, message: str) -> None:
+        """Takes a format for the name of the lock."""
+        if message not in self._candidate.warnings:
+            self._candidate.warnings.add(message)
+            log.warning(message, self.lock)
 
     def wake(self) -> None:
         self.changed.set()
@@ -86,11 +105,14 @@ class Worker:
         """Keeps the dedicated connection open, and sets ``changed`` after each event."""
         self.sidecar.runtime.start(self._follow)
 
+    def _follows(self) -> bool:
+        return not self._has_ended and not self.origin.is_inherited()
+
     async def _follow(self) -> None:
         request = self.get("/events")
         # Without this header, the connection would stay open after a refusal.
         request = request._replace(headers=request.headers + "Connection: close\r\n")
-        while not self._has_ended:
+        while self._follows():
             with contextlib.suppress(OSError):
                 await self._read(await self.sidecar.open(request, TIMEOUT))
             if not self._has_ended:
@@ -99,7 +121,7 @@ class Worker:
     async def _read(self, stream: socket.socket) -> None:
         self._stream, is_open = stream, True
         try:
-            while is_open and not self._has_ended:
+            while is_open and self._follows():
                 try:
                     data = await self.sidecar.runtime.receive(stream, TIMEOUT)
                 except TimeoutError:
@@ -117,7 +139,7 @@ class Worker:
     def end(self) -> None:
         """Must come after all work. A forked process leaves the connection to its parent."""
         self._has_ended = True
-        if self._stream and self._pid == os.getpid():
+        if self._stream and not self.origin.is_inherited():
             with contextlib.suppress(OSError):
                 self._stream.shutdown(socket.SHUT_RDWR)
 
@@ -125,7 +147,8 @@ class Worker:
 @contextlib.contextmanager
 def new_worker(sidecar: Sidecar, lock: str) -> Iterator[Worker]:
     candidate = _candidates.setdefault(sidecar.url + lock_path(lock), _Candidate())
-    if not candidate.running.acquire(blocking=False):
+    running = candidate.running  # A forked process gets another one.
+    if not running.acquire(blocking=False):
         raise NestedError(f"this process already runs work for {lock}; do both in the same call")
     worker = Worker(sidecar, lock, candidate)
     sidecar.on_close.add(worker.wake)
@@ -134,4 +157,4 @@ def new_worker(sidecar: Sidecar, lock: str) -> Iterator[Worker]:
     finally:
         sidecar.on_close.discard(worker.wake)
         worker.end()
-        candidate.running.release()
+        running.release()

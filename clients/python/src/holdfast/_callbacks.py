@@ -1,0 +1,37 @@
+import functools
+import inspect
+import threading
+from collections.abc import Callable
+
+from ._runtime import Tasks, Threads
+from ._sidecar import log
+from ._work import require_blocking
+
+
+class EndCallbacks:
+    """The callbacks for the end of one term. Each gets a thread or a task, because it may wait for running jobs."""
+
+    def __init__(self, runtime: Threads | Tasks, name: str) -> None:
+        self._runtime = runtime
+        self._name = name
+        self._mutex = threading.Lock()
+        self._waiting: list[Callable[[], object]] = []
+        self._started: list[Callable[[], bool]] = []
+
+    def add(self, callback: Callable[[], object]) -> None:
+        self._waiting.append(callback if isinstance(self._runtime, Tasks) else require_blocking(callback))
+
+    def run(self) -> bool:
+        """Starts those that have not started, and returns whether any still runs."""
+        with self._mutex:
+            while self._waiting:
+                self._started.append(self._runtime.start(functools.partial(self._call, self._waiting.pop(0))))
+            return any(is_running() for is_running in self._started)
+
+    async def _call(self, callback: Callable[[], object]) -> None:
+        try:
+            result = callback()
+            if isinstance(self._runtime, Tasks) and inspect.isawaitable(result):
+                await result
+        except Exception:
+            log.exception("%s: a callback of on_end has failed, so its work may go on", self._name)

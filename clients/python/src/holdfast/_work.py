@@ -1,0 +1,74 @@
+"""Refuses work whose body would run only after the release, because its call returns a coroutine or a generator."""
+
+import contextlib
+import functools
+import inspect
+from collections.abc import Callable, Iterator
+from types import TracebackType
+from typing import Generic, ParamSpec, TypeVar
+
+from ._errors import HoldfastError
+
+P = ParamSpec("P")
+T = TypeVar("T")
+R = TypeVar("R")
+
+_COROUTINE = "the work is a coroutine function, which Client would never run; use AsyncClient"
+_GENERATOR = "the work is a generator, whose body would run after the release; use a with block inside it"
+
+
+def require_blocking(work: Callable[P, R]) -> Callable[P, R]:
+    """Returns a function that also checks the result, because a lambda or a decorator hides the kind of the work."""
+    if inspect.iscoroutinefunction(work):
+        raise HoldfastError(_COROUTINE)
+    if inspect.isgeneratorfunction(work) or inspect.isasyncgenfunction(work):
+        raise HoldfastError(_GENERATOR)
+
+    def run(*args: P.args, **kwargs: P.kwargs) -> R:
+        result = work(*args, **kwargs)
+        if inspect.iscoroutine(result):
+            result.close()
+            raise HoldfastError(_COROUTINE)
+        is_lazy = inspect.isgenerator(result) or inspect.isasyncgen(result)
+        if is_lazy or isinstance(result, contextlib.ContextDecorator | contextlib.AsyncContextDecorator):
+            require_blocking(inspect.unwrap(work))
+        return result
+
+    return run
+
+
+class Block(Generic[T]):
+    """Holds a lock for a ``with`` block, or as a decorator for each call of a plain function."""
+
+    def __init__(self, create: Callable[[], contextlib.AbstractContextManager[T]]) -> None:
+        self._create = create
+        self._manager = create()
+
+    def __enter__(self) -> T:
+        return self._manager.__enter__()
+
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
+    ) -> bool | None:
+        return self._manager.__exit__(kind, error, traceback)
+
+    def __call__(self, work: Callable[P, R]) -> Callable[P, R]:
+        run = require_blocking(work)
+
+        @functools.wraps(work)
+        def guarded(*args: P.args, **kwargs: P.kwargs) -> R:
+            with self._create():
+                return run(*args, **kwargs)
+
+        return guarded
+
+
+def block(method: Callable[P, Iterator[T]]) -> Callable[P, Block[T]]:
+    """Like ``contextlib.contextmanager``."""
+    manager = contextlib.contextmanager(method)
+
+    @functools.wraps(method)
+    def create(*args: P.args, **kwargs: P.kwargs) -> Block[T]:
+        return Block(functools.partial(manager, *args, **kwargs))
+
+    return create

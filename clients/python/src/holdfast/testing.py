@@ -1,0 +1,104 @@
+"""Locks in the memory of this process, for the tests of an application. They need no sidecar and no Redis."""
+
+import http.server
+import json
+import socketserver
+import threading
+from typing import Self
+
+from ._clients import AsyncClient, Client
+from ._errors import HoldfastError
+from ._formats import Key, key_name
+from ._memory import Locks
+
+__all__ = ["InMemoryLocks"]
+
+
+class InMemoryLocks:
+    """Stands in for the sidecars of several pods, beneath the real client. It is thread-safe.
+
+    Each pod listens on a port of 127.0.0.1. Every name is a lock with one holder, whose first use sets its mode, unless
+    you declare shards. The work learns of ``hold``, ``revoke`` and ``hand_over`` some milliseconds after the call.
+    """
+
+    def __init__(self) -> None:
+        self._locks = Locks()
+        self._pods: list[_Pod] = []
+
+    def url(self) -> str:
+        """Starts a pod, and returns its ``HOLDFAST_URL``."""
+        pod = _Pod(self._locks)
+        self._pods.append(pod)
+        threading.Thread(target=pod.serve_forever, args=[0.02], name="holdfast-testing", daemon=True).start()
+        return f"http://127.0.0.1:{pod.server_address[1]}"
+
+    def pod(self) -> Client:
+        """Returns a client in a pod of its own."""
+        return Client(self.url())
+
+    def async_pod(self) -> AsyncClient:
+        """Returns a client for asyncio in a pod of its own."""
+        return AsyncClient(self.url())
+
+    def declare_shards(self, lock: str, shards: int) -> None:
+        """Declares a lock of mode Shards, with 2 to 64 shards. The pods that run work for it divide them evenly."""
+        if not 2 <= shards <= 64:
+            raise HoldfastError(f"shards is {shards}; use 2 to 64")
+        self._locks.declare_shards(lock, shards)
+
+    def hold(self, lock: str, key: Key | None = None) -> None:
+        """A rival holds the key, or else the leadership or all shards, until ``revoke``. A holder loses its lease."""
+        self._locks.hold(lock, _name(key))
+
+    def revoke(self, lock: str, key: Key | None = None) -> None:
+        """Takes the key or the whole lock from its holder, as a failure would. It is free at once, also if kept."""
+        self._locks.revoke(lock, _name(key))
+
+    def hand_over(self, lock: str) -> None:
+        """Tells all holders of the lock to stop, as in a rollout. Others can hold it when that work has ended."""
+        self._locks.hand_over(lock)
+
+    def close(self) -> None:
+        """Stops all pods."""
+        while self._pods:
+            pod = self._pods.pop()
+            pod.shutdown()
+            pod.server_close()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+
+def _name(key: Key | None) -> str:
+    return "" if key is None else key_name(key)
+
+
+class _Pod(socketserver.ThreadingTCPServer):
+    daemon_threads = True
+    request_queue_size = 128
+
+    def __init__(self, locks: Locks) -> None:
+        super().__init__(("127.0.0.1", 0), _Connection)
+        self.locks = locks
+
+
+class _Connection(http.server.BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    server: _Pod
+
+    def handle(self) -> None:
+        try:
+            super().handle()
+        except ConnectionError:
+            self.close_connection = True  # The client has cancelled its call.
+
+    def do_GET(self) -> None:
+        body = json.loads(self.rfile.read(int(self.headers.get("Content-Length", 0))) or "{}")
+        status, response = self.server.locks.serve(self.server, self.command, self.path, self.headers, body)
+        text = json.dumps(response)
+        self.wfile.write(f"HTTP/1.1 {status} \r\nContent-Length: {len(text)}\r\n\r\n{text}".encode())
+
+    do_POST = do_DELETE = do_GET
