@@ -1,21 +1,16 @@
+import { type Arguments, checked, split } from "./arguments.js";
+import { HoldfastError } from "./errors.js";
 import { keyName } from "./formats.js";
 import { KeyCall } from "./keys.js";
 import { lead } from "./leader.js";
 import { ShardRun } from "./shards.js";
 import { Sidecar } from "./sidecar.js";
-import type { KeyOptions, Lease, Options, Shard, Work } from "./types.js";
+import type { Key, KeyOptions, Lease, OnceOptions, Options, Shard, Work } from "./types.js";
 import { Worker } from "./worker.js";
 
 export * from "./errors.js";
 export { shardOf } from "./formats.js";
-export type { KeyOptions, Lease, Options, Shard, Work };
-
-/** As in `navigator.locks`, the options may be left out. */
-type Arguments<O, W> = [work: W] | [options: O, work: W];
-
-function split<O, W>(rest: Arguments<O, W>): [Partial<O>, W] {
-  return rest.length === 1 ? [{}, rest[0]] : rest;
-}
+export type { Key, KeyOptions, Lease, OnceOptions, Options, Shard, Work };
 
 /**
  * Runs work in one pod at a time, with the locks of the pod's sidecar. A lock is released when the promise of its work
@@ -27,16 +22,17 @@ export class Holdfast {
   readonly #sidecar: Sidecar;
 
   /** @param url the default is `HOLDFAST_URL`, or else `http://127.0.0.1:4040` */
-  constructor(url: string = process.env.HOLDFAST_URL?.trim() || "http://127.0.0.1:4040") {
-    this.#sidecar = new Sidecar(url);
+  constructor(url: string | URL = process.env.HOLDFAST_URL?.trim() || "http://127.0.0.1:4040") {
+    this.#sidecar = new Sidecar(String(url));
   }
 
   /**
-   * Runs work while this process holds a key of a lock of mode Mutex, and returns its result. A key is any string that
-   * is not empty. Rejects with the error of the work, a `HeldError`, a `LeaseLostError` or an `UnavailableError`.
+   * Runs work while this process holds a key of a lock of mode Mutex, and returns its result. It does not skip a job
+   * that runs elsewhere; `once` does. Rejects with the error of the work, a `HeldError`, a `LeaseLostError` or an
+   * `UnavailableError`.
    */
-  async withKey<T>(lock: string, key: string, ...rest: Arguments<KeyOptions, Work<Lease, T>>): Promise<T> {
-    const [options, work] = split(rest);
+  async withKey<T>(lock: string, key: Key, ...rest: Arguments<KeyOptions, Work<Lease, T>>): Promise<T> {
+    const [options, work] = split("withKey", ["waitMs", "keepForMs", "signal"], rest);
     const name = keyName(key);
     return await new KeyCall(this.#sidecar, lock, name).run(options, (term, { slot }) => work(term.lease(lock, name, slot)));
   }
@@ -45,16 +41,30 @@ export class Holdfast {
    * Like `withKey` for all of 1 to 16 keys, or none. The work gets their leases in the order of `keys`. Such calls never
    * deadlock, whatever that order. To get the keys of a holder that has crashed, wait for longer than a lease.
    */
-  async withKeys<const K extends readonly string[], T>(
+  async withKeys<const K extends readonly Key[], T>(
     lock: string,
     keys: K,
-    ...rest: Arguments<KeyOptions, Work<{ [I in keyof K]: Lease }, T>>
+    ...rest: Arguments<Omit<KeyOptions, "keepForMs">, Work<{ [I in keyof K]: Lease }, T>>
   ): Promise<T> {
-    const [options, work] = split(rest);
-    const names = keys.map(keyName);
-    return await new KeyCall(this.#sidecar, lock, names).run(options, (term, { fencingTokens }) =>
+    const [options, work] = split("withKeys", ["waitMs", "signal"], rest);
+    if (typeof keys !== "object" || !keys?.[Symbol.iterator]) throw new HoldfastError("keys is no list; pass an array of keys");
+    const names = Array.from(keys, keyName);
+    return await new KeyCall(this.#sidecar, lock, [...new Set(names)]).run(options, (term, { fencingTokens }) =>
       work(names.map((name) => term.lease(lock, name, 0, fencingTokens?.[name])) as { [I in keyof K]: Lease }),
     );
+  }
+
+  /**
+   * Runs work once, even if many processes call this for the same key, and returns whether this call has run it. It
+   * resolves when the work is done. If the process that does it crashes or fails, one of the waiting processes does it.
+   *
+   * The work can run again if a process crashes just after it, or if most Redis nodes restart without storage. If it must
+   * never run twice, record that it is done in the same transaction as its results.
+   */
+  async once(lock: string, key: Key, ...rest: [options: OnceOptions, work: Work<Lease, unknown>]): Promise<boolean> {
+    const [options, work] = split("once", ["keepForMs", "signal"], rest);
+    const name = keyName(key);
+    return await new KeyCall(this.#sidecar, lock, name).runOnce(options, (term, { slot }) => work(term.lease(lock, name, slot)));
   }
 
   /**
@@ -63,17 +73,17 @@ export class Holdfast {
    *
    * If the work settles while it leads, this resigns and settles likewise.
    */
-  lead<T>(lock: string, ...rest: Arguments<Options, Work<Lease, T>>): Promise<T> {
-    const [{ signal }, work] = split(rest);
-    return Worker.run(this.#sidecar, lock, (worker) => lead(worker, work, signal));
+  async lead<T>(lock: string, ...rest: Arguments<Options, Work<Lease, T>>): Promise<T> {
+    const [{ signal }, work] = split("lead", ["signal"], rest);
+    return await Worker.run(this.#sidecar, lock, (worker) => lead(worker, work, signal));
   }
 
   /**
    * Resolves when the other pods know this one. Call it before the application reports Ready, so that a rollout moves
    * each shard only once. Then call `runShards` at once.
    */
-  async joinShards(lock: string, { signal }: Options = {}): Promise<void> {
-    await this.#sidecar.state(lock, "Shards", signal);
+  async joinShards(lock: string, options?: Options): Promise<void> {
+    await this.#sidecar.state(lock, "Shards", checked("joinShards", ["signal"], options).signal);
   }
 
   /**
@@ -83,8 +93,8 @@ export class Holdfast {
    * When the signal aborts, this hands each shard over after its work has ended, and then rejects. If several
    * processes of a pod call it, each shard has one of them.
    */
-  runShards(lock: string, ...rest: Arguments<Options, Work<Shard, unknown>>): Promise<never> {
-    const [{ signal }, work] = split(rest);
-    return Worker.run(this.#sidecar, lock, (worker) => new ShardRun(worker, work).run(signal));
+  async runShards(lock: string, ...rest: Arguments<Options, Work<Shard, unknown>>): Promise<never> {
+    const [{ signal }, work] = split("runShards", ["signal"], rest);
+    return await Worker.run(this.#sidecar, lock, (worker) => new ShardRun(worker, work).run(signal));
   }
 }

@@ -1,6 +1,7 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { randomUUID } from "node:crypto";
-import { HeldError, HoldfastError, NestedError, UnavailableError } from "./errors.js";
+import { clearTimeout, now, setTimeout } from "./clock.js";
+import { HeldError, NestedError, UnavailableError } from "./errors.js";
 import { errorOf, lockPath, mayRetry, PING_MS, type Response, RETRY_MS, type Sidecar, TIMEOUT_MS } from "./sidecar.js";
 import { Sleeper } from "./sleeper.js";
 import { RENEWALS_PER_LEASE, Term } from "./term.js";
@@ -9,61 +10,94 @@ import type { KeyOptions } from "./types.js";
 const LONGEST_WAIT_MS = 300_000;
 const MOST_LATE_RESPONSES = 3;
 
+type KeyWork<T> = (term: Term, response: Response) => T | PromiseLike<T>;
+type HeldKeys = { ids: string[]; term: Term }[];
+
 /** The keys of the work from which a call comes. */
-const outerWork = new AsyncLocalStorage<{ ids: string[]; term: Term }[]>();
+const outerWork = new AsyncLocalStorage<HeldKeys>();
+
+function outerKeys(): HeldKeys {
+  return outerWork.getStore()?.filter(({ term }) => term.validForMs() > 0) ?? [];
+}
 
 /** One call for a key, or for a list of keys. */
 export class KeyCall {
   readonly #sidecar: Sidecar;
+  readonly #name: string;
   readonly #path: string;
   readonly #ids: string[];
   readonly #keys: string[] | undefined;
   #requestId = "";
   #body = {};
+  /** By the last refusal. */
+  #isKept = false;
 
   constructor(sidecar: Sidecar, lock: string, names: string | string[]) {
     const isOne = typeof names === "string";
     this.#sidecar = sidecar;
+    this.#name = `${lock}/${String(names)}`;
     this.#path = `${lockPath(lock)}${isOne ? `/keys/${encodeURIComponent(names)}` : ""}/acquire`;
     this.#ids = (isOne ? [names] : names).map((name) => `${lock}/${name} at ${sidecar.url}`);
     this.#keys = isOne ? undefined : names;
   }
 
-  async run<T>(options: KeyOptions, work: (term: Term, response: Response) => T | PromiseLike<T>): Promise<T> {
-    const outer = outerWork.getStore()?.filter(({ term }) => term.validForMs() > 0) ?? [];
-    const nested = this.#ids.find((id) => outer.some(({ ids }) => ids.includes(id)));
-    if (nested) throw new NestedError(`the caller holds ${nested}; pass its lease to the inner work`);
-    const [term, response] = await this.#acquire(options);
+  async run<T>(options: KeyOptions, work: KeyWork<T>): Promise<T> {
+    return await this.#hold(await this.#acquire(options), options, work);
+  }
+
+  /** Waits while another caller holds the key. Returns false if that caller has done the work. */
+  async runOnce(options: KeyOptions, work: KeyWork<unknown>): Promise<boolean> {
+    for (; ; await new Sleeper().sleep(2 * RETRY_MS, options.signal)) {
+      const acquired = await this.#acquire(options).catch((error: unknown) => {
+        if (!(error instanceof HeldError)) throw error;
+      });
+      if (acquired) {
+        await this.#hold(acquired, options, work);
+        return true;
+      }
+      if (this.#isKept) return false;
+    }
+  }
+
+  async #hold<T>([term, response]: [Term, Response], { keepForMs }: KeyOptions, work: KeyWork<T>): Promise<T> {
     const path = `/v1/leases/${response.leaseId}`;
     const renew = (): void => void term.renew(["POST", `${path}/renew`]);
-    const timer = setTimeout(renew, term.intervalMs(RENEWALS_PER_LEASE));
+    const timer = setTimeout(renew, term.intervalMs(RENEWALS_PER_LEASE, response.pollAfterMs));
+    const outer = outerKeys();
     if (response.slot === undefined) outer.push({ ids: this.#ids, term });
+    let query = "";
     try {
-      return await term.guard(() => outerWork.run(outer, work, term, response));
+      const result = await term.guard(() => outerWork.run(outer, work, term, response));
+      if (keepForMs) query = `?keepFor=${Math.round(keepForMs)}ms`;
+      return result;
     } finally {
       clearTimeout(timer);
-      await term.release(["DELETE", path]);
+      if (!(await term.release(["DELETE", path + query])) && query) {
+        console.warn(`holdfast: ${this.#name} is done, but the sidecar did not save that, so it may run again`);
+      }
     }
   }
 
   async #acquire({ waitMs = 0, signal }: KeyOptions): Promise<[Term, Response]> {
-    if (!(waitMs >= 0)) throw new HoldfastError(`waitMs is ${waitMs}; use 0 or more milliseconds`);
-    const begun = performance.now();
+    const nested = this.#ids.find((id) => outerKeys().some(({ ids }) => ids.includes(id)));
+    if (nested) throw new NestedError(`the caller holds ${nested}; pass its lease to the inner work`);
+    const begun = now();
     let late = 0;
     let isPending = false;
     while (!signal?.aborted) {
       const response: Response = await (isPending ? this.#findLease(signal) : this.#request(waitMs, begun, signal));
-      const elapsed = performance.now() - begun;
+      const elapsed = now() - begun;
       const hasWaited = !isPending && elapsed >= waitMs;
       isPending = response.status === 0;
       if (response.leaseId) {
-        const term = new Term(this.#sidecar, response, response.sentAt, signal);
+        const term = new Term(this.#sidecar, this.#name, response, response.sentAt, signal);
         if (term.mayWork()) return [term, response];
         await term.release(["DELETE", `/v1/leases/${response.leaseId}`]);
         if (++late === MOST_LATE_RESPONSES) {
           throw new UnavailableError("each lease was over when its response came; raise leaseDuration");
         }
       } else if (response.status === 409) {
+        this.#isKept = Boolean(response.keptForMs);
         if (hasWaited) throw new HeldError(response.detail);
       } else if (mayRetry(response) && (signal?.aborted || elapsed < Math.max(waitMs, TIMEOUT_MS))) {
         await new Sleeper().sleep(RETRY_MS, signal);
@@ -76,7 +110,7 @@ export class KeyCall {
   }
 
   #request(waitMs: number, begun: number, signal?: AbortSignal): Promise<Response> {
-    const left = Math.ceil(Math.min(Math.max(begun + waitMs - performance.now(), 0), LONGEST_WAIT_MS));
+    const left = Math.ceil(Math.min(Math.max(begun + waitMs - now(), 0), LONGEST_WAIT_MS));
     const requestId = (this.#requestId = randomUUID());
     const keys = this.#keys;
     this.#body = waitMs === 0 && !keys ? { requestId, waitFor: "vanished" } : { requestId, keys, wait: `${left}ms` };

@@ -1,8 +1,11 @@
+import { now } from "./clock.js";
 import { mayRetry, RETRY_MS } from "./sidecar.js";
 import { Sleeper } from "./sleeper.js";
 import { POLLS_PER_LEASE, Term } from "./term.js";
 import type { Lease, Work } from "./types.js";
 import type { Worker } from "./worker.js";
+
+const AT_ONCE_MS = 1000;
 
 export async function lead<T>(worker: Worker, work: Work<Lease, T>, signal?: AbortSignal): Promise<T> {
   const { sidecar, lock } = worker;
@@ -13,15 +16,23 @@ export async function lead<T>(worker: Worker, work: Work<Lease, T>, signal?: Abo
       await worker.sleeper.sleep(worker.pollAfterMs || RETRY_MS, signal);
       continue;
     }
-    const term = new Term(sidecar, response, response.sentAt, signal);
+    const term = new Term(sidecar, lock, response, response.sentAt, signal);
     const polling = new AbortController();
     try {
       if (worker.mayStart(0, term)) {
         void keepPolling(worker, term, polling.signal);
-        return await term.guard(() => work(term.lease(lock, "", response.slot)));
+        const begun = now();
+        const result = await work(term.lease(lock, "", response.slot));
+        if (term.mayWork() && now() - begun < AT_ONCE_MS) {
+          const advice = "wait in the work until the lease's signal aborts, and stop that task then";
+          worker.warnOnce(`the work has returned at once, so this process no longer leads; if it starts a scheduler or another task in the background, ${advice}`);
+        }
+        if (!term.lost()) return result;
+        term.logEnd();
       }
     } catch (error) {
       if (!term.lost()) throw error;
+      term.logEnd(error);
     } finally {
       polling.abort();
       await term.release(worker.resignation({ fencingToken: term.token }));

@@ -1,6 +1,7 @@
-import { setMaxListeners } from "node:events";
+import { now } from "./clock.js";
 import { shardOf } from "./formats.js";
 import { type Response, RETRY_MS, type ShardGrant } from "./sidecar.js";
+import { newController } from "./signals.js";
 import { POLLS_PER_LEASE, Term } from "./term.js";
 import type { Shard, Work } from "./types.js";
 import type { Worker } from "./worker.js";
@@ -9,7 +10,7 @@ const LONGEST_BACKOFF_MS = 30_000;
 
 /** Starts and stops the work of each shard, as the sidecar's responses say. */
 export class ShardRun {
-  readonly #stop = new AbortController();
+  readonly #stop = newController();
   readonly #running = new Map<number, Term>();
   readonly #failures = new Map<number, { backoffMs: number; at: number }>();
   #of = 0;
@@ -17,9 +18,7 @@ export class ShardRun {
   constructor(
     private readonly worker: Worker,
     private readonly work: Work<Shard, unknown>,
-  ) {
-    setMaxListeners(Infinity, this.#stop.signal);
-  }
+  ) {}
 
   async run(signal?: AbortSignal): Promise<never> {
     const { worker } = this;
@@ -52,7 +51,7 @@ export class ShardRun {
 
   async #own(grant: ShardGrant, of: number, sentAt: number): Promise<void> {
     const { shard: number, shardSelector: selector } = grant;
-    const term = new Term(this.worker.sidecar, grant, sentAt, this.#stop.signal);
+    const term = new Term(this.worker.sidecar, `shard ${number} of ${this.worker.lock}`, grant, sentAt, this.#stop.signal);
     this.#running.set(number, term);
     if (this.worker.mayStart(number, term)) {
       const lease = term.lease(this.worker.lock, "", number);
@@ -65,17 +64,18 @@ export class ShardRun {
 
   async #repeat(term: Term, shard: Shard): Promise<void> {
     const failure = this.#failures.get(shard.number);
-    await term.sleeper.sleep(failure ? failure.at + failure.backoffMs - performance.now() : 0, term.signal);
+    await term.sleeper.sleep(failure ? failure.at + failure.backoffMs - now() : 0, term.signal);
     try {
       for (; term.mayWork(); await term.sleeper.sleep(1000, term.signal)) {
         await this.work(shard);
         this.#failures.delete(shard.number);
       }
+      term.logEnd();
     } catch (error) {
-      if (!term.mayWork()) return;
+      if (!term.mayWork()) return term.logEnd(error);
       const backoffMs = Math.min(2 * (this.#failures.get(shard.number)?.backoffMs ?? 500), LONGEST_BACKOFF_MS);
-      this.#failures.set(shard.number, { backoffMs, at: performance.now() });
-      console.error(`holdfast: the work has failed, so this pod gives up shard ${shard.number} of ${this.worker.lock}:`, error);
+      this.#failures.set(shard.number, { backoffMs, at: now() });
+      console.error(`holdfast: the work has failed, so this pod gives up ${term.name}:`, error);
     }
   }
 

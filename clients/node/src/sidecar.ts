@@ -1,4 +1,5 @@
 import { Agent, type ClientRequest, request } from "node:http";
+import { clearTimeout, now, setTimeout } from "./clock.js";
 import { HoldfastError, UnavailableError } from "./errors.js";
 import { Sleeper } from "./sleeper.js";
 
@@ -28,11 +29,12 @@ export interface ShardGrant extends Grant {
 
 export interface Response extends Grant {
   status: number;
-  /** The reading of `performance.now()` before the request. */
+  /** The reading of `now()` before the request. */
   sentAt: number;
   leaseId?: string;
   fencingTokens?: Record<string, number>;
   holder?: unknown;
+  keptForMs?: number;
   mode?: string;
   pollAfterMs?: number;
   of?: number;
@@ -72,7 +74,7 @@ export class Sidecar {
    */
   send(what: Request, timeoutMs = TIMEOUT_MS, signal?: AbortSignal, whileAlive = false): Promise<Response> {
     return new Promise((resolve) => {
-      const sentAt = performance.now();
+      const sentAt = now();
       let isDone = false;
       const finish = (status: number, body: Grant): void => {
         isDone = true;
@@ -109,14 +111,14 @@ export class Sidecar {
 
   /** Reads a lock of this mode, and retries until the sidecar responds or the signal aborts. */
   async state(lock: string, mode: "Leader" | "Shards", signal?: AbortSignal, poll?: Request, waitMs = 0): Promise<Response> {
-    for (let loggedAt = performance.now(); ; await new Sleeper().sleep(RETRY_MS, signal)) {
+    for (let loggedAt = now(); ; await new Sleeper().sleep(RETRY_MS, signal)) {
       signal?.throwIfAborted();
       const response = await this.send(poll ?? ["GET", lockPath(lock)], waitMs + TIMEOUT_MS, signal);
       if (response.mode === mode) return response;
       if ([200, 400].includes(response.status)) throw new HoldfastError(`${lock} must be a DistributedLock with mode: ${mode}`);
       if (!mayRetry(response)) throw errorOf(response);
-      if (!signal?.aborted && performance.now() - loggedAt > TIMEOUT_MS) {
-        loggedAt = performance.now();
+      if (!signal?.aborted && now() - loggedAt > TIMEOUT_MS) {
+        loggedAt = now();
         console.warn(`holdfast: ${lock}: ${response.detail}`);
       }
     }

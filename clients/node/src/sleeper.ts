@@ -1,3 +1,5 @@
+import { clearTimeout, setTimeout } from "./clock.js";
+
 /** The pauses of one loop. If it is woken between two pauses, it skips the next one. */
 export class Sleeper {
   #isWoken = false;

@@ -1,12 +1,18 @@
+import { clearTimeout, now, setTimeout } from "./clock.js";
+import { Deadline } from "./deadline.js";
 import { LeaseLostError } from "./errors.js";
 import { fenceName } from "./formats.js";
 import { type Grant, mayRetry, type Request, RETRY_MS, type Sidecar, TIMEOUT_MS } from "./sidecar.js";
+import { newController } from "./signals.js";
 import { Sleeper } from "./sleeper.js";
 import type { Lease } from "./types.js";
 
 export const RENEWALS_PER_LEASE = 3;
 /** For an older sidecar, which does not say when to poll. */
 export const POLLS_PER_LEASE = 10;
+/** After a pause of the process, the lease is over before the work can notice that. */
+const TIME_TO_NOTICE_MS = 1000;
+const HANDING_OVER = "this pod is handing over";
 
 const RELEASED = new LeaseLostError("the lease was released, because its work has ended");
 
@@ -16,19 +22,24 @@ export class Term {
   readonly sleeper = new Sleeper();
   readonly #sidecar: Sidecar;
   readonly #caller: AbortSignal | undefined;
-  readonly #controller = new AbortController();
-  #deadline = 0;
-  /** Of all `validForMs`, because the first one may be short. */
-  #longest = 0;
-  #timer: NodeJS.Timeout | undefined;
+  readonly #controller = newController();
+  readonly #deadline = new Deadline(() => this.lost());
+  #warning: NodeJS.Timeout | undefined;
   #lost: LeaseLostError | undefined;
   #isReleased = false;
 
-  constructor(sidecar: Sidecar, grant: Grant, sentAt: number, caller?: AbortSignal) {
+  /** @param name for the log */
+  constructor(
+    sidecar: Sidecar,
+    readonly name: string,
+    grant: Grant,
+    sentAt: number,
+    caller?: AbortSignal,
+  ) {
     this.token = grant.fencingToken ?? 0;
     this.#sidecar = sidecar;
     this.#caller = caller;
-    this.update(grant, sentAt);
+    this.#extend(grant, sentAt);
     if (caller?.aborted) this.#onAbort();
     caller?.addEventListener("abort", this.#onAbort);
   }
@@ -39,28 +50,30 @@ export class Term {
     return this.#controller.signal;
   }
 
-  readonly validForMs = (): number => Math.max(0, this.#deadline - performance.now());
+  readonly validForMs = (): number => this.#deadline.leftMs();
 
   readonly check = (): void => {
     if (!this.mayWork()) this.signal.throwIfAborted();
   };
 
-  /** The last tenth of the lease is for stopping. */
-  #timeToWork(): number {
-    return this.validForMs() - this.#longest / 10;
-  }
-
-  #expire(): void {
-    this.#lose("the sidecar or most Redis nodes did not respond in time, or maxHold is over");
-  }
-
   #lose(reason: string): void {
-    this.#lost ??= new LeaseLostError(`the lease was lost: ${reason}`);
+    if (this.#lost) return;
+    this.#lost = new LeaseLostError(`the lease was lost: ${reason}`);
+    this.#warnUnlessReleased(this.#lost);
     this.#controller.abort(this.#lost);
   }
 
+  /** A hand-over extends the validity while the work stops. */
+  #warnUnlessReleased(lost: LeaseLostError): void {
+    const advice = "pass the lease's signal to each step, or stop the work when it aborts";
+    const warn = (): void =>
+      console.warn(`holdfast: ${this.name}: the work still runs, and another pod may do the same now (${lost.message}); ${advice}`);
+    const leftMs = this.validForMs();
+    this.#warning = leftMs > 0 ? setTimeout(() => this.#warnUnlessReleased(lost), leftMs) : setTimeout(warn, TIME_TO_NOTICE_MS);
+  }
+
   lost(): LeaseLostError | undefined {
-    if (this.#timeToWork() <= 0) this.#expire();
+    if (!this.#lost && this.#deadline.timeToWorkMs() <= 0) this.#lose(this.#deadline.whyExpired());
     return this.#lost;
   }
 
@@ -69,23 +82,25 @@ export class Term {
   }
 
   /** Applies a response. A grant without time or with another token ends the term. */
-  update({ fencingToken, validForMs = 0, waitedMs = 0, handingOver, detail }: Grant, sentAt: number): void {
-    if ((fencingToken ?? 0) !== this.token || validForMs === 0) {
-      this.#deadline = 0;
-      this.#lose(detail ?? "this pod no longer holds the lock");
+  update(grant: Grant, sentAt: number): void {
+    this.lost(); // After a stall, that is the reason, whatever the sidecar says.
+    if ((grant.fencingToken ?? 0) !== this.token || !grant.validForMs) {
+      this.#deadline.end();
+      this.#lose(grant.detail ?? "this pod no longer holds the lock");
     } else if (!this.#isReleased) {
-      this.#deadline = Math.max(this.#deadline, sentAt + waitedMs + validForMs);
-      this.#longest = Math.max(this.#longest, validForMs);
-      clearTimeout(this.#timer);
-      this.#timer = setTimeout(() => this.#expire(), Math.max(0, this.#timeToWork()));
-      if (handingOver) this.#lose("this pod is handing over");
+      this.#extend(grant, sentAt);
     }
+  }
+
+  #extend({ validForMs = 0, waitedMs = 0, handingOver }: Grant, sentAt: number): void {
+    this.#deadline.extend(sentAt + waitedMs, validForMs);
+    if (handingOver) this.#lose(HANDING_OVER);
   }
 
   /** Is shorter after a slow response, which has used up a part of its validity. */
   intervalMs(perLease: number, pollAfterMs = 0): number {
-    const left = this.#timeToWork();
-    return Math.max(Math.min(pollAfterMs || this.#longest / perLease, left > 0 ? left / 2 : Infinity), 10);
+    const left = this.#deadline.timeToWorkMs();
+    return Math.max(Math.min(pollAfterMs || this.#deadline.longestMs / perLease, left > 0 ? left / 2 : Infinity), 10);
   }
 
   /** Goes on after the caller's signal has aborted, because the work may need time to stop. */
@@ -93,7 +108,8 @@ export class Term {
     while (!this.lost()) {
       const response = await this.#sidecar.send(renewal);
       if (!mayRetry(response)) this.update(response, response.sentAt);
-      await this.sleeper.sleep(Math.min(this.intervalMs(RENEWALS_PER_LEASE), mayRetry(response) ? RETRY_MS : Infinity));
+      const delayMs = this.intervalMs(RENEWALS_PER_LEASE, response.pollAfterMs);
+      await this.sleeper.sleep(Math.min(delayMs, mayRetry(response) ? RETRY_MS : Infinity));
     }
   }
 
@@ -112,20 +128,36 @@ export class Term {
     return result;
   }
 
-  /** Retries, because a sidecar that restarts resumes the lease. If that fails, the lease expires. */
-  async release(request: Request): Promise<void> {
+  /** Reports why the work of a leader or a shard had to stop, and its error if that says more. */
+  logEnd(error?: unknown): void {
+    const lost = this.lost();
+    if (lost && !lost.message.endsWith(HANDING_OVER)) console.warn(`holdfast: this pod has stopped leading ${this.name}: ${lost.message}`);
+    const { name, cause } = (error ?? {}) as Partial<Error>;
+    const isCancellation = [error, cause].includes(this.signal.reason) || error === lost || name === "AbortError";
+    if (error !== undefined && !isCancellation) console.error(`holdfast: ${this.name}: the work has failed:`, error);
+  }
+
+  /**
+   * Retries, because a sidecar that restarts resumes the lease. If that fails, the lease expires.
+   *
+   * @returns whether the sidecar has confirmed the release
+   */
+  async release(request: Request): Promise<boolean> {
     let left = Math.min(Math.max(this.validForMs(), 1000), TIMEOUT_MS);
-    const until = performance.now() + left;
+    const until = now() + left;
     this.#isReleased = true;
-    this.#deadline = 0;
+    this.#deadline.end();
     this.#lost ??= RELEASED;
     this.#controller.abort(this.#lost);
-    clearTimeout(this.#timer);
+    clearTimeout(this.#warning);
     this.#caller?.removeEventListener("abort", this.#onAbort);
     this.sleeper.wake();
-    for (; left > 0 && mayRetry(await this.#sidecar.send(request, left)); left = until - performance.now()) {
+    for (; left > 0; left = until - now()) {
+      const response = await this.#sidecar.send(request, left);
+      if (!mayRetry(response)) return response.status < 300;
       await new Sleeper().sleep(RETRY_MS);
     }
+    return false;
   }
 
   lease(lock: string, name: string, slot = 0, fencingToken = this.token): Lease {

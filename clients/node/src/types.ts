@@ -1,3 +1,6 @@
+/** As a key of a lock, an integer is the same as its decimal string. */
+export type Key = string | number | bigint;
+
 /** A key or a leadership that this process holds. You can destructure it. */
 export interface Lease {
   /** Greater than that of every earlier holder. Send it with each write, so that the resource can refuse late writes. */
@@ -6,7 +9,10 @@ export interface Lease {
   readonly fence: string;
   /** Tells several holders of one lock apart, from 0. */
   readonly slot: number;
-  /** Aborts with a `LeaseLostError` before another pod can hold the lock, or with the reason of the caller's signal. */
+  /**
+   * Aborts with a `LeaseLostError` before another pod can hold the lock, or with the reason of the caller's signal. It
+   * also aborts when the work has ended.
+   */
   readonly signal: AbortSignal;
   /** Throws the reason if the work must stop. It reads the clock, so it is also right after a blocked event loop. */
   readonly check: () => void;
@@ -26,7 +32,7 @@ export interface Shard extends Lease {
   /** The `shardSelector` with which a controller lists and watches the objects of this shard. */
   readonly selector: string;
   /** Returns whether a key or an integer belongs to this shard, by `shardOf`. */
-  readonly owns: (key: string | number | bigint) => boolean;
+  readonly owns: (key: Key) => boolean;
 }
 
 export interface Options {
@@ -37,9 +43,19 @@ export interface Options {
 export interface KeyOptions extends Options {
   /**
    * How long to wait while another caller holds a key. Without it, `withKey` waits only until that holder shows that it
-   * lives, for a third of its lease at most, and takes the key of a holder that has crashed.
+   * lives, for a third of its lease at most, and takes the key if that holder releases it or has crashed.
    */
   waitMs?: number | undefined;
+  /** Only for one key. No caller gets it for this long after work that has succeeded, from one second to 24 hours. */
+  keepForMs?: number | undefined;
+}
+
+export interface OnceOptions extends Options {
+  /**
+   * How long the work counts as done, from one second to 24 hours. This must be longer than the difference between the
+   * callers' schedules, and shorter than the time until the next run.
+   */
+  keepForMs: number;
 }
 
 export type Work<L, T> = (lease: L) => T | PromiseLike<T>;

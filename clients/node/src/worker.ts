@@ -1,4 +1,5 @@
 import { randomUUID } from "node:crypto";
+import { now } from "./clock.js";
 import { NestedError } from "./errors.js";
 import { lockPath, type Request, type Response, type Sidecar } from "./sidecar.js";
 import { Sleeper } from "./sleeper.js";
@@ -8,8 +9,8 @@ import type { Term } from "./term.js";
 interface Candidate {
   /** The last one of each shard. */
   readonly tokens: Map<number, number>;
+  readonly warnings: Set<string>;
   isRunning?: boolean;
-  hasWarned?: boolean;
 }
 
 /** One call of `lead` or `runShards`. The sidecar gives each term to one worker of its pod. */
@@ -31,7 +32,7 @@ export class Worker {
   ) {}
 
   static async run<T>(sidecar: Sidecar, lock: string, run: (worker: Worker) => Promise<T>): Promise<T> {
-    const candidate = Worker.#candidates.get(sidecar.url + lockPath(lock)) ?? { tokens: new Map<number, number>() };
+    const candidate = Worker.#candidates.get(sidecar.url + lockPath(lock)) ?? { tokens: new Map<number, number>(), warnings: new Set<string>() };
     Worker.#candidates.set(sidecar.url + lockPath(lock), candidate);
     if (candidate.isRunning) throw new NestedError(`this process already runs work for ${lock}; do both in the same call`);
     candidate.isRunning = true;
@@ -76,7 +77,7 @@ export class Worker {
     const [suffix, waitMs] = mode === "Leader" ? ["?until=held&timeout=30s", 30_000] : ["", 0];
     const send = (): Promise<Response> => this.sidecar.state(this.lock, mode, signal, this.get(suffix, running), waitMs);
     const first = await send();
-    const isLate = performance.now() - first.sentAt > (first.pollAfterMs ?? Infinity);
+    const isLate = now() - first.sentAt > (first.pollAfterMs ?? Infinity);
     const hasTerm = Boolean(first.fencingToken || first.shards?.length);
     const response = isLate && hasTerm && running.length === 0 ? await send() : first;
     this.onPoll(response);
@@ -85,10 +86,13 @@ export class Worker {
 
   onPoll({ pollAfterMs = 0 }: Response): void {
     this.pollAfterMs = pollAfterMs;
-    if (pollAfterMs === 0 && !this.candidate.hasWarned) {
-      this.candidate.hasWarned = true;
-      const advice = "so run this work in only one process of the pod, or upgrade the sidecar";
-      console.warn(`holdfast: ${this.lock}: the sidecar is too old to tell processes apart, ${advice}`);
+    if (pollAfterMs === 0) {
+      this.warnOnce("the sidecar is too old to tell processes apart, so run this work in only one process of the pod, or upgrade the sidecar");
     }
+  }
+
+  warnOnce(warning: string): void {
+    if (!this.candidate.warnings.has(warning)) console.warn(`holdfast: ${this.lock}: ${warning}`);
+    this.candidate.warnings.add(warning);
   }
 }

@@ -20,16 +20,16 @@ test("the formats match the vectors", () => {
 });
 
 test("wrong keys and URLs are refused", () => {
-  for (const key of ["", "\ud83d", 7, undefined]) assert.throws(() => keyName(key), HoldfastError);
+  for (const key of ["", "\ud83d", 7.5, 2 ** 53, undefined]) assert.throws(() => keyName(key), HoldfastError);
   assert.throws(() => new Holdfast("localhost:4040"), /write it as http/);
 });
 
 test("check reads the clock while the event loop is blocked", () => {
-  const { check, signal } = new Term(null, { fencingToken: 1, validForMs: 20 }, performance.now()).lease("orders", "a");
-  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20);
+  const { check, signal } = new Term(null, "orders", { fencingToken: 1, validForMs: 20 }, performance.now()).lease("orders", "a");
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 30);
 
   assert.equal(signal.aborted, false);
-  assert.throws(check, LeaseLostError);
+  assert.throws(check, (error) => error instanceof LeaseLostError && error.message.includes("this process was blocked"));
   assert.equal(signal.aborted, true);
 });
 

@@ -1,7 +1,8 @@
 // Connects this client to the conformance suite, whose README describes the protocol.
 import { createInterface } from "node:readline";
 import { setTimeout } from "node:timers/promises";
-import { Holdfast } from "../dist/index.js";
+import { Holdfast } from "@holdfast-dev/client";
+import { InMemoryLocks } from "@holdfast-dev/client/testing";
 
 const OUTCOMES = {
   HeldError: "held",
@@ -16,13 +17,17 @@ const OUTCOMES = {
 const log = (...words) => console.log([Date.now(), ...words].map(encodeURIComponent).join(" "));
 
 async function run(call) {
-  const { id, kind, lock, keys } = call;
+  const { id, kind, lock, keys, waitMs, signal } = call;
   const client = new Holdfast();
-  if (kind === "key") return client.withKey(lock, keys[0], call, (lease) => work(call, [lease]));
-  if (kind === "keys") return client.withKeys(lock, keys, call, (leases) => work(call, leases));
-  if (kind === "leader") return client.lead(lock, call, (lease) => work(call, [lease]));
-  await client.joinShards(lock, call);
-  return client.runShards(lock, call, (shard) => {
+  if (kind === "key") return client.withKey(lock, keys[0], { waitMs, signal }, (lease) => work(call, [lease]));
+  if (kind === "once") return client.once(lock, keys[0], { keepForMs: waitMs, signal }, (lease) => work(call, [lease]));
+  if (kind === "keys") {
+    const distinct = (leases) => leases.filter((_, i) => keys.indexOf(keys[i]) === i);
+    return client.withKeys(lock, keys, { waitMs, signal }, (leases) => work(call, distinct(leases)));
+  }
+  if (kind === "leader") return client.lead(lock, { signal }, (lease) => work(call, [lease]));
+  await client.joinShards(lock, { signal });
+  return client.runShards(lock, { signal }, (shard) => {
     for (const key of keys.filter(shard.owns)) log(id, "owns", key, shard.number);
     return work(call, [shard]);
   });
@@ -34,11 +39,19 @@ async function work(call, leases) {
     if (call.behavior === "return") return;
     if (call.behavior === "throw") throw new RangeError("the work has failed");
     if (call.behavior === "nest") return await run({ ...call, behavior: "return" });
+    if (call.behavior === "busy") return await setTimeout(300);
     const holding = setTimeout(1e6, null, { signal: leases[0].signal });
+    if (call.behavior === "fail") await holding.catch(() => Promise.reject(new RangeError("the cleanup has gone wrong")));
     await (call.behavior === "hold" ? holding : holding.catch(() => setTimeout(Number(call.behavior))));
   } finally {
     for (const lease of leases) log(call.id, "stop", lease.fence, lease.fencingToken);
   }
+}
+
+if (process.argv[2] === "in-memory") {
+  const locks = new InMemoryLocks();
+  locks.declareShards(process.argv[3], Number(process.argv[4]));
+  console.log(await locks.url(), await locks.url());
 }
 
 const controllers = new Map();
@@ -49,7 +62,7 @@ for await (const line of createInterface({ input: process.stdin })) {
   } else {
     controllers.set(id, new AbortController());
     run({ id, kind, lock, behavior, keys, waitMs: Number(wait), signal: controllers.get(id).signal }).then(
-      () => log(id, "result", "ok"),
+      (hasRun) => log(id, "result", hasRun === false ? "done" : "ok"),
       (error) => log(id, "result", OUTCOMES[error.name] ?? error.stack),
     );
   }

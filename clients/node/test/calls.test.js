@@ -1,0 +1,124 @@
+// What is special to Node, on the package as applications load it.
+import assert from "node:assert/strict";
+import { getEventListeners, once } from "node:events";
+import { createRequire } from "node:module";
+import { after, test } from "node:test";
+import { setTimeout } from "node:timers/promises";
+import { HeldError, HoldfastError, LeaseLostError } from "@holdfast-dev/client";
+import { InMemoryLocks } from "@holdfast-dev/client/testing";
+
+const locks = new InMemoryLocks();
+const client = await locks.pod();
+const untilAborted = ({ signal }) => signal.aborted || once(signal, "abort");
+after(() => locks.close());
+
+test("import and require give the same classes", () => {
+  assert.equal(createRequire(import.meta.url)("@holdfast-dev/client").HeldError, HeldError);
+});
+
+test("each call takes integers, and several keys may be any collection", async () => {
+  const fences = [];
+  await client.withKey("orders", 7, { waitMs: "1000" }, ({ fence }) => fences.push(fence));
+  await client.withKeys("orders", new Set([7n, "7"]), (leases) => fences.push(...leases.map(({ fence }) => fence)));
+  await client.once("orders", 7n, { keepForMs: 1000 }, ({ fence }) => fences.push(fence));
+
+  assert.deepEqual(fences, Array(4).fill("orders/7"));
+});
+
+test("wrong calls say what to do, and hold nothing", async () => {
+  const calls = [
+    () => client.withKey("orders", "a", () => {}, { waitMs: 5 }),
+    () => client.withKey("orders", "a", { waitMs: "5s" }, assert.fail),
+    () => client.withKey("orders", "a", { signal: new AbortController() }, assert.fail),
+    () => client.withKey("orders", "a", async function* () {}),
+    () => client.withKeys("orders", "ab", assert.fail),
+    () => client.once("orders", "a", assert.fail),
+    () => client.lead("reports", Promise.resolve()),
+  ];
+  for (const call of calls) await assert.rejects(call, (error) => error instanceof HoldfastError && /; (use|pass) /.test(error.message));
+
+  assert.equal(await client.withKey("orders", "a", () => "free"), "free");
+});
+
+test("an unknown option gets one warning", async (t) => {
+  const warn = t.mock.method(console, "warn", () => {});
+  for (const options of [{ wait: 20_000 }, { wait: 1 }, 5000, new AbortController().signal, undefined]) {
+    await client.withKey("orders", "a", options, () => {});
+  }
+  await client.withKeys("orders", ["a"], { keepForMs: 5000 }, () => {});
+  await client.withKey("orders", "a", () => {});
+
+  assert.deepEqual(
+    warn.mock.calls.map((call) => call.arguments[0]),
+    [
+      "holdfast: withKey ignores the option wait; write { waitMs, keepForMs, signal }",
+      "holdfast: withKey ignores its options; write { waitMs, keepForMs, signal }",
+      "holdfast: withKeys ignores the option keepForMs; write { waitMs, signal }",
+    ],
+  );
+});
+
+test("many calls share a signal without a warning of a leak", async (t) => {
+  const warning = t.mock.method(process, "emitWarning");
+  const controller = new AbortController();
+  let running = 0;
+  const work = (lease) => {
+    if (++running === 20) {
+      assert.equal(getEventListeners(controller.signal, "abort").length, 1);
+      controller.abort();
+    }
+    return Promise.all(Array.from({ length: 20 }, () => untilAborted(lease)));
+  };
+
+  await Promise.all(Array.from({ length: 20 }, (_, key) => client.withKey("shared", key, { signal: controller.signal }, work)));
+
+  assert.equal(warning.mock.callCount(), 0);
+});
+
+test("a key is kept only after success", async () => {
+  await assert.rejects(client.withKey("orders", "kept", { keepForMs: 60_000 }, assert.fail), assert.AssertionError);
+  await client.withKey("orders", "kept", { keepForMs: 60_000 }, () => {});
+
+  assert.equal(await client.once("orders", "kept", { keepForMs: 60_000 }, assert.fail), false);
+});
+
+test("fake timers do not end a lease", async (t) => {
+  t.mock.timers.enable({ apis: ["setTimeout"] });
+  t.mock.method(performance, "now", () => 1e12);
+
+  await client.withKey("orders", "a", ({ check }) => {
+    t.mock.timers.tick(3_600_000);
+    check();
+  });
+});
+
+test("the work loses all keys with one, or in a hand-over", async () => {
+  for (const strike of [() => locks.revoke("pairs", "b"), () => locks.handOver("pairs")]) {
+    await assert.rejects(
+      client.withKeys("pairs", ["a", "b"], ([first]) => (strike(), untilAborted(first))),
+      LeaseLostError,
+    );
+  }
+});
+
+for (const call of ["lead", "runShards"]) {
+  test(`a rival takes the lock from ${call} until it is revoked`, async (t) => {
+    t.mock.method(console, "warn", () => {});
+    if (call === "runShards") locks.declareShards(call, 2);
+    const [controller, events] = [new AbortController(), []];
+    const work = async (lease) => {
+      if (lease.slot === 0 && events.push("start") === 1) {
+        locks.hold(call);
+        void setTimeout(300).then(() => (events.push("revoke"), locks.revoke(call)));
+      } else if (lease.slot === 0) {
+        controller.abort();
+      }
+      await untilAborted(lease);
+      lease.check();
+    };
+
+    await assert.rejects(client[call](call, { signal: controller.signal }, work), { name: "AbortError" });
+
+    assert.deepEqual(events, ["start", "revoke", "start"]);
+  });
+}
