@@ -1,17 +1,16 @@
 package holdfast
 
 import (
-	"crypto/sha256"
 	"fmt"
 	"strconv"
 	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
+
+	"github.com/holdfast-dev/holdfast/clients/go/internal/keyname"
 )
 
 // The results of this file are the same in all languages and versions, or two pods could work on the same row.
-
-const longestKey = 256
 
 // ShardOf returns the shard of a key, from 0 to of-1. It uses the hash of Java's String.hashCode, as all clients do.
 func ShardOf(key string, of int) int {
@@ -31,16 +30,7 @@ func keyName(key string) (string, error) {
 	if key == "" || !utf8.ValidString(key) {
 		return "", fmt.Errorf("%w: the key is %q; use a text in UTF-8 that is not empty", ErrRefused, key)
 	}
-	stored := len(key)
-	for _, b := range []byte(key) {
-		if b <= ' ' || b >= 0x7f || b == '%' || b == '#' {
-			stored += 2
-		}
-	}
-	if stored > longestKey {
-		return fmt.Sprintf("sha256:%x", sha256.Sum256([]byte(key))), nil
-	}
-	return key, nil
+	return keyname.Of(key), nil
 }
 
 // fenceName takes an empty name for a leader or a shard.

@@ -1,7 +1,8 @@
 // Package holdfast runs work in one pod at a time, with the locks of the pod's Holdfast sidecar.
 //
 // Each kind of work gets a context that ends before another pod can hold the lock, even if the sidecar is frozen.
-// [context.Cause] then wraps [ErrLost]. The lock is released when the work has returned or panicked.
+// [context.Cause] then wraps [ErrLost]. The lock is released when the work has returned or panicked, so
+// the work must wait for the goroutines that it starts.
 package holdfast
 
 import (

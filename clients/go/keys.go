@@ -4,15 +4,19 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
+	"strings"
 	"time"
 )
 
 const (
 	longestWait       = 5 * time.Minute // of one request
+	longestKept       = 24 * time.Hour
 	pingTimeout       = 5 * time.Second
 	mostLateResponses = 3
 )
@@ -21,12 +25,44 @@ const (
 type Option func(*keyRequest)
 
 // Wait sets how long to wait while another caller holds a key. Without it, [Client.WithKey] waits only until that
-// holder shows that it lives, for a third of its lease at most, and takes the key of a holder that has crashed.
+// holder shows that it lives, for a third of its lease at most, and takes the key if that holder releases it or has
+// crashed.
 func Wait(duration time.Duration) Option {
 	return func(r *keyRequest) { r.longest = duration }
 }
 
+// KeepFor lets no caller get the key for a while after work that has returned nil, from one second to 24 hours.
+// It is only for one key.
+func KeepFor(duration time.Duration) Option {
+	return func(r *keyRequest) { r.keepFor = &duration }
+}
+
+// Once runs work once, even if many processes call it for the same key, and reports whether this call has run it.
+// Without an error, the work is done. If the process that does it crashes or fails, one of the waiting processes does it.
+//
+// The work counts as done for keepFor, from one second to 24 hours. That must be longer than the difference between the
+// callers' schedules, and shorter than the time until the next run. The work can run again if a process crashes just
+// after it, or if most Redis nodes restart without storage. If it must never run twice, record that it is done in the
+// same transaction as its results. The errors are those of [Client.WithKey], without [ErrHeld].
+func (c *Client) Once(ctx context.Context, lock, key string, keepFor time.Duration, work func(context.Context, Lease) error) (hasRun bool, err error) {
+	for ; ; sleep(ctx, 2*retryDelay, nil) {
+		err := c.WithKey(ctx, lock, key, func(ctx context.Context, lease Lease) error {
+			hasRun = true
+			return work(ctx, lease)
+		}, KeepFor(keepFor))
+		if hasRun || !errors.Is(err, ErrHeld) {
+			return hasRun, err
+		}
+		if errors.Is(err, errKept) {
+			return false, nil
+		}
+	}
+}
+
+var errKept = fmt.Errorf("%w", ErrHeld) // Its last holder has released it with keepFor.
+
 // WithKey runs work while this process holds a key of a lock of mode Mutex. A key is any text that is not empty.
+// It does not skip a job that runs elsewhere; [Client.Once] does.
 // It returns the error of the work, the cause of ctx, or one of this package's errors.
 // Pass the work's context to inner calls, so that a call for the same key returns [ErrNested].
 func (c *Client) WithKey(ctx context.Context, lock, key string, work func(context.Context, Lease) error, options ...Option) error {
@@ -51,7 +87,9 @@ func (c *Client) WithKeys(ctx context.Context, lock string, keys []string, work 
 			return err
 		}
 	}
-	k := keyRequest{path: lockPath(lock) + "/acquire", Keys: names}
+	k := keyRequest{path: lockPath(lock) + "/acquire", Keys: slices.Clone(names)}
+	slices.Sort(k.Keys)
+	k.Keys = slices.Compact(k.Keys)
 	return c.hold(ctx, lock, names, k, options, func(ctx context.Context, t *term, r response) error {
 		leases := make(map[string]Lease, len(keys))
 		for i, key := range keys {
@@ -73,20 +111,33 @@ func (c *Client) hold(ctx context.Context, lock string, names []string, k keyReq
 	for _, option := range options {
 		option(&k)
 	}
+	if k.keepFor != nil && (*k.keepFor < time.Second || *k.keepFor > longestKept || k.Keys != nil) {
+		return fmt.Errorf("%w: keepFor is %v; use one second to 24 hours, and only one key", ErrRefused, *k.keepFor)
+	}
+	k.name = lock + "/" + strings.Join(names, ",")
 	t, r, err := c.acquire(ctx, k)
 	if err != nil {
 		return err
 	}
-	defer c.release(t, r.deletion())
+	deletion := r.deletion()
+	defer func() {
+		if !c.release(t, deletion) && deletion.path != r.deletion().path {
+			slog.Warn("the work is done, but the sidecar did not save that, so it may run again", "lock", k.name)
+		}
+	}()
 	renewal := request{method: http.MethodPost, path: "/v1/leases/" + r.LeaseID + "/renew"}
-	defer time.AfterFunc(t.interval(renewalsPerLease, 0), func() { c.renew(t, renewal) }).Stop()
+	defer time.AfterFunc(t.interval(renewalsPerLease, r.pollAfter()), func() { c.renew(t, renewal) }).Stop()
 	ctx = t.ctx
 	if r.Slot == noSlot {
 		for _, name := range names {
 			ctx = context.WithValue(ctx, heldKey{c.url, lock, name}, t)
 		}
 	}
-	return t.result(work(ctx, t, r))
+	err = t.result(work(ctx, t, r))
+	if err == nil && k.keepFor != nil {
+		deletion.path += fmt.Sprintf("?keepFor=%dms", k.keepFor.Milliseconds())
+	}
+	return err
 }
 
 func (r response) deletion() request {
@@ -104,8 +155,9 @@ type keyRequest struct {
 	WaitFor   string   `json:"waitFor,omitempty"`
 	RequestID string   `json:"requestId"`
 
-	path    string
-	longest time.Duration
+	path, name string
+	keepFor    *time.Duration
+	longest    time.Duration
 }
 
 func (c *Client) acquire(ctx context.Context, k keyRequest) (*term, response, error) {
@@ -133,7 +185,7 @@ func (c *Client) acquire(ctx context.Context, k keyRequest) (*term, response, er
 		case err != nil:
 			return nil, r, err
 		case r.status < 300:
-			t := newTerm(ctx, r.grant, r.sentAt)
+			t := newTerm(ctx, k.name, r.grant, r.sentAt)
 			if t.check() == nil && ctx.Err() == nil {
 				return t, r, nil
 			}
@@ -141,6 +193,8 @@ func (c *Client) acquire(ctx context.Context, k keyRequest) (*term, response, er
 			if late++; late == mostLateResponses {
 				return nil, r, fmt.Errorf("%w: each lease was over when its response came; raise leaseDuration", ErrUnavailable)
 			}
+		case hasWaited && r.KeptForMs > 0:
+			return nil, r, fmt.Errorf("%w: %s", errKept, r.Detail)
 		case hasWaited:
 			return nil, r, fmt.Errorf("%w: %s", ErrHeld, r.Detail)
 		}

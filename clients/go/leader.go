@@ -10,6 +10,8 @@ import (
 	"github.com/holdfast-dev/holdfast/clients/go/internal/supervision"
 )
 
+const atOnce = time.Second
+
 // Lead runs work whenever this call leads a lock of mode Leader. Of all processes in all pods that call it, one leads.
 // After a hand-over or a loss, it waits until it leads again. It also waits for a sidecar that is unavailable.
 //
@@ -39,7 +41,7 @@ func (c *Client) Lead(ctx context.Context, lock string, work func(context.Contex
 }
 
 func (w *worker) leadOnce(ctx context.Context, r response, work func(context.Context, Lease) error) (isDone bool, err error) {
-	t := newTerm(ctx, r.grant, r.sentAt)
+	t := newTerm(ctx, w.lock, r.grant, r.sentAt)
 	defer func() {
 		body := map[string]any{"fencingToken": t.token}
 		if report := supervision.Of(ctx); report != nil && report.HasFailed.Load() {
@@ -60,10 +62,19 @@ func (w *worker) leadOnce(ctx context.Context, r response, work func(context.Con
 		stop()
 		<-stopped
 	}()
+	begun := time.Now()
 	err = work(t.ctx, t.lease(w.lock, "", r.Slot, t.token))
-	if lost := t.check(); lost != nil {
-		slog.Info("this pod has stopped leading", "lock", w.lock, "reason", lost)
+	switch {
+	case t.check() != nil:
+		t.logEnd(err)
 		return false, nil
+	case ctx.Err() != nil:
+	case err != nil: // A go statement drops the result.
+		slog.Warn("this process no longer leads, because the work has failed", "lock", w.lock, "error", err)
+	case time.Since(begun) < atOnce:
+		w.earlyEnd.Do(func() {
+			slog.Warn("the work has returned at once, so this process no longer leads; if it starts a scheduler or another task in the background, wait in the work until its context ends, and stop that task then", "lock", w.lock)
+		})
 	}
 	return true, err
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"sync"
 	"time"
 
@@ -43,24 +44,34 @@ type term struct {
 	ctx    context.Context // of the work
 	cancel context.CancelCauseFunc
 	token  int64
+	name   string // for the log
 
 	mu       sync.Mutex
 	deadline time.Duration // a reading of clock.Now
 	longest  time.Duration // of all validForMs, because the first one may be short
 	timer    *time.Timer
+	checkAt  time.Duration // when the timer is due
+	stalled  time.Duration // the delays of the timer since renewals are overdue
+	warning  *time.Timer
 	lost     error
 	isOver   bool // after the release
 }
 
-var errReleased = fmt.Errorf("%w: its work has ended", ErrLost)
+// After a pause of the process, the lease is over before the work can notice that.
+const timeToNotice = time.Second
 
-func newTerm(ctx context.Context, g grant, sentAt time.Duration) *term {
-	t := &term{token: g.FencingToken}
+var (
+	errReleased    = fmt.Errorf("%w: its work has ended", ErrLost)
+	errHandingOver = fmt.Errorf("%w: this pod is handing over", ErrLost)
+)
+
+func newTerm(ctx context.Context, name string, g grant, sentAt time.Duration) *term {
+	t := &term{name: name, token: g.FencingToken, checkAt: clock.Now()}
 	t.ctx, t.cancel = context.WithCancelCause(ctx)
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.timer = time.AfterFunc(time.Hour, t.onTimer)
 	t.extendLocked(g, sentAt)
-	t.timer = time.AfterFunc(t.timeToWorkLocked(), func() { _ = t.check() })
 	return t
 }
 
@@ -78,37 +89,101 @@ func (t *term) extendLocked(g grant, sentAt time.Duration) {
 	if until := sentAt + time.Duration(g.WaitedMs+g.ValidForMs)*time.Millisecond; until > t.deadline {
 		t.deadline, t.longest = until, max(t.longest, time.Duration(g.ValidForMs)*time.Millisecond)
 	}
+	t.scheduleLocked()
 	if g.HandingOver {
-		t.loseLocked("this pod is handing over")
+		t.loseLocked(errHandingOver)
 	}
 }
 
-func (t *term) loseLocked(reason string) {
-	if t.lost == nil {
-		t.lost = fmt.Errorf("%w: %s", ErrLost, reason)
-		t.cancel(t.lost)
+// scheduleLocked lets the timer fire often once renewals are overdue, because its delay shows a stalled process.
+func (t *term) scheduleLocked() {
+	left := t.timeToWorkLocked()
+	delay := left - t.longest/2
+	if t.stalled = t.stallLocked(); delay > 0 {
+		t.stalled = 0
+	} else {
+		delay = min(left, t.longest/20)
 	}
+	t.checkAt = clock.Now() + delay
+	t.timer.Reset(delay)
+}
+
+func (t *term) stallLocked() time.Duration {
+	return t.stalled + max(0, clock.Now()-t.checkAt)
+}
+
+func (t *term) onTimer() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.checkLocked() == nil {
+		t.scheduleLocked()
+	}
+}
+
+func (t *term) loseLocked(reason error) {
+	if t.lost == nil {
+		t.lost = reason
+		t.cancel(reason)
+		t.warnUnlessOverLocked()
+	}
+}
+
+// warnUnlessOverLocked reports work that outlives the validity, which a hand-over extends while the work stops.
+func (t *term) warnUnlessOverLocked() {
+	left := t.deadline - clock.Now()
+	t.warning = time.AfterFunc(cmp.Or(max(left, 0), timeToNotice), func() {
+		t.mu.Lock()
+		isOver := t.isOver
+		if !isOver && left > 0 {
+			t.warnUnlessOverLocked()
+		}
+		t.mu.Unlock()
+		if !isOver && left <= 0 {
+			slog.Warn("the work still runs, and another pod may do the same now; pass its context to each step, or stop it with context.AfterFunc", "lock", t.name, "reason", t.check())
+		}
+	})
 }
 
 func (t *term) check() error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.timeToWorkLocked() <= 0 {
-		t.loseLocked("the sidecar or most Redis nodes did not respond in time, or maxHold is over")
+	return t.checkLocked()
+}
+
+func (t *term) checkLocked() error {
+	if t.lost != nil || t.timeToWorkLocked() > 0 {
+		return t.lost
+	}
+	if stall := t.stallLocked(); stall > t.longest/4 {
+		t.loseLocked(fmt.Errorf("%w: this process was blocked or paused for at least %.1f s, so it could not renew the lease; give it more CPU", ErrLost, stall.Seconds()))
+	} else {
+		t.loseLocked(fmt.Errorf("%w: the sidecar or most Redis nodes did not respond in time, or maxHold is over", ErrLost))
 	}
 	return t.lost
+}
+
+// logEnd reports why the work of a leader or a shard had to stop, and its error if that says more.
+func (t *term) logEnd(err error) {
+	if lost := t.check(); lost == errHandingOver {
+		slog.Info("this pod has stopped leading", "lock", t.name, "reason", lost)
+	} else if lost != nil {
+		slog.Warn("this pod has stopped leading", "lock", t.name, "reason", lost)
+	}
+	if err != nil && !errors.Is(err, t.ctx.Err()) && !errors.Is(err, context.Cause(t.ctx)) {
+		slog.Error("the work has failed", "lock", t.name, "error", err)
+	}
 }
 
 // update applies a later response. A grant without time or with another token ends the term.
 func (t *term) update(g grant, sentAt time.Duration, detail string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	_ = t.checkLocked() // After a stall, that is the reason, whatever the sidecar says.
 	if g.FencingToken != t.token || g.ValidForMs == 0 {
-		t.loseLocked(cmp.Or(detail, "this pod no longer holds the lock"))
 		t.deadline = 0
+		t.loseLocked(fmt.Errorf("%w: %s", ErrLost, cmp.Or(detail, "this pod no longer holds the lock")))
 	} else if !t.isOver {
 		t.extendLocked(g, sentAt)
-		t.timer.Reset(t.timeToWorkLocked())
 	}
 }
 
@@ -153,24 +228,28 @@ func (c *Client) renew(t *term, renewal request) {
 		delay := min(retryDelay, t.interval(renewalsPerLease, 0))
 		if !errors.Is(err, ErrUnavailable) {
 			t.update(r.grant, r.sentAt, r.Detail)
-			delay = t.interval(renewalsPerLease, 0)
+			delay = t.interval(renewalsPerLease, r.pollAfter())
 		}
 		time.Sleep(delay)
 	}
 }
 
 // release retries, because a sidecar that restarts resumes the lease. If that fails, the lease expires.
-func (c *Client) release(t *term, r request) {
+func (c *Client) release(t *term, r request) (isConfirmed bool) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.ctx), min(max(t.validFor(), time.Second), requestTimeout))
 	defer cancel()
 	t.mu.Lock()
 	t.lost, t.deadline, t.isOver = cmp.Or(t.lost, errReleased), 0, true
 	t.timer.Stop()
+	if t.warning != nil {
+		t.warning.Stop()
+	}
 	t.mu.Unlock()
 	t.cancel(errReleased)
 	for ; ctx.Err() == nil; sleep(ctx, retryDelay, nil) {
-		if _, err := c.send(ctx, r); !errors.Is(err, ErrUnavailable) {
-			return
+		if response, err := c.send(ctx, r); !errors.Is(err, ErrUnavailable) {
+			return err == nil && response.status < 300
 		}
 	}
+	return false
 }

@@ -3,6 +3,7 @@ package holdfast
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"log/slog"
 	"net/http"
 	"sync/atomic"
@@ -126,7 +127,7 @@ func (s *shardRun) update(ctx context.Context, r response) {
 		delete(grants, task.shard.slot)
 	}
 	for number, g := range grants {
-		t := newTerm(ctx, g, r.sentAt)
+		t := newTerm(ctx, fmt.Sprintf("shard %d of %s", number, s.lock), g, r.sentAt)
 		task := &shardTask{shard: Shard{t.lease(s.lock, "", number, t.token), r.Of, g.ShardSelector}}
 		if last := s.tasks[number]; last != nil {
 			task.backoff, task.failedAt = last.backoff, last.failedAt
@@ -147,13 +148,20 @@ func (s *shardRun) update(ctx context.Context, r response) {
 func (s *shardRun) repeat(task *shardTask) {
 	t := task.shard.term
 	for sleep(t.ctx, task.backoff-time.Since(task.failedAt), nil); t.check() == nil && t.ctx.Err() == nil; sleep(t.ctx, time.Second, nil) {
-		if err := s.work(t.ctx, task.shard); err != nil && t.ctx.Err() == nil {
+		err := s.work(t.ctx, task.shard)
+		if t.ctx.Err() != nil {
+			task.backoff = 0
+			t.logEnd(err)
+			return
+		}
+		if err != nil {
 			task.backoff, task.failedAt = min(max(2*task.backoff, time.Second), longestBackoff), time.Now()
 			slog.Error("the work has failed, so this pod gives up its shard", "lock", s.lock, "shard", task.shard.slot, "error", err)
 			return
 		}
 		task.backoff = 0
 	}
+	t.logEnd(nil)
 }
 
 // drain renews the shards until their work has ended. Only then does the pod leave, because that ends all renewals.

@@ -55,11 +55,16 @@ type response struct {
 	Of            int              `json:"of"`
 	Shards        []grant          `json:"shards"`
 	Leaving       []grant          `json:"leaving"`
+	KeptForMs     int64            `json:"keptForMs"`
 	Holder        json.RawMessage  `json:"holder"`
 	Detail        string           `json:"detail"`
 
 	status int // 0 without a response
 	sentAt time.Duration
+}
+
+func (r response) pollAfter() time.Duration {
+	return time.Duration(r.PollAfterMs) * time.Millisecond
 }
 
 func lockPath(lock string) string {

@@ -19,9 +19,10 @@ import (
 // A candidate is this process's part in a lock of mode Leader or Shards. An older sidecar cannot tell two workers of a
 // pod apart, so all clients of the process share it.
 type candidate struct {
-	running sync.Mutex
-	tokens  map[int]int64 // the last one of each shard or slot
-	warning sync.Once
+	running  sync.Mutex
+	tokens   map[int]int64 // the last one of each shard or slot
+	warning  sync.Once
+	earlyEnd sync.Once
 }
 
 var candidates sync.Map

@@ -13,23 +13,26 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"syscall"
 	"time"
 )
 
-const usage = `usage: holdfast-run [--key KEY] [--once] [--grace 2s] LOCK -- PROGRAM [ARGUMENT]...
+const usage = `usage: holdfast-run [--key KEY [--keep-for 1h]] [--once] [--grace 2s] [--stop-signal TERM] LOCK -- PROGRAM [ARGUMENT]...
        holdfast-run [--key KEY] --ready LOCK
        holdfast-run [--key KEY] --live-after 30s LOCK -- CHECK [ARGUMENT]...
        holdfast-run --install FILE
 
 Runs PROGRAM only while this pod holds LOCK, with HOLDFAST_FENCING_TOKEN and HOLDFAST_SLOT.
 
-  --key         the key, for a lock of mode Mutex
-  --once        exit with 75 if PROGRAM had to stop, instead of waiting for the lock again
-  --grace       the time from SIGTERM to SIGKILL when the lease runs out, from 0s to 6s
-  --ready       a readiness probe, which fails after PROGRAM has failed to start
-  --live-after  a liveness probe, which runs CHECK only when PROGRAM has run for this long
-  --install     copy this binary to FILE
-  --version     print the version`
+  --key          the key, for a lock of mode Mutex
+  --keep-for     after PROGRAM has succeeded in one pod, the others exit with 0 for this long, from 1s to 24h
+  --once         exit with 75 if PROGRAM had to stop, instead of waiting for the lock again
+  --grace        the time from SIGTERM to SIGKILL when the lease runs out, from 0s to 6s
+  --stop-signal  the image's STOPSIGNAL, which then replaces SIGTERM
+  --ready        a readiness probe, which fails after PROGRAM has failed to start
+  --live-after   a liveness probe, which runs CHECK only when PROGRAM has run for this long
+  --install      copy this binary to FILE
+  --version      print the version`
 
 // The exit codes follow sysexits.h and timeout(1).
 const (
@@ -47,7 +50,8 @@ type options struct {
 	lock, key, install   string
 	once, ready, version bool
 	grace                time.Duration
-	liveAfter            *time.Duration
+	liveAfter, keepFor   *time.Duration
+	stopSignal           syscall.Signal
 	command              []string
 }
 
@@ -109,6 +113,18 @@ func parse(arguments []string) (o options, err error) {
 		o.liveAfter = &after
 		return err
 	})
+	flags.Func("keep-for", "", func(text string) error {
+		kept, err := time.ParseDuration(text)
+		if o.keepFor = &kept; err != nil || kept < time.Second || kept > 24*time.Hour {
+			return errors.New("write a duration from 1s to 24h")
+		}
+		return nil
+	})
+	o.stopSignal = syscall.SIGTERM
+	flags.Func("stop-signal", "", func(text string) (err error) {
+		o.stopSignal, err = parseSignal(text)
+		return err
+	})
 	if err := flags.Parse(arguments); err != nil || o.version || o.install != "" {
 		return o, err
 	}
@@ -121,6 +137,8 @@ func parse(arguments []string) (o options, err error) {
 		return o, nil
 	case flags.NArg() < 3 || flags.Arg(1) != "--":
 		return o, errors.New("write the options first, then the lock, then -- and the program")
+	case o.keepFor != nil && o.key == "":
+		return o, errors.New("--keep-for needs --key, and a lock of mode Mutex")
 	case o.grace < 0 || o.grace > longestGrace:
 		return o, errors.New("--grace must be from 0s to 6s, because a sidecar promises 10s at most")
 	}

@@ -9,6 +9,7 @@ import (
 	"log"
 	"os"
 	"os/signal"
+	"slices"
 	"strconv"
 	"sync"
 	"syscall"
@@ -26,7 +27,11 @@ const (
 	killTimeout   = 10 * time.Second
 )
 
-var endingSignals = []os.Signal{syscall.SIGTERM, syscall.SIGINT, syscall.SIGQUIT}
+var (
+	endingSignals = []os.Signal{syscall.SIGTERM, syscall.SIGINT, syscall.SIGQUIT}
+	otherSignals  = []os.Signal{syscall.SIGHUP, syscall.SIGUSR1, syscall.SIGUSR2, syscall.SIGWINCH}
+	errNotDone    = errors.New("the program has not finished its work")
+)
 
 // A supervisor waits for the lock, runs the program, and waits again. The client releases the lock after each run.
 type supervisor struct {
@@ -42,9 +47,11 @@ type supervisor struct {
 
 func supervise(o options, path string, abort func(int, error)) (int, error) {
 	s := &supervisor{options: o, path: path, abort: abort, endings: make(chan os.Signal, 4), others: make(chan os.Signal, 16)}
-	signal.Notify(s.endings, endingSignals...)
-	ctx, _ := signal.NotifyContext(supervision.With(context.Background(), &s.report), endingSignals...)
-	signal.Notify(s.others, syscall.SIGHUP, syscall.SIGUSR1, syscall.SIGUSR2, syscall.SIGWINCH)
+	endings := append(slices.Clone(endingSignals), o.stopSignal)
+	others := slices.DeleteFunc(slices.Clone(otherSignals), func(other os.Signal) bool { return other == o.stopSignal })
+	signal.Notify(s.endings, endings...)
+	ctx, _ := signal.NotifyContext(supervision.With(context.Background(), &s.report), endings...)
+	signal.Notify(s.others, others...)
 	// Ctrl-Z would freeze only the supervisor. With signal.Ignore, the program would inherit that these are ignored.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE, syscall.SIGTSTP)
 	var err error
@@ -59,6 +66,9 @@ func supervise(o options, path string, abort func(int, error)) (int, error) {
 	}
 	time.AfterFunc(time.Minute, func() { warnUnlessProbed(o) })
 	go s.reapInStandby()
+	ignored := make(chan os.Signal, 1)
+	signal.Notify(ignored, others...)
+	go s.reportInStandby(ignored)
 	for len(s.endings) == 0 {
 		log.Printf("waiting for the lock %s", o.lock)
 		result, err := s.holdOnce(ctx)
@@ -87,6 +97,16 @@ func (s *supervisor) reapInStandby() {
 	}
 }
 
+// A container cannot read the stop signal of its image.
+func (s *supervisor) reportInStandby(ignored <-chan os.Signal) {
+	for other := range ignored {
+		if s.running.TryLock() {
+			s.running.Unlock()
+			log.Printf("a standby ignores %s; if that is the image's STOPSIGNAL, name it with --stop-signal", nameOf(other.(syscall.Signal)))
+		}
+	}
+}
+
 type result struct {
 	code          int
 	isInterrupted bool // because of the lock
@@ -94,7 +114,7 @@ type result struct {
 	wasKilled     bool
 }
 
-// holdOnce returns no result if the program has not started.
+// holdOnce returns no result if the program has not started, unless another pod has done its work.
 func (s *supervisor) holdOnce(ctx context.Context) (r *result, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -106,13 +126,23 @@ func (s *supervisor) holdOnce(ctx context.Context) (r *result, err error) {
 			r = s.runUnder(ctx, lease)
 		}
 		s.updateReport()
+		if s.keepFor != nil && (r == nil || r.code != 0 || r.isInterrupted || r.isPodEnding) {
+			return errNotDone
+		}
 		return nil
 	}
 	s.updateReport()
-	if s.key == "" {
+	switch {
+	case s.key == "":
 		err = holdfast.New().Lead(ctx, s.lock, work)
-	} else {
+	case s.keepFor == nil:
 		err = holdfast.New().WithKey(ctx, s.lock, s.key, work, holdfast.Wait(5*time.Minute))
+	default:
+		var hasRun bool
+		if hasRun, err = holdfast.New().Once(ctx, s.lock, s.key, *s.keepFor, work); !hasRun && err == nil {
+			log.Printf("the program does not start, because %s is done", s.key)
+			r = &result{}
+		}
 	}
 	return r, err
 }
@@ -144,7 +174,7 @@ func (s *supervisor) runUnder(ctx context.Context, lease holdfast.Lease) *result
 		<-s.others
 	}
 	r := result{code: exitCannotStart}
-	if p, err := startProgram(s.path, s.command); err != nil {
+	if p, err := startProgram(s.path, s.command, s.stopSignal); err != nil {
 		log.Printf("%s cannot start: %v", s.path, err)
 	} else {
 		log.Printf("the program has started with fencing token %d", lease.FencingToken())
@@ -152,7 +182,7 @@ func (s *supervisor) runUnder(ctx context.Context, lease holdfast.Lease) *result
 		log.Printf("the program has ended with exit code %d", r.code)
 	}
 	if s.state.IsStarting && !r.isInterrupted && !r.isPodEnding {
-		s.state.HasFailed = r.code != 0 || !s.once
+		s.state.HasFailed = r.code != 0 || (!s.once && s.keepFor == nil)
 	}
 	s.state.StartedAt, s.state.WasKilled = 0, r.wasKilled
 	return &r
@@ -179,8 +209,12 @@ func (s *supervisor) watch(ctx context.Context, lease holdfast.Lease, p *program
 	defer signal.Stop(children)
 	plan, changed := newSchedule(s.grace), ctx.Done()
 	for {
-		hasJustEnded, areAllGone := p.reap()
-		if hasJustEnded {
+		wasRunning := p.pid != 0
+		hasReaped, areAllGone := p.reap()
+		if wasRunning && p.pid == 0 {
+			if !areAllGone && !plan.isStopping && p.exitCode() == 0 {
+				log.Print("the program has ended, so the processes that it has left must end too; if it turns into a daemon, keep it in the foreground, as with nginx -g 'daemon off;'")
+			}
 			// After a pause of the machine, the program may have finished beside another one.
 			r.isInterrupted = r.isInterrupted || (lease.ValidFor() == 0 && !r.isPodEnding)
 			plan.onProgramEnd(clock.Now())
@@ -200,10 +234,10 @@ func (s *supervisor) watch(ctx context.Context, lease holdfast.Lease, p *program
 			break
 		}
 		if terminate {
-			log.Printf("sent SIGTERM, %.1f s before SIGKILL; %s", wait.Seconds(), reason(lease))
+			log.Printf("sent %s, %.1f s before SIGKILL; %s", nameOf(s.stopSignal), wait.Seconds(), reason(lease))
 		}
-		if hasJustEnded {
-			signalDescendants(syscall.SIGTERM)
+		if hasReaped && p.pid == 0 {
+			p.stopOrphans()
 			continue
 		}
 		if s.state.IsStarting && !plan.isStopping && clock.Now()-s.state.StartedAt >= startupPeriod {

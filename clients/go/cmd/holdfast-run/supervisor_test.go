@@ -177,6 +177,8 @@ func TestExitCodes(t *testing.T) {
 		"beat -- true": 0, "beat -- false": 1, "beat -- perl -e kill(9,$$)": 137, "beat -- ./text": 126, "beat -- ./log": 126,
 		"beat -- missing": 127, "": 125, "beat true": 125, "beat --once -- true": 125, "--grace 7s beat -- true": 125,
 		"unknown -- true": 125, "--ready other": 1, "--help": 0, "--version": 0, "--install copy": 0, "--install no/copy": 125,
+		"--stop-signal KILL beat -- true": 125, "--stop-signal sigquit beat -- true": 0, "--stop-signal 28 beat -- true": 0,
+		"--keep-for 1h beat -- true": 125, "--key k --keep-for 25h beat -- true": 125,
 	} {
 		p.token.Add(1)
 		p.expectExit(p.command(strings.Fields(arguments)...), code)

@@ -8,14 +8,19 @@ import (
 	"fmt"
 	"net/url"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	holdfast "github.com/holdfast-dev/holdfast/clients/go"
+	"github.com/holdfast-dev/holdfast/clients/go/holdfasttest"
 )
 
-var errThrown = errors.New("the work has failed")
+var (
+	errThrown = errors.New("the work has failed")
+	errDone   = errors.New("another call has done the work")
+)
 
 type call struct {
 	id, kind, lock, behavior string
@@ -24,6 +29,12 @@ type call struct {
 }
 
 func main() {
+	if len(os.Args) > 1 {
+		locks := holdfasttest.New()
+		shards, _ := strconv.Atoi(os.Args[3])
+		locks.DeclareShards(os.Args[2], shards)
+		fmt.Println(locks.URL(), locks.URL())
+	}
 	cancels := map[string]context.CancelFunc{}
 	lines := bufio.NewScanner(os.Stdin)
 	for lines.Scan() {
@@ -54,11 +65,19 @@ func (c call) run(ctx context.Context) error {
 	switch c.kind {
 	case "key":
 		return client.WithKey(ctx, c.lock, c.keys[0], work, holdfast.Wait(c.wait))
+	case "once":
+		hasRun, err := client.Once(ctx, c.lock, c.keys[0], c.wait, work)
+		if !hasRun && err == nil {
+			return errDone
+		}
+		return err
 	case "keys":
 		return client.WithKeys(ctx, c.lock, c.keys, func(ctx context.Context, byKey map[string]holdfast.Lease) error {
 			var leases []holdfast.Lease
 			for _, key := range c.keys {
-				leases = append(leases, byKey[key])
+				if !slices.Contains(leases, byKey[key]) {
+					leases = append(leases, byKey[key])
+				}
 			}
 			return c.work(ctx, leases...)
 		}, holdfast.Wait(c.wait))
@@ -88,6 +107,12 @@ func (c call) work(ctx context.Context, leases ...holdfast.Lease) error {
 		return nil
 	case "throw":
 		return errThrown
+	case "busy":
+		time.Sleep(300 * time.Millisecond)
+		return nil
+	case "fail":
+		<-ctx.Done()
+		return errors.New("the cleanup has gone wrong")
 	case "nest":
 		c.behavior = "return"
 		return c.run(ctx)
@@ -104,6 +129,7 @@ func outcome(err error) string {
 	for name, kind := range map[string]error{
 		"ok": nil, "held": holdfast.ErrHeld, "lost": holdfast.ErrLost, "unavailable": holdfast.ErrUnavailable,
 		"nested": holdfast.ErrNested, "refused": holdfast.ErrRefused, "cancelled": context.Canceled, "thrown": errThrown,
+		"done": errDone,
 	} {
 		if errors.Is(err, kind) {
 			return name

@@ -1,0 +1,101 @@
+package holdfasttest_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	holdfast "github.com/holdfast-dev/holdfast/clients/go"
+	"github.com/holdfast-dev/holdfast/clients/go/holdfasttest"
+)
+
+func Example() {
+	locks := holdfasttest.New()
+	defer locks.Close()
+	client, ctx := locks.Pod(), context.Background()
+
+	locks.Hold("orders", "order-7")
+	err := client.WithKey(ctx, "orders", "order-7", succeed)
+	fmt.Println(errors.Is(err, holdfast.ErrHeld))
+
+	err = client.WithKey(ctx, "orders", "order-8", func(ctx context.Context, _ holdfast.Lease) error {
+		locks.Revoke("orders", "order-8")
+		<-ctx.Done()
+		return nil
+	})
+	fmt.Println(errors.Is(err, holdfast.ErrLost))
+	// Output:
+	// true
+	// true
+}
+
+func succeed(context.Context, holdfast.Lease) error { return nil }
+
+func TestRivalTakesTheLockUntilItIsRevoked(t *testing.T) {
+	for _, lock := range []string{"leader", "shards"} {
+		locks := holdfasttest.New()
+		defer locks.Close()
+		locks.DeclareShards("shards", 2)
+		ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+		defer cancel()
+		var hasRival atomic.Bool
+		var tokens []int64
+		work := func(ctx context.Context, lease holdfast.Lease) error {
+			if lease.Slot() == 0 {
+				if tokens = append(tokens, lease.FencingToken()); hasRival.Swap(true) {
+					t.Errorf("%s: the work has started beside the rival", lock)
+				}
+				locks.Hold(lock)
+				time.AfterFunc(300*time.Millisecond, func() {
+					hasRival.Store(false)
+					locks.Revoke(lock)
+				})
+				if len(tokens) == 2 {
+					cancel()
+				}
+			}
+			<-ctx.Done()
+			return nil
+		}
+		if lock == "leader" {
+			_ = locks.Pod().Lead(ctx, lock, work)
+		} else {
+			_ = locks.Pod().RunShards(ctx, lock, func(ctx context.Context, shard holdfast.Shard) error { return work(ctx, shard.Lease) })
+		}
+		if len(tokens) != 2 || tokens[0] >= tokens[1] {
+			t.Errorf("%s: the tokens are %v", lock, tokens)
+		}
+	}
+}
+
+func TestWorkLosesAllKeysWithOneOrInAHandOver(t *testing.T) {
+	locks := holdfasttest.New()
+	defer locks.Close()
+	for _, strike := range []func(){func() { locks.Revoke("orders", "b") }, func() { locks.HandOver("orders") }} {
+		err := locks.Pod().WithKeys(context.Background(), "orders", []string{"a", "b"}, func(ctx context.Context, _ map[string]holdfast.Lease) error {
+			strike()
+			<-ctx.Done()
+			return nil
+		})
+		if !errors.Is(err, holdfast.ErrLost) {
+			t.Error(err)
+		}
+	}
+}
+
+func TestKeepForIsOnlyForOneKey(t *testing.T) {
+	locks := holdfasttest.New()
+	defer locks.Close()
+	client, ctx, keep := locks.Pod(), context.Background(), holdfast.KeepFor(time.Hour)
+	if err := client.WithKeys(ctx, "orders", []string{"a"}, nil, keep); !errors.Is(err, holdfast.ErrRefused) {
+		t.Error(err)
+	}
+	for _, want := range []error{nil, holdfast.ErrHeld} {
+		if err := client.WithKey(ctx, "orders", "a", succeed, keep); !errors.Is(err, want) {
+			t.Errorf("got %v, want %v", err, want)
+		}
+	}
+}
