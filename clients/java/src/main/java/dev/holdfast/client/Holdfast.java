@@ -86,8 +86,8 @@ public final class Holdfast implements AutoCloseable {
      * @param key any text that is not empty, such as the id of an order. If it is too long for the sidecar, the client
      *     uses {@code sha256:} and the SHA-256 of its UTF-8 bytes in hex.
      * @param wait how long to wait while another process holds the key. With zero, this returns when that process
-     *     renews the key, which takes up to a third of its lease. If that process has crashed, this call takes the key
-     *     over.
+     *     renews the key, which takes up to a third of its lease. If that process releases the key or has crashed, this
+     *     call takes it. So it does not skip a job that runs elsewhere; {@link #once} does.
      * @return whether the work has run; false if another process held the key the whole time
      * @throws LeaseLostException if the key was lost before the work had ended
      * @throws HoldfastException if the sidecar refused, or did not answer
@@ -297,7 +297,7 @@ public final class Holdfast implements AutoCloseable {
     public void close() {
         // In this order, a lease that is acquired meanwhile is either in the set or finds the timer shut down.
         timer.shutdownNow();
-        open.forEach(lease -> lease.lose("this client was closed"));
+        open.forEach(lease -> lease.stop("this client was closed"));
         sharded.values().forEach(ShardedLock::wake);
     }
 

@@ -18,6 +18,8 @@ public final class Leader {
 
     private static final Duration RETRY = Duration.ofMillis(100);
 
+    private static final Duration AT_ONCE = Duration.ofSeconds(1);
+
     private final String lock;
     private final Holdfast holdfast;
     private final Sidecar ofPod;
@@ -25,6 +27,8 @@ public final class Leader {
 
     /** Only the thread in {@link #run} uses it. */
     private long lastToken;
+
+    private boolean hasWarned;
 
     Leader(String lock, Holdfast holdfast, Sidecar ofPod) {
         this.lock = lock;
@@ -84,15 +88,33 @@ public final class Leader {
             polls.setDaemon(true);
             polls.start();
             Runnable stopListening = sidecar.listen(lock, held, worker::wake);
+            WorkLogger logger = new WorkLogger(LOG, "the work of " + lock);
+            long begun = System.nanoTime();
             try {
-                lease.run(work);
+                lease.run(work, logger);
+                if (System.nanoTime() - begun < AT_ONCE.toNanos() && !hasWarned) {
+                    hasWarned = true;
+                    LOG.log(
+                            Level.WARNING,
+                            "{0} has returned at once, so this process no longer leads; if it starts a scheduler or"
+                                    + " another task in the background, wait in the work until it is interrupted, and"
+                                    + " stop that task then",
+                            logger.name());
+                }
                 return true;
             } catch (LeaseLostException e) {
                 if (e.lease != lease) {
                     throw e; // The work has lost a key.
                 }
-                LOG.log(Level.INFO, e.getMessage());
+                logger.stopped(e);
                 return false;
+            } catch (Exception e) {
+                if (!WorkLogger.isInterrupt(e)) { // An executor keeps it in a future that nobody may read.
+                    LOG.log(
+                            Level.WARNING,
+                            () -> "this process no longer leads " + lock + ", because its work has thrown " + e);
+                }
+                throw e;
             } finally {
                 stopListening.run();
                 polls.interrupt();

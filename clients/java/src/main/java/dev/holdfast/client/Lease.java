@@ -42,6 +42,9 @@ public final class Lease implements AutoCloseable {
     /** If this lease has several keys: the lease of each, which follows this one. */
     private final List<Lease> members = new CopyOnWriteArrayList<>();
 
+    /** Those of the lease of several keys, if this is one of them. */
+    private volatile ValidityReaders readers = new ValidityReaders();
+
     private final AtomicBoolean isClosed = new AtomicBoolean();
     private volatile Runnable stopListening = () -> {};
     private volatile @Nullable Future<?> nextRenewal;
@@ -54,6 +57,13 @@ public final class Lease implements AutoCloseable {
     private volatile @Nullable Thread worker;
 
     private boolean isInterrupted;
+    private volatile boolean isStoppedInOrder;
+
+    /** The reading of {@link System#nanoTime} at which the next check of the deadline is due. */
+    private volatile long checkAt = System.nanoTime();
+
+    /** By how many nanoseconds the checks were late, since renewals are overdue. */
+    private volatile long stalled;
 
     /** No other process can hold the lock before this reading of {@link System#nanoTime}. */
     private volatile long deadline;
@@ -87,7 +97,7 @@ public final class Lease implements AutoCloseable {
         open.add(this);
         promise = answer.validFor();
         deadline = asked + answer.waited().plus(promise).toNanos();
-        nextCheck = after(timeToWork(), this::watchDeadline);
+        scheduleCheck();
     }
 
     /** Creates the lease of one of this lease's keys. */
@@ -101,6 +111,7 @@ public final class Lease implements AutoCloseable {
                         new HoldfastException("several keys are released only together", null)),
                 timer,
                 open);
+        member.readers = readers;
         members.add(member);
         lost.thenAccept(member::lose);
         return member;
@@ -153,8 +164,15 @@ public final class Lease implements AutoCloseable {
     /**
      * Returns how long no other process can hold the lock, even if the work must already stop. Returns zero after the
      * lease is closed. If this process or its pod ends, that time may be cut short.
+     *
+     * <p>If the work is interrupted while another thread relies on that time, the release waits for that thread's task.
      */
     public Duration validFor() {
+        readers.add(deadline);
+        return left();
+    }
+
+    Duration left() {
         return isClosed.get() ? Duration.ZERO : Duration.ofNanos(Math.max(0, deadline - System.nanoTime()));
     }
 
@@ -234,16 +252,28 @@ public final class Lease implements AutoCloseable {
      * @throws LeaseLostException if the work had to stop
      */
     <E extends Exception> void run(Work<E> work) throws E {
+        run(work, new WorkLogger(LOG, "the work of " + name));
+    }
+
+    <E extends Exception> void run(Work<E> work, WorkLogger logger) throws E {
+        CompletableFuture<Boolean> ended = new CompletableFuture<>();
         worker = Thread.currentThread();
         lost.thenRun(this::interrupt);
+        lost().thenAccept(reason -> logger.warnUnlessItEnds(this, reason, ended));
+        boolean isCutShort = false;
         try {
             work.run(this);
         } catch (Exception e) {
             endInterrupt();
+            isCutShort = WorkLogger.isInterrupt(e);
             requireHeld(e);
             throw e;
         } finally {
             endInterrupt();
+            ended.complete(true);
+            if (isCutShort || lost.isDone()) {
+                readers.await();
+            }
         }
         requireHeld(null);
     }
@@ -271,7 +301,7 @@ public final class Lease implements AutoCloseable {
 
     private void requireHeld(@Nullable Exception thrown) {
         if (!isClosed.get() && !isHeld()) {
-            String reason = lost.getNow("its deadline has passed");
+            String reason = lost.getNow(whyExpired());
             throw new LeaseLostException(this, name + " was lost before its work had ended: " + reason, thrown);
         }
     }
@@ -294,11 +324,14 @@ public final class Lease implements AutoCloseable {
      * @param asked the reading of {@link System#nanoTime} before the request
      */
     void accept(Answer answer, long asked) {
+        if (timeToWork().isNegative()) {
+            lose(whyExpired()); // After a stall, that is the reason, whatever the sidecar says.
+        }
         answeredAt = System.nanoTime();
         if (answer instanceof Held held && held.fencingToken() == fencingToken()) {
             extend(asked, held.validFor());
             if (held.isHandingOver()) {
-                lose("this pod is handing over");
+                stop("this pod is handing over");
             }
         } else if (answer instanceof NotHeld refused) {
             lose(refused.why());
@@ -310,6 +343,7 @@ public final class Lease implements AutoCloseable {
     /** Moves the deadline only forward, because an earlier promise stays valid. */
     private synchronized void extend(long asked, Duration validFor) {
         members.forEach(member -> member.extend(asked, validFor));
+        readers.removeExpired();
         long until = asked + validFor.toNanos();
         if (until - deadline > 0) {
             deadline = until;
@@ -324,6 +358,18 @@ public final class Lease implements AutoCloseable {
         }
     }
 
+    /** Like {@link #lose}, for a reason that is no failure. */
+    void stop(String reason) {
+        if (!lost.isDone()) {
+            isStoppedInOrder = true;
+        }
+        lose(reason);
+    }
+
+    boolean isStoppedInOrder() {
+        return isStoppedInOrder;
+    }
+
     private void keepRenewing(Supplier<CompletableFuture<Answer>> request) {
         if (isHeld()) {
             renew(request)
@@ -334,15 +380,36 @@ public final class Lease implements AutoCloseable {
 
     private void watchDeadline() {
         if (timeToWork().isNegative()) {
-            // A sidecar that works answers once in each period. One renewal may be on its way.
-            boolean isAnswered = System.nanoTime() - answeredAt < promise.toNanos() / 2;
-            lose(
-                    isAnswered
-                            ? "too few Redis nodes answered in time, or its maxHold is over"
-                            : "the sidecar did not answer in time");
-        } else if (isHeld()) {
-            nextCheck = after(timeToWork(), this::watchDeadline);
+            lose(whyExpired());
+        } else if (!isClosed.get() && !lost.isDone()) {
+            scheduleCheck();
         }
+    }
+
+    /** Checks often once renewals are overdue, because a late check shows a stalled process. */
+    private void scheduleCheck() {
+        long left = timeToWork().toNanos();
+        long untilOverdue = left - promise.toNanos() / 2;
+        long delay = untilOverdue > 0 ? untilOverdue : Math.min(left, promise.toNanos() / 20);
+        stalled = untilOverdue > 0 ? 0 : stall();
+        checkAt = System.nanoTime() + delay;
+        nextCheck = after(Duration.ofNanos(delay), this::watchDeadline);
+    }
+
+    private long stall() {
+        return stalled + Math.max(0, System.nanoTime() - checkAt);
+    }
+
+    private String whyExpired() {
+        if (stall() > promise.toNanos() / 4) {
+            return "this process was blocked or paused for at least " + TimeUnit.NANOSECONDS.toMillis(stall())
+                    + " ms, so it could not renew the lease; give it more CPU, or shorten its garbage collections";
+        }
+        // A sidecar that works answers once in each period. One renewal may be on its way.
+        boolean isAnswered = System.nanoTime() - answeredAt < promise.toNanos() / 2;
+        return isAnswered
+                ? "too few Redis nodes answered in time, or its maxHold is over"
+                : "the sidecar did not answer in time";
     }
 
     private Duration period() {
@@ -374,7 +441,7 @@ public final class Lease implements AutoCloseable {
         try {
             return timer.schedule(task, delay.toNanos() + 1, TimeUnit.NANOSECONDS);
         } catch (RejectedExecutionException e) {
-            lose("this client was closed");
+            stop("this client was closed");
             return null;
         }
     }

@@ -14,14 +14,10 @@ final class ShardWorker {
     /** The pause before work that has returned runs again. */
     private static final Duration PAUSE = Duration.ofSeconds(1);
 
-    /** After a pause of the whole process, the promise is over before the work could notice the interrupt. */
-    private static final Duration LEAST_TIME_TO_STOP = Duration.ofSeconds(1);
-
     private final String lock;
     private final Lease lease;
     private final Shard shard;
     private final ShardBackoff backoff;
-    private final CompletableFuture<Boolean> workEnded = new CompletableFuture<>();
     private final CompletableFuture<Boolean> ended = new CompletableFuture<>();
     private boolean isAwaited;
 
@@ -46,7 +42,6 @@ final class ShardWorker {
 
     /** Runs the work until the shard must go or the work throws, and then resigns. */
     void start(ShardWork work, Runnable beforeResigning) {
-        lease.lost().thenAccept(this::reportUnlessItEnds);
         startThread(() -> {
             guard(work);
             beforeResigning.run();
@@ -75,17 +70,16 @@ final class ShardWorker {
     }
 
     private void guard(ShardWork work) {
+        WorkLogger logger = new WorkLogger(LOG, "the work of shard " + shard.number() + " of " + lock);
         try {
-            lease.run(held -> repeat(work));
+            lease.run(held -> repeat(work), logger);
         } catch (Exception | Error e) { // A poison message can also overflow the stack.
             if (e instanceof LeaseLostException lost && lost.lease == lease) {
-                LOG.log(Level.INFO, () -> name() + " stops: " + lost.getMessage());
+                logger.stopped(lost);
             } else {
                 backoff.failed(System.nanoTime());
-                LOG.log(Level.ERROR, () -> name() + " has failed, so this pod gives up that shard", e);
+                LOG.log(Level.ERROR, () -> logger.name() + " has failed, so this pod gives up that shard", e);
             }
-        } finally {
-            workEnded.complete(true);
         }
     }
 
@@ -98,31 +92,6 @@ final class ShardWorker {
                 backoff.succeeded();
             }
         }
-    }
-
-    private void reportUnlessItEnds(String reason) {
-        long begun = System.nanoTime();
-        long left = Math.max(lease.validFor().toMillis(), LEAST_TIME_TO_STOP.toMillis());
-        // A hand-over extends the validity while the work stops.
-        while (left > 0
-                && !workEnded
-                        .copy()
-                        .completeOnTimeout(false, left, TimeUnit.MILLISECONDS)
-                        .join()) {
-            left = lease.validFor().toMillis();
-        }
-        if (!workEnded.isDone()) {
-            long patience = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - begun);
-            LOG.log(
-                    Level.WARNING,
-                    () -> name() + " still runs " + patience + " ms after its interrupt (" + reason
-                            + "), and another pod may own the shard now; let it end when it is interrupted, or when"
-                            + " Shard.isHeld is false");
-        }
-    }
-
-    private String name() {
-        return "the work of shard " + shard.number() + " of " + lock;
     }
 
     boolean hasEnded() {

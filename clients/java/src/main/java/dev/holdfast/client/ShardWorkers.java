@@ -111,7 +111,7 @@ final class ShardWorkers {
 
     /** Interrupts all work. */
     void stop() {
-        running().forEach(worker -> worker.lease().lose("this client stops its work on " + lock));
+        running().forEach(worker -> worker.lease().stop("this client stops its work on " + lock));
     }
 
     /** Completes with true when all work has ended and its shards are resigned. */

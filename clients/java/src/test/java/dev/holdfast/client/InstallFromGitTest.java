@@ -28,7 +28,8 @@ class InstallFromGitTest {
         Path root = Path.of("../..").toRealPath();
         assumeTrue(Files.exists(root.resolve(".git")), "needs a clone of the repository");
         String readme = Files.readString(Path.of("README.md"));
-        List<String> commands = found("(?m)^    ((?:git|mvn) .*)$", readme);
+        // The README begins with the command for those who have a clone.
+        List<String> commands = found("(?m)^    ((?:git|mvn) .*)$", readme).reversed();
         assertThat(commands).hasSize(2);
         assertThat(commands.getFirst()).contains(PUBLIC_URL);
         assertThat(commands.getLast()).contains(" install ");
@@ -37,7 +38,8 @@ class InstallFromGitTest {
                 .replace(" install ", " -B validate ");
 
         Process process = new ProcessBuilder("bash", "-c", script)
-                .directory(directory.toFile())
+                .directory(
+                        Files.createDirectory(directory.resolve("application")).toFile())
                 .redirectErrorStream(true)
                 .start();
         String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);

@@ -109,6 +109,7 @@ class ReadmeTest {
                     Path.of("target/classes").toAbsolutePath().toString(),
                     program.toString());
             builder.environment().put("HOLDFAST_URL", sidecar.base());
+            builder.command().add(1, "-Djava.util.logging.SimpleFormatter.format=%5$s%n");
             Process process = builder.redirectErrorStream(true).start();
             String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
 
@@ -119,6 +120,8 @@ class ReadmeTest {
                             "migrated",
                             "report 1",
                             "report 2",
+                            "this process no longer leads reports, because its work has thrown"
+                                    + " java.lang.IllegalStateException: enough",
                             "enough",
                             "sent 3 of 16",
                             "this client was closed");

@@ -23,6 +23,12 @@ final class MissingBeans implements SmartInitializingSingleton {
 
     @Override
     public void afterSingletonsInstantiated() {
+        for (String name : StarterProperties.unknown(application.getEnvironment())) {
+            LOG.log(
+                    Level.WARNING,
+                    "the starter ignores {0}; it knows holdfast.url, holdfast.leader and holdfast.lock",
+                    name);
+        }
         boolean isWanted =
                 isSet(StarterProperties.URL) && (isSet(StarterProperties.LEADER) || isSet(StarterProperties.LOCK));
         if (isWanted && !ClassUtils.isPresent(INTEGRATION, application.getClassLoader())) {

@@ -1,6 +1,10 @@
 package dev.holdfast.spring;
 
+import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
+import org.springframework.core.env.ConfigurableEnvironment;
+import org.springframework.core.env.EnumerablePropertySource;
 import org.springframework.core.env.Environment;
 
 /** The starter's properties. */
@@ -11,6 +15,21 @@ final class StarterProperties {
     static final String LOCK = "holdfast.lock";
 
     private StarterProperties() {}
+
+    /** Leaves out environment variables, because the pod has others with that prefix. */
+    static List<String> unknown(Environment environment) {
+        if (!(environment instanceof ConfigurableEnvironment configurable)) {
+            return List.of();
+        }
+        return configurable.getPropertySources().stream()
+                .flatMap(source -> source instanceof EnumerablePropertySource<?> listed
+                        ? Stream.of(listed.getPropertyNames())
+                        : Stream.empty())
+                .filter(name -> name.startsWith("holdfast.")
+                        && !List.of(URL, LEADER, LOCK).contains(name))
+                .distinct()
+                .toList();
+    }
 
     /** Returns empty if the property is absent or blank, or if it is {@code false}, which switches its beans off. */
     static Optional<String> read(Environment environment, String property) {

@@ -7,8 +7,10 @@ import dev.holdfast.client.InMemoryLocks;
 import dev.holdfast.redlock.redis.RedisCluster;
 import dev.holdfast.sidecar.faults.SidecarProcess;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.logging.Logger;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -35,6 +37,20 @@ class HoldfastAutoConfigurationTest {
                 .doesNotHaveBean(Holdfast.class)
                 .doesNotHaveBean(LockRegistry.class)
                 .doesNotHaveBean(HealthIndicator.class));
+    }
+
+    @Test
+    void unknownPropertyGetsAWarning() {
+        Logger logger = Logger.getLogger(MissingBeans.class.getName());
+        List<Object> reported = new ArrayList<>();
+        logger.setFilter(entry -> !reported.add(entry.getParameters()[0]));
+        try {
+            application
+                    .withPropertyValues("holdfast.leaders=reports", "holdfast.lock=orders", "HOLDFAST_SLOT=0")
+                    .run(context -> assertThat(reported).containsExactly("holdfast.leaders"));
+        } finally {
+            logger.setFilter(null);
+        }
     }
 
     @ParameterizedTest
