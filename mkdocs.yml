@@ -38,6 +38,7 @@ nav:
       - Switch from another tool: migrate.md
   - Guides:
       - applications.md
+      - recipes.md
       - leader.md
       - keys.md
       - shards.md

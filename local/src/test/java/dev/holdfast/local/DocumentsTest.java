@@ -49,7 +49,9 @@ class DocumentsTest {
 
     private static String include(String file) {
         try {
-            var language = file.substring(file.lastIndexOf('.') + 1).replace("py", "python");
+            var language = file.substring(file.lastIndexOf('.') + 1)
+                    .replace("py", "python")
+                    .replace("mjs", "js");
             return "<!-- the text of %s -->\n\n```%s\n%s```\n"
                     .formatted(file, language, Files.readString(ROOT.resolve(file)));
         } catch (IOException e) {

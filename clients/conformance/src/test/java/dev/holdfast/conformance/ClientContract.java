@@ -1,29 +1,21 @@
 package dev.holdfast.conformance;
 
-import static dev.holdfast.conformance.Testbed.LONG;
+import static dev.holdfast.conformance.Languages.LONG;
 import static java.time.Duration.ZERO;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.conformance.Driver.Call;
 import dev.holdfast.conformance.Driver.Entry;
-import dev.holdfast.conformance.Testbed.Language;
-import io.vertx.core.json.JsonObject;
+import dev.holdfast.conformance.Languages.Language;
 import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.locks.LockSupport;
-import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
@@ -31,62 +23,24 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** The scenarios that each client must pass with each sidecar. Each one also fails if any work has overlapped. */
-abstract class ClientContract extends Scenarios {
-    /** A key that a client has leaked would stay held for longer. */
-    static final Duration SHORT = LEASE.dividedBy(2);
-
-    /** The calls for keys that pod a's sidecar knows. */
-    List<String> keyKinds() {
-        return List.of("key", "keys");
-    }
-
-    /** Whether both the clients and pod a's sidecar know workers. */
-    boolean hasWorkers() {
-        return false;
-    }
-
-    private List<Holder> holders(Language each, String behavior) {
-        return Stream.concat(Stream.of("leader", "shards"), keyKinds().stream())
-                .map(kind -> holder(each, kind, behavior))
-                .toList();
-    }
-
-    private static void assertLost(List<Holder> holders) {
-        holders.forEach(holder -> holder.await("stop"));
-        holders.stream()
-                .filter(Holder::isOfKeys)
-                .forEach(holder -> assertThat(holder.call().result()).isEqualTo("lost"));
-    }
-
-    private static void assertFree(Language each, String... keys) {
-        for (String key : keys) {
-            assertThat(each.inB("key", "return", SHORT, key).result()).as(key).isEqualTo("ok");
-        }
+abstract class ClientContract extends Scenarios implements FaultlessContract {
+    @Test
+    void unknownLockIsRefused() {
+        bed.run(each -> {
+            for (String kind : List.of("key", "leader", "shards")) {
+                assertThat(each.a().call(kind, "unknown", "return", ZERO, "x").result())
+                        .as(kind)
+                        .isEqualTo("refused");
+            }
+        });
     }
 
     @Test
-    void heldKeyAndWrongCallsHaveTheirOwnErrors() {
-        bed.run(each -> {
-            each.inB("key", "hold", LONG, "taken").await("start", 1);
-            for (String kind : keyKinds()) {
-                for (Duration wait : List.of(ZERO, Duration.ofMillis(200))) {
-                    Call call = each.inA(kind, "return", wait, "taken", "free");
-                    assertThat(call.result()).isEqualTo("held");
-                    assertThat(call.entries("start")).isEmpty();
-                }
-            }
-            for (String kind : List.of("key", "leader", "shards")) {
-                for (String other : List.of("key", "leader", "shards", "unknown")) {
-                    if (!other.equals(kind)) {
-                        assertThat(each.a()
-                                        .call(kind, each.lock(other), "return", ZERO, "x")
-                                        .result())
-                                .as(kind + " on " + other)
-                                .isEqualTo("refused");
-                    }
-                }
-            }
-        });
+    void nestedCallCanGetAnotherSlot() {
+        bed.run(each -> assertThat(
+                        each.a().call("key", "pairs", "nest", LONG, each.name()).await("stop", 2))
+                .extracting(Entry::name)
+                .containsExactlyInAnyOrder("pairs/" + each.name(), "pairs/" + each.name() + "#1"));
     }
 
     /** The proxy adds an unknown event to each stream. */
@@ -105,64 +59,6 @@ abstract class ClientContract extends Scenarios {
     }
 
     @Test
-    void handOverWaitsForTheWorkAndThenResigns() {
-        bed.run(each -> {
-            List<Holder> holders = List.of(holder(each, "leader", "300"), holder(each, "shards", "300"));
-            List<Holder> rivals = rivals(holders);
-            AtomicInteger accepted = new AtomicInteger();
-            each.proxy().responses = (head, body) -> {
-                accepted.addAndGet(head.contains("/resign") && body.contains("\"mode\"") ? 1 : 0);
-                return body;
-            };
-            holders.forEach(holder -> handOver(bed.a, each.lock(holder.kind())));
-            assertLost(holders);
-            rivals.forEach(rival -> rival.call().await("start", 1));
-            Awaitility.await("three resignations before their promises have ended")
-                    .until(() -> accepted.get() >= 3);
-            rivals.forEach(rival -> rival.call().cancel());
-            holders.forEach(holder -> holder.call().await("start", 2 * holder.leases()));
-        });
-    }
-
-    @Test
-    void workThatIgnoresItsCallersCancellationKeepsTheLock() {
-        bed.run(each -> {
-            List<Holder> holders = holders(each, Long.toString(LEASE.toMillis() + 1000));
-            holders.forEach(holder -> holder.call().cancel());
-            // The Java client begins to hand its shards over at once, and such a hand-over waits only for a worker.
-            rivals(holders.stream()
-                            .filter(holder ->
-                                    hasWorkers() || !each.lock(holder.kind()).equals("java-shards"))
-                            .toList())
-                    .forEach(rival -> rival.await("start"));
-        });
-    }
-
-    @Test
-    void workThatThrowsReleasesItsLock() {
-        bed.run(each -> {
-            for (String kind : keyKinds()) {
-                assertThat(holder(each, kind, "throw").call().result()).isEqualTo("thrown");
-                assertFree(each, kind, "second");
-            }
-            Holder leader = holder(each, "leader", "throw");
-            assertThat(leader.call().result()).isEqualTo("thrown");
-            leader.rival().await("start");
-            assertThat(holder(each, "shards", "throw").call().await("start", 4))
-                    .extracting(entry -> entry.name() + entry.number())
-                    .doesNotHaveDuplicates();
-        });
-    }
-
-    @Test
-    void shardWorkThatReturnsRunsAgainUnderItsToken() {
-        bed.run(each -> assertThat(holder(each, "shards", "return").call().await("start", 5).stream()
-                        .map(entry -> entry.name() + entry.number())
-                        .distinct())
-                .hasSize(Testbed.SHARDS));
-    }
-
-    @Test
     void newNumberOfShardsStartsAfterAllOldWork() {
         bed.run(each -> {
             Holder holder = holder(each, "shards", "500");
@@ -172,61 +68,6 @@ abstract class ClientContract extends Scenarios {
 
             long started = holder.call().await("start", 3).get(2).at();
             assertThat(holder.call().await("stop", 2).get(1).at()).isLessThanOrEqualTo(started);
-        });
-    }
-
-    @Test
-    void nestedCallIsRefusedUnlessItCanGetAnotherSlot() {
-        bed.run(each -> {
-            for (String kind : keyKinds()) {
-                assertThat(holder(each, kind, "nest").call().result()).isEqualTo("nested");
-            }
-            assertThat(holder(each, "leader", "nest").call().result()).isEqualTo("nested");
-            assertThat(each.a().call("key", "pairs", "nest", LONG, each.name()).await("stop", 2))
-                    .extracting(Entry::name)
-                    .containsExactlyInAnyOrder("pairs/" + each.name(), "pairs/" + each.name() + "#1");
-            Call first = each.inA("key", "hold", LONG, "shared");
-            first.await("start", 1);
-            assertThat(each.inA("key", "return", Duration.ofMillis(50), "shared")
-                            .result())
-                    .as("another caller of the process")
-                    .isEqualTo("held");
-        });
-    }
-
-    static List<JsonObject> vectors() throws IOException {
-        return new JsonObject(Files.readString(Path.of("vectors.json")))
-                .getJsonArray("keys").stream().map(JsonObject.class::cast).toList();
-    }
-
-    /** All languages contend for the same keys. The sidecar's response shows which key a client has taken. */
-    @Test
-    void allLanguagesAgreeOnKeysFencesAndShards() throws IOException {
-        List<JsonObject> vectors = vectors();
-        bed.run(each -> {
-            for (JsonObject vector : vectors) {
-                Call call = each.a().call("key", "orders", "hold", LONG, vector.getString("key"));
-                Entry start = call.await("start", 1).getFirst();
-                assertThat(start.name()).isEqualTo(vector.getString("fence"));
-                assertThat(new JsonObject(bed.a.ask("/v1/leases?lock=orders").body())
-                                .getJsonArray("leases").stream().map(JsonObject.class::cast))
-                        .anyMatch(held -> held.getString("key").equals(vector.getString("name"))
-                                && held.getLong("fencingToken") == start.number());
-                call.cancel().result();
-            }
-            Call shards = each.inA(
-                    "shards",
-                    "hold",
-                    ZERO,
-                    vectors.stream().map(vector -> vector.getString("key")).toArray(String[]::new));
-            assertThat(shards.await("start", 2))
-                    .extracting(Entry::name)
-                    .containsExactlyInAnyOrder(each.lock("shards"), each.lock("shards") + "#1");
-            assertThat(shards.entries("owns").stream().collect(Collectors.toMap(Entry::name, Entry::number)))
-                    .isEqualTo(vectors.stream()
-                            .collect(Collectors.toMap(
-                                    vector -> vector.getString("key"),
-                                    vector -> vector.getJsonObject("shards").getLong("2"))));
         });
     }
 
@@ -339,26 +180,6 @@ abstract class ClientContract extends Scenarios {
         });
     }
 
-    /** Pod b has no proxy, which would change the timing. The lease is long, so that no leaked key expires unnoticed. */
-    @Test
-    void cancellationAtRandomMomentsLeavesNoKeyHeld() {
-        bed.run(each -> {
-            Random random = new Random(22);
-            for (int i = 1; i <= 300; i++) {
-                Call call = each.b().call(i % 2 == 0 ? "key" : "keys", "lasting", "return", LONG, each.name() + i);
-                LockSupport.parkNanos(random.nextLong(1L << random.nextInt(17, 25)));
-                assertThat(call.cancel().result()).isIn("ok", "cancelled");
-                if (i % 30 == 0) {
-                    Awaitility.await()
-                            .atMost(LONG.dividedBy(2))
-                            .untilAsserted(() -> assertThat(
-                                            bed.b.ask("/v1/leases?lock=lasting").body())
-                                    .doesNotContain(each.name()));
-                }
-            }
-        });
-    }
-
     private List<Holder> failover(Language each, String signal, String behavior) throws Exception {
         List<Holder> holders = holders(each, behavior);
         bed.together(() -> bed.a.signal(signal));
@@ -383,8 +204,8 @@ abstract class ClientContract extends Scenarios {
             failover(each, "STOP", "hold");
         });
 
-        int fences = 1 + Testbed.SHARDS + (keyKinds().contains("keys") ? 3 : 1);
-        assertThat(overlaps).hasSize(fences * bed.languages());
+        int fences = 1 + Languages.SHARDS + (keyKinds().contains("keys") ? 3 : 1);
+        assertThat(overlaps).hasSize(fences * bed.count());
     }
 
     @Order(LAST)

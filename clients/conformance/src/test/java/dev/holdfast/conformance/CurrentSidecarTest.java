@@ -1,15 +1,11 @@
 package dev.holdfast.conformance;
 
-import static dev.holdfast.conformance.Testbed.LONG;
+import static dev.holdfast.conformance.Languages.LONG;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.conformance.Driver.Call;
-import dev.holdfast.conformance.Driver.Entry;
-import io.vertx.core.json.JsonObject;
-import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
-import java.util.Random;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
@@ -20,12 +16,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 @Tag("thorough")
-class CurrentSidecarTest extends ClientContract {
-    @Override
-    boolean hasWorkers() {
-        return true;
-    }
-
+class CurrentSidecarTest extends ClientContract implements CurrentClientsContract {
     /** A sidecar that lacks CPU reads a request late. A resignation would cost it even more. */
     @ParameterizedTest
     @ValueSource(strings = {"leader", "shards"})
@@ -81,37 +72,6 @@ class CurrentSidecarTest extends ClientContract {
 
             // The first event of its connection may end the first pause.
             assertThat(pauses.subList(1, 3)).allMatch(pause -> pause.compareTo(LEASE.dividedBy(4)) > 0);
-        });
-    }
-
-    @Test
-    void allLanguagesTakeSeveralKeysInAnyOrder() throws IOException {
-        List<JsonObject> vectors = vectors();
-        bed.run(each -> {
-            Random random = new Random(each.name().hashCode());
-            for (int round = 0; round < 20; round++) {
-                List<JsonObject> some = random.ints(0, vectors.size())
-                        .distinct()
-                        .limit(1 + random.nextInt(16))
-                        .mapToObj(vectors::get)
-                        .toList();
-                Call call = (round % 2 == 0 ? each.a() : each.b())
-                        .call(
-                                "keys",
-                                "orders",
-                                "hold",
-                                LONG,
-                                some.stream()
-                                        .map(vector -> vector.getString("key"))
-                                        .toArray(String[]::new));
-                assertThat(call.await("start", some.size()))
-                        .allMatch(start -> start.number() > 0)
-                        .extracting(Entry::name)
-                        .isEqualTo(some.stream()
-                                .map(vector -> vector.getString("fence"))
-                                .toList());
-                assertThat(call.cancel().result()).isEqualTo("cancelled");
-            }
         });
     }
 }

@@ -1,12 +1,13 @@
 package dev.holdfast.conformance;
 
-import static dev.holdfast.conformance.Testbed.LONG;
+import static dev.holdfast.conformance.Languages.LONG;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.client.Holdfast;
 import dev.holdfast.redlock.redis.RedisCluster;
 import dev.holdfast.sidecar.faults.SidecarProcess;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -47,6 +48,7 @@ class InstallTest {
                 git -C repository add .
                 git -C repository -c user.name=test -c user.email=test@example.com commit -qm test
                 repository/clients/package release
+                git clone -q repository holdfast
                 """.formatted(Shell.CLIENTS));
         nodes = new RedisCluster(3, LONG);
         sidecar = new SidecarProcess(
@@ -73,6 +75,14 @@ class InstallTest {
                         .toURI())
                 .toString();
         return Stream.of(
+                Arguments.of("go mod init app; " + firstCommand("go") + GO_BUILD, "./$name"),
+                Arguments.of(
+                        "python3 -m venv venv; . venv/bin/activate; " + firstCommand("python"),
+                        "venv/bin/python $name.py"),
+                Arguments.of(
+                        "echo {} >package.json; export npm_config_ignore_scripts=true npm_config_audit=false; "
+                                + firstCommand("node"),
+                        "node $name.mjs"),
                 Arguments.of(
                         "tar -xf ../release/holdfast-go-*; go mod init app; go mod edit -replace " + MODULE
                                 + "=./holdfast-go -require " + MODULE + "@v0.0.0" + GO_BUILD,
@@ -87,12 +97,19 @@ class InstallTest {
                 Arguments.of(PIP + "git+$git#subdirectory=clients/python", "venv/bin/python $name.py"),
                 Arguments.of(
                         NPM
-                                + "../release/npm-holdfast-client-*.tgz; test -f node_modules/@holdfast-dev/client/dist/index.d.ts",
+                                + "../release/npm-holdfast-client-*.tgz; test -f node_modules/@holdfast-dev/client/dist/cjs/index.d.ts",
                         "node $name.mjs"),
-                Arguments.of(NPM + "git+$git", "node $name.mjs"),
+                Arguments.of(NPM + "git+$git; node -e 'require(\"@holdfast-dev/client/testing\")'", "node $name.mjs"),
                 Arguments.of(NPM + "../repository/clients/node", "node $name.mjs"),
                 Arguments.of(
                         "true", "'" + System.getProperty("java.home") + "/bin/java' -cp '" + jar + "' ${name^}.java"));
+    }
+
+    private static String firstCommand(String client) throws IOException {
+        return Files.readAllLines(Shell.CLIENTS.resolve(client + "/README.md")).stream()
+                .filter(line -> line.startsWith("    "))
+                .findFirst()
+                .orElseThrow();
     }
 
     @ParameterizedTest

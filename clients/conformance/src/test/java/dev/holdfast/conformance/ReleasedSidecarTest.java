@@ -1,6 +1,6 @@
 package dev.holdfast.conformance;
 
-import static dev.holdfast.conformance.Testbed.LONG;
+import static dev.holdfast.conformance.Languages.LONG;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.contract.LockFile;

@@ -1,6 +1,6 @@
 package dev.holdfast.conformance;
 
-import static dev.holdfast.conformance.Testbed.LONG;
+import static dev.holdfast.conformance.Languages.LONG;
 import static java.time.Duration.ZERO;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -29,7 +29,7 @@ class SidecarOfFormat2Test extends ClientContract {
     }
 
     @Override
-    List<String> keyKinds() {
+    public List<String> keyKinds() {
         return List.of("key");
     }
 

@@ -1,6 +1,6 @@
 package dev.holdfast.conformance;
 
-import static dev.holdfast.conformance.Testbed.LONG;
+import static dev.holdfast.conformance.Languages.LONG;
 import static java.time.Duration.ZERO;
 import static org.awaitility.Awaitility.await;
 
@@ -26,7 +26,7 @@ class StarvedSidecarsTest extends Scenarios {
         bed.run(each -> {
             int own = languages.getAndIncrement();
             List<Call> calls = IntStream.range(0, ELECTIONS)
-                    .filter(i -> i % bed.languages() == own)
+                    .filter(i -> i % bed.count() == own)
                     .boxed()
                     .flatMap(i -> Stream.of(each.a(), each.b())
                             .map(process -> process.call("leader", "election-" + i, "hold", ZERO)))

@@ -1,6 +1,6 @@
 package dev.holdfast.conformance;
 
-import static dev.holdfast.conformance.Testbed.LONG;
+import static dev.holdfast.conformance.Languages.LONG;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -86,6 +86,17 @@ class SupervisorTest {
         nodes.close();
     }
 
+    private SidecarProcess otherPod() throws IOException {
+        return new SidecarProcess(
+                "other",
+                "reports",
+                LEASE,
+                nodes.set(),
+                nodes.set().nodes(),
+                Map.of("HOLDFAST_CONFIG", folder.toString()),
+                List.of());
+    }
+
     private Process run(String lock, String script) throws IOException {
         return run(sidecar, lock, script);
     }
@@ -113,6 +124,25 @@ class SupervisorTest {
     }
 
     @Test
+    void keepForSkipsOnlyWhatHasSucceeded() throws Exception {
+        start("lockDelay", "0s");
+        String job = "--key nightly --keep-for 1h orders";
+        Process ending = run(job, "trap 'exit 0' TERM; echo working; while sleep 0.1; do :; done");
+        assertThat(ending.inputReader(UTF_8).readLine()).isEqualTo("working");
+        ending.toHandle().destroy();
+        assertThat(ending.waitFor()).isZero();
+        assertThat(run(job, "exit 3").waitFor()).isEqualTo(3);
+
+        Process first = run(job, "echo working; sleep 1");
+        assertThat(first.inputReader(UTF_8).readLine()).isEqualTo("working");
+        try (var other = otherPod()) {
+            assertThat(run(other, job, "exit 4").waitFor()).isZero();
+        }
+        assertThat(first.waitFor()).isZero();
+        assertThat(run(job, "exit 4").waitFor()).isZero();
+    }
+
+    @Test
     void lockDelayAppliesIfTheSupervisorWasKilledAndItsPodEnds() throws Exception {
         start("lockDelay", "5m");
         for (String lock : List.of("reports", "--key k orders")) {
@@ -135,14 +165,7 @@ class SupervisorTest {
         start("lockDelay", "1s");
         Process frozen = run("reports", "echo $$; exec sleep 100");
         String processes = frozen.pid() + " " + frozen.inputReader(UTF_8).readLine();
-        try (var other = new SidecarProcess(
-                "other",
-                "reports",
-                LEASE,
-                nodes.set(),
-                nodes.set().nodes(),
-                Map.of("HOLDFAST_CONFIG", folder.toString()),
-                List.of())) {
+        try (var other = otherPod()) {
             Process standby = run(other, "reports", "true");
 
             Shell.run(folder, "kill -STOP " + processes);

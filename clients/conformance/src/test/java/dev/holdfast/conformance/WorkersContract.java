@@ -1,13 +1,13 @@
 package dev.holdfast.conformance;
 
-import static dev.holdfast.conformance.Testbed.LONG;
-import static dev.holdfast.conformance.Testbed.SHARDS;
+import static dev.holdfast.conformance.Languages.LONG;
+import static dev.holdfast.conformance.Languages.SHARDS;
 import static java.time.Duration.ZERO;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.conformance.Driver.Call;
 import dev.holdfast.conformance.Driver.Entry;
-import dev.holdfast.conformance.Testbed.Language;
+import dev.holdfast.conformance.Languages.Language;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -168,12 +168,12 @@ abstract class WorkersContract extends Scenarios {
         AtomicInteger languages = new AtomicInteger();
         bed.run(each -> {
             int own = languages.getAndIncrement();
-            List<Call> leading = lead(each, IntStream.range(0, elections).filter(i -> i % bed.languages() == own));
+            List<Call> leading = lead(each, IntStream.range(0, elections).filter(i -> i % bed.count() == own));
             awaitRunning(leading, leading.size());
             disturb();
             awaitRunning(leading, leading.size());
             bed.once(() -> {});
-            lead(each, IntStream.range(0, elections).filter(i -> i % bed.languages() != own));
+            lead(each, IntStream.range(0, elections).filter(i -> i % bed.count() != own));
             Thread.sleep(LONGEST_POLL);
             List<String> requests = new CopyOnWriteArrayList<>();
 

@@ -18,7 +18,7 @@ class WorkersThroughARestartTest extends WorkersContract {
             bed.a.kill();
             bed.a.startAgain();
             Awaitility.await()
-                    .atMost(Testbed.LONG)
+                    .atMost(Languages.LONG)
                     .ignoreExceptions()
                     .until(() -> bed.a.ask("/v1/locks/orders").statusCode() == 200);
         });

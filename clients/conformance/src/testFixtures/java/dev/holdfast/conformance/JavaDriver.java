@@ -53,11 +53,12 @@ record JavaDriver(Holdfast client, String id, String kind, String lock, Duration
 
     private String outcome(String behavior) {
         try {
-            return run(behavior) ? "ok" : "held";
+            return run(behavior) ? "ok" : kind.equals("once") ? "done" : "held";
         } catch (Exception e) {
             return switch (e) {
                 case LeaseLostException _ -> "lost";
                 case HoldfastException _ -> e.getCause() instanceof IOException ? "unavailable" : "refused";
+                case IllegalArgumentException _ -> "refused";
                 case IllegalStateException _ -> "nested";
                 case InterruptedException _ -> "cancelled";
                 case ArithmeticException _ -> "thrown";
@@ -70,6 +71,9 @@ record JavaDriver(Holdfast client, String id, String kind, String lock, Duration
         switch (kind) {
             case "key" -> {
                 return client.withKey(lock, keys.getFirst(), longest, lease -> work(behavior, List.of(lease)));
+            }
+            case "once" -> {
+                return client.once(lock, keys.getFirst(), longest, lease -> work(behavior, List.of(lease)));
             }
             case "keys" -> {
                 return client.withKeys(
@@ -102,10 +106,14 @@ record JavaDriver(Holdfast client, String id, String kind, String lock, Duration
             switch (behavior) {
                 case "return" -> {}
                 case "throw" -> throw new ArithmeticException("the work has failed");
+                case "busy" -> Thread.sleep(300);
                 case "nest" -> run("return");
                 default -> Thread.sleep(Long.MAX_VALUE);
             }
         } catch (InterruptedException e) {
+            if (behavior.equals("fail")) {
+                throw new ArithmeticException("the cleanup has gone wrong");
+            }
             if (!behavior.matches("\\d+")) {
                 throw e;
             }

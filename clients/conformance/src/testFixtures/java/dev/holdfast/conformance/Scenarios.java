@@ -1,17 +1,24 @@
 package dev.holdfast.conformance;
 
-import static dev.holdfast.conformance.Testbed.LONG;
+import static dev.holdfast.conformance.Languages.LONG;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.conformance.Driver.Call;
-import dev.holdfast.conformance.Testbed.Language;
+import dev.holdfast.conformance.Languages.Language;
 import dev.holdfast.sidecar.faults.SidecarProcess;
 import java.io.IOException;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpClient.Version;
+import java.net.http.HttpRequest;
+import java.net.http.HttpRequest.BodyPublishers;
+import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.regex.Pattern;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -49,6 +56,10 @@ abstract class Scenarios {
 
     Duration lease() {
         return LEASE;
+    }
+
+    public Languages languages() {
+        return bed;
     }
 
     @BeforeAll
@@ -105,16 +116,16 @@ abstract class Scenarios {
         }
     }
 
-    Holder holder(Language each, String kind, String behavior) {
+    static Holder holder(Language each, String kind, String behavior) {
         return holder(each, each.a(), kind, behavior);
     }
 
     /** Returns when the work has started in this process of pod a. */
-    Holder holder(Language each, Driver process, String kind, String behavior) {
+    static Holder holder(Language each, Driver process, String kind, String behavior) {
         Holder holder = new Holder(each, kind, process.call(kind, each.lock(kind), behavior, LONG, kind, "second"));
         if (kind.equals("leader")) {
             Awaitility.await().atMost(LONG).until(() -> {
-                handOver(bed.b, each.lock(kind));
+                handOver(each.urlOfB(), each.lock(kind));
                 return !holder.call.entries("start").isEmpty();
             });
         }
@@ -127,7 +138,33 @@ abstract class Scenarios {
     }
 
     static void handOver(SidecarProcess sidecar, String lock) {
-        sidecar.send("POST", "/v1/locks/" + lock + "/resign", "").join();
+        handOver(sidecar.base(), lock);
+    }
+
+    static void handOver(String url, String lock) {
+        send("POST", url + "/v1/locks/" + lock + "/resign");
+    }
+
+    /** Returns the body of the response. */
+    static String send(String method, String url) {
+        try (HttpClient client =
+                HttpClient.newBuilder().version(Version.HTTP_1_1).build()) {
+            var request = HttpRequest.newBuilder(URI.create(url)).method(method, BodyPublishers.noBody());
+            return client.sendAsync(request.build(), BodyHandlers.ofString())
+                    .join()
+                    .body();
+        }
+    }
+
+    /** Waits for a line in the log of a client, and returns all that match. */
+    static List<String> awaitLog(Driver process, String pattern) {
+        return Awaitility.await(pattern)
+                .atMost(LONG)
+                .until(
+                        () -> process.errors().stream()
+                                .filter(Pattern.compile(pattern).asPredicate())
+                                .toList(),
+                        lines -> !lines.isEmpty());
     }
 
     static void assertUninterrupted(List<Holder> holders) {

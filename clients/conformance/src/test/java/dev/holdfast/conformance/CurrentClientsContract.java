@@ -1,0 +1,121 @@
+package dev.holdfast.conformance;
+
+import static dev.holdfast.conformance.Languages.LONG;
+import static java.time.Duration.ZERO;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.holdfast.conformance.Driver.Call;
+import dev.holdfast.conformance.Driver.Entry;
+import io.vertx.core.json.JsonObject;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Random;
+import org.junit.jupiter.api.Test;
+
+/** Further scenarios without faults, which released clients or sidecars do not pass. */
+interface CurrentClientsContract extends FaultlessContract {
+    @Override
+    default boolean hasWorkers() {
+        return true;
+    }
+
+    @Test
+    default void allLanguagesTakeSeveralKeysInAnyOrder() throws IOException {
+        List<JsonObject> vectors = FaultlessContract.vectors();
+        languages().run(each -> {
+            Random random = new Random(each.name().hashCode());
+            for (int round = 0; round < 20; round++) {
+                List<JsonObject> some = random.ints(0, vectors.size())
+                        .distinct()
+                        .limit(1 + random.nextInt(16))
+                        .mapToObj(vectors::get)
+                        .toList();
+                Call call = (round % 2 == 0 ? each.a() : each.b())
+                        .call(
+                                "keys",
+                                "orders",
+                                "hold",
+                                LONG,
+                                some.stream()
+                                        .map(vector -> vector.getString("key"))
+                                        .toArray(String[]::new));
+                assertThat(call.await("start", some.size()))
+                        .allMatch(start -> start.number() > 0)
+                        .extracting(Entry::name)
+                        .isEqualTo(some.stream()
+                                .map(vector -> vector.getString("fence"))
+                                .toList());
+                assertThat(call.cancel().result()).isEqualTo("cancelled");
+            }
+        });
+    }
+
+    @Test
+    default void keyThatIsNamedTwiceCountsOnce() {
+        languages().run(each -> {
+            Call call = each.inA("keys", "hold", LONG, "twice", "other", "twice");
+            call.await("start", 2);
+            assertThat(each.inB("keys", "return", ZERO, "twice").result()).isEqualTo("held");
+        });
+    }
+
+    /** The shortest keepFor is shorter than the time for which the second caller watches the first. */
+    @Test
+    default void onceWaitsForTheWorkAndSkipsItUntilKeepForHasPassed() {
+        Duration keepFor = Duration.ofSeconds(1);
+        languages().run(each -> {
+            Call first = each.a().call("once", "lasting", "busy", keepFor, each.name() + "-job");
+            first.await("start", 1);
+            Call second = each.b().call("once", "lasting", "busy", keepFor, each.name() + "-job");
+
+            assertThat(second.result()).isEqualTo("done");
+            assertThat(first.result()).isEqualTo("ok");
+            assertThat(second.entries("start")).isEmpty();
+            assertThat(second.entries("result").getFirst().at())
+                    .isGreaterThanOrEqualTo(first.entries("stop").getFirst().at());
+            Thread.sleep(keepFor.plusMillis(200));
+            assertThat(each.b()
+                            .call("once", "lasting", "return", keepFor, each.name() + "-job")
+                            .result())
+                    .isEqualTo("ok");
+        });
+    }
+
+    @Test
+    default void onceCountsOnlyWorkThatHasSucceeded() {
+        languages().run(each -> {
+            assertThat(each.inA("once", "return", Duration.ofMillis(999), "job").result())
+                    .isEqualTo("refused");
+            assertThat(each.inA("once", "return", Duration.ofHours(25), "job").result())
+                    .isEqualTo("refused");
+            assertThat(each.inA("once", "throw", LONG, "job").result()).isEqualTo("thrown");
+            assertThat(each.inA("once", "nest", LONG, "job").result()).isEqualTo("nested");
+            Call cancelled = each.inA("once", "hold", LONG, "job");
+            cancelled.await("start", 1);
+            assertThat(each.inB("once", "return", LONG, "job").cancel().result())
+                    .isEqualTo("cancelled");
+            Call waiting = each.inB("once", "return", LONG, "job");
+
+            assertThat(cancelled.cancel().result()).isEqualTo("cancelled");
+
+            assertThat(waiting.result()).isEqualTo("ok");
+            assertThat(each.inA("once", "return", LONG, "job").result()).isEqualTo("done");
+            assertThat(each.inA("key", "return", ZERO, "job").result()).isEqualTo("held");
+        });
+    }
+
+    @Test
+    default void plainKeyDoesNotSkip() {
+        languages().run(each -> {
+            each.a()
+                    .call("key", "lasting", "busy", ZERO, each.name() + "-plain")
+                    .await("start", 1);
+
+            assertThat(each.b()
+                            .call("key", "lasting", "return", ZERO, each.name() + "-plain")
+                            .result())
+                    .isEqualTo("ok");
+        });
+    }
+}

@@ -1,0 +1,230 @@
+package dev.holdfast.conformance;
+
+import static dev.holdfast.conformance.Languages.LONG;
+import static dev.holdfast.conformance.Scenarios.LEASE;
+import static dev.holdfast.conformance.Scenarios.handOver;
+import static dev.holdfast.conformance.Scenarios.holder;
+import static dev.holdfast.conformance.Scenarios.rivals;
+import static dev.holdfast.conformance.Scenarios.send;
+import static java.time.Duration.ZERO;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.holdfast.conformance.Driver.Call;
+import dev.holdfast.conformance.Driver.Entry;
+import dev.holdfast.conformance.Languages.Language;
+import dev.holdfast.conformance.Scenarios.Holder;
+import io.vertx.core.json.JsonObject;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Random;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Test;
+
+/** The scenarios that need no faults, so the locks in memory must pass them too. */
+interface FaultlessContract {
+    /** A key that a client has leaked would stay held for longer. */
+    Duration SHORT = LEASE.dividedBy(2);
+
+    Languages languages();
+
+    /** The calls for keys that pod a's sidecar knows. */
+    default List<String> keyKinds() {
+        return List.of("key", "keys");
+    }
+
+    /** Whether both the clients and pod a's sidecar know workers. */
+    default boolean hasWorkers() {
+        return false;
+    }
+
+    default List<Holder> holders(Language each, String behavior) {
+        return Stream.concat(Stream.of("leader", "shards"), keyKinds().stream())
+                .map(kind -> holder(each, kind, behavior))
+                .toList();
+    }
+
+    default void assertLost(List<Holder> holders) {
+        holders.forEach(holder -> holder.await("stop"));
+        holders.stream()
+                .filter(Holder::isOfKeys)
+                .forEach(holder -> assertThat(holder.call().result()).isEqualTo("lost"));
+    }
+
+    default void assertFree(Language each, String... keys) {
+        for (String key : keys) {
+            assertThat(each.inB("key", "return", SHORT, key).result()).as(key).isEqualTo("ok");
+        }
+    }
+
+    @Test
+    default void heldKeyAndWrongCallsHaveTheirOwnErrors() {
+        languages().run(each -> {
+            each.inB("key", "hold", LONG, "taken").await("start", 1);
+            for (String kind : keyKinds()) {
+                for (Duration wait : List.of(ZERO, Duration.ofMillis(200))) {
+                    Call call = each.inA(kind, "return", wait, "taken", "free");
+                    assertThat(call.result()).isEqualTo("held");
+                    assertThat(call.entries("start")).isEmpty();
+                }
+            }
+            holder(each, "leader", "hold").call().cancel().result(); // In memory, the first use sets the mode.
+            for (String kind : List.of("key", "leader", "shards")) {
+                for (String other : List.of("key", "leader", "shards")) {
+                    if (!other.equals(kind)) {
+                        assertThat(each.a()
+                                        .call(kind, each.lock(other), "return", ZERO, "x")
+                                        .result())
+                                .as(kind + " on " + other)
+                                .isEqualTo("refused");
+                    }
+                }
+            }
+        });
+    }
+
+    @Test
+    default void handOverWaitsForTheWorkAndThenResigns() {
+        languages().run(each -> {
+            List<Holder> holders = List.of(holder(each, "leader", "300"), holder(each, "shards", "300"));
+            List<Holder> rivals = rivals(holders);
+            AtomicInteger accepted = new AtomicInteger();
+            each.proxy().responses = (head, body) -> {
+                accepted.addAndGet(head.contains("/resign") && body.contains("\"mode\"") ? 1 : 0);
+                return body;
+            };
+            holders.forEach(holder -> handOver(each.urlOfA(), each.lock(holder.kind())));
+            assertLost(holders);
+            rivals.forEach(rival -> rival.call().await("start", 1));
+            Awaitility.await("three resignations before their promises have ended")
+                    .until(() -> accepted.get() >= 3);
+            rivals.forEach(rival -> rival.call().cancel());
+            holders.forEach(holder -> holder.call().await("start", 2 * holder.leases()));
+        });
+    }
+
+    @Test
+    default void workThatIgnoresItsCallersCancellationKeepsTheLock() {
+        languages().run(each -> {
+            List<Holder> holders = holders(each, Long.toString(LEASE.toMillis() + 1000));
+            holders.forEach(holder -> holder.call().cancel());
+            // The Java client begins to hand its shards over at once, and such a hand-over waits only for a worker.
+            rivals(holders.stream()
+                            .filter(holder ->
+                                    hasWorkers() || !each.lock(holder.kind()).equals("java-shards"))
+                            .toList())
+                    .forEach(rival -> rival.await("start"));
+        });
+    }
+
+    @Test
+    default void workThatThrowsReleasesItsLock() {
+        languages().run(each -> {
+            for (String kind : keyKinds()) {
+                assertThat(holder(each, kind, "throw").call().result()).isEqualTo("thrown");
+                assertFree(each, kind, "second");
+            }
+            Holder leader = holder(each, "leader", "throw");
+            assertThat(leader.call().result()).isEqualTo("thrown");
+            Call rival = leader.rival().call();
+            Awaitility.await().atMost(LONG).until(() -> {
+                // Without workers, pod a may be first to take the next term, and would keep it.
+                Long token = new JsonObject(send("GET", each.urlOfA() + "/v1/locks/" + each.lock("leader")))
+                        .getLong("fencingToken");
+                if (!hasWorkers() && token != null && token > leader.token()) {
+                    handOver(each.urlOfA(), each.lock("leader"));
+                }
+                return !rival.entries("start").isEmpty();
+            });
+            assertThat(holder(each, "shards", "throw").call().await("start", 4))
+                    .extracting(entry -> entry.name() + entry.number())
+                    .doesNotHaveDuplicates();
+        });
+    }
+
+    @Test
+    default void shardWorkThatReturnsRunsAgainUnderItsToken() {
+        languages()
+                .run(each -> assertThat(holder(each, "shards", "return").call().await("start", 5).stream()
+                                .map(entry -> entry.name() + entry.number())
+                                .distinct())
+                        .hasSize(Languages.SHARDS));
+    }
+
+    @Test
+    default void nestedCallIsRefused() {
+        languages().run(each -> {
+            for (String kind : keyKinds()) {
+                assertThat(holder(each, kind, "nest").call().result()).isEqualTo("nested");
+            }
+            assertThat(holder(each, "leader", "nest").call().result()).isEqualTo("nested");
+            Call first = each.inA("key", "hold", LONG, "shared");
+            first.await("start", 1);
+            assertThat(each.inA("key", "return", Duration.ofMillis(50), "shared")
+                            .result())
+                    .as("another caller of the process")
+                    .isEqualTo("held");
+        });
+    }
+
+    static List<JsonObject> vectors() throws IOException {
+        return new JsonObject(Files.readString(Path.of("vectors.json")))
+                .getJsonArray("keys").stream().map(JsonObject.class::cast).toList();
+    }
+
+    /** All languages contend for the same keys. The sidecar's response shows which key a client has taken. */
+    @Test
+    default void allLanguagesAgreeOnKeysFencesAndShards() throws IOException {
+        List<JsonObject> vectors = vectors();
+        languages().run(each -> {
+            for (JsonObject vector : vectors) {
+                Call call = each.a().call("key", "orders", "hold", LONG, vector.getString("key"));
+                Entry start = call.await("start", 1).getFirst();
+                assertThat(start.name()).isEqualTo(vector.getString("fence"));
+                assertThat(new JsonObject(send("GET", each.urlOfA() + "/v1/leases?lock=orders"))
+                                .getJsonArray("leases").stream().map(JsonObject.class::cast))
+                        .anyMatch(held -> held.getString("key").equals(vector.getString("name"))
+                                && held.getLong("fencingToken") == start.number());
+                call.cancel().result();
+            }
+            Call shards = each.inA(
+                    "shards",
+                    "hold",
+                    ZERO,
+                    vectors.stream().map(vector -> vector.getString("key")).toArray(String[]::new));
+            assertThat(shards.await("start", 2))
+                    .extracting(Entry::name)
+                    .containsExactlyInAnyOrder(each.lock("shards"), each.lock("shards") + "#1");
+            assertThat(shards.entries("owns").stream().collect(Collectors.toMap(Entry::name, Entry::number)))
+                    .isEqualTo(vectors.stream()
+                            .collect(Collectors.toMap(
+                                    vector -> vector.getString("key"),
+                                    vector -> vector.getJsonObject("shards").getLong("2"))));
+        });
+    }
+
+    /** Pod b has no proxy, which would change the timing. The lease is long, so that no leaked key expires unnoticed. */
+    @Test
+    default void cancellationAtRandomMomentsLeavesNoKeyHeld() {
+        languages().run(each -> {
+            Random random = new Random(22);
+            for (int i = 1; i <= 300; i++) {
+                Call call = each.b().call(i % 2 == 0 ? "key" : "keys", "lasting", "return", LONG, each.name() + i);
+                LockSupport.parkNanos(random.nextLong(1L << random.nextInt(17, 25)));
+                assertThat(call.cancel().result()).isIn("ok", "cancelled");
+                if (i % 30 == 0) {
+                    Awaitility.await()
+                            .atMost(LONG.dividedBy(2))
+                            .untilAsserted(() -> assertThat(send("GET", each.urlOfB() + "/v1/leases?lock=lasting"))
+                                    .doesNotContain(each.name()));
+                }
+            }
+        });
+    }
+}

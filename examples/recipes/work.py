@@ -1,0 +1,18 @@
+"""Stands for your application."""
+
+import os
+import time
+
+
+def write_report(token: int) -> None:
+    _step("reports", token)
+
+
+def charge(order: object, token: int) -> None:
+    _step(f"orders/{order}", token)
+
+
+def _step(name: str, token: int) -> None:
+    for event, seconds in [("start", 1), ("stop", 0)]:
+        os.write(1, f"{time.time():.3f} {event} {name} in process {os.getpid()} with token {token}\n".encode())
+        time.sleep(seconds)
