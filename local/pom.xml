@@ -10,6 +10,11 @@
 
   <artifactId>holdfast-local</artifactId>
   <name>Holdfast: demo and local</name>
+  <description>Runs Redis nodes and sidecars in one container, for development without a cluster.</description>
+
+  <properties>
+    <jib.skip>false</jib.skip>
+  </properties>
 
   <dependencies>
     <dependency>
@@ -84,6 +89,35 @@
       </resource>
     </resources>
     <plugins>
+      <plugin>
+        <groupId>com.google.cloud.tools</groupId>
+        <artifactId>jib-maven-plugin</artifactId>
+        <configuration>
+          <to>
+            <image>${image.registry}/local:${image.tag}</image>
+          </to>
+          <container>
+            <!-- It ends with the command, so that the container's arguments are only options. -->
+            <entrypoint>java,--enable-native-access=ALL-UNNAMED,-XX:+UseSerialGC,-XX:TieredStopAtLevel=1,-Xmx128m,-Dholdfast.home=/app,-cp,/app/classpath/*:/app/libs/*,dev.holdfast.local.LocalMain,local</entrypoint>
+            <environment>
+              <HOLDFAST_LOG_FORMAT>text</HOLDFAST_LOG_FORMAT>
+            </environment>
+          </container>
+          <extraDirectories>
+            <paths>
+              <path>
+                <from>${project.build.directory}/sbom</from>
+                <into>/usr/share/sbom</into>
+              </path>
+              <path>
+                <from>../examples/leader-election</from>
+                <into>/app/examples/leader-election</into>
+                <includes>lock.yaml</includes>
+              </path>
+            </paths>
+          </extraDirectories>
+        </configuration>
+      </plugin>
       <!-- The launcher uses these copies, so it starts without Maven and offline. -->
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>

@@ -60,7 +60,7 @@ jobs:
           GH_TOKEN: ${{ github.token }}
       - name: Push the images of the release
         run: |
-          for name in operator sidecar run; do
+          for name in operator sidecar local run; do
             image=$REGISTRY/$name:${GITHUB_REF_NAME#v}
             docker load --input target/release/holdfast-"$name"-*.tar
             docker tag "$image" "$image-${{ matrix.architecture }}"
@@ -84,7 +84,7 @@ jobs:
           TOKEN: ${{ github.token }}
       - name: Join and sign the images, and attest their SBOM
         run: |
-          for name in operator sidecar; do
+          for name in operator sidecar local; do
             image=$(.github/release join "$REGISTRY/$name")
             docker cp "$(docker create "$image"):/usr/share/sbom/holdfast-$name.cdx.json" sbom.json
             cosign sign --yes "$image"

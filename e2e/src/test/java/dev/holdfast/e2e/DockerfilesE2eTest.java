@@ -11,6 +11,7 @@ import java.util.List;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestInstance.Lifecycle;
 import org.junit.jupiter.api.condition.EnabledIf;
@@ -19,7 +20,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /**
- * Builds both Dockerfiles with Buildah. The tests' base image stands in for each public one, and the build stage gets
+ * Builds the Dockerfiles with Buildah. The tests' base image stands in for each public one, and the build stage gets
  * this machine's JDK and Maven as volumes.
  */
 @EnabledIf(value = "canBuild", disabledReason = "needs buildah, and the base image of e2e/cluster")
@@ -68,6 +69,33 @@ class DockerfilesE2eTest {
     @ParameterizedTest
     @CsvSource({"operator, auto", "sidecar, on"})
     void imagePrintsItsVersion(String module, String aotMode) {
+        JsonNode config = build(module);
+        JsonNode ofMaven = new ImageTar(Project.imageTar(module)).config();
+        assertThat(List.of("Entrypoint", "User", "ExposedPorts"))
+                .allSatisfy(field -> assertThat(config.get(field)).isEqualTo(ofMaven.path(field)));
+
+        List<String> run = new ArrayList<>(
+                List.of("run", "--isolation=chroot", "--env=JAVA_TOOL_OPTIONS=-XX:AOTMode=" + aotMode, module, "--"));
+        config.path("Entrypoint").forEach(word -> run.add(word.asText()));
+        run.add("--version");
+        assertThat(buildah(run.toArray(String[]::new))).contains("holdfast-" + module + " " + Project.VERSION + "\n");
+    }
+
+    @Test
+    void localImageElectsALeaderWithoutAFile() {
+        String script = """
+                "$@" --pods 1 --nodes 1 --port 24040 >/tmp/out 2>&1 &
+                for _ in $(seq 120); do grep -q Leading /tmp/out || sleep 0.5; done
+                kill $!; wait; cat /tmp/out""";
+        List<String> run =
+                new ArrayList<>(List.of("run", "--isolation=chroot", "local", "--", "bash", "-c", script, "bash"));
+        build("local").path("Entrypoint").forEach(word -> run.add(word.asText()));
+
+        assertThat(buildah(run.toArray(String[]::new))).contains("Leading", "everything is stopped");
+    }
+
+    /** Builds the image and a container of it, and returns its configuration. */
+    private JsonNode build(String module) {
         buildah(
                 "build",
                 "--isolation=chroot",
@@ -80,18 +108,8 @@ class DockerfilesE2eTest {
                 "--volume=" + Project.mavenRepository() + ":/root/.m2/repository",
                 "--file=" + Project.ROOT.resolve(module + "/src/image/Dockerfile"),
                 Project.ROOT.toString());
-
-        JsonNode config = Kube.json(buildah("inspect", "--type=image", module)).at("/OCIv1/config");
-        JsonNode ofMaven = new ImageTar(Project.imageTar(module)).config();
-        assertThat(List.of("Entrypoint", "User", "ExposedPorts"))
-                .allSatisfy(field -> assertThat(config.get(field)).isEqualTo(ofMaven.path(field)));
-
         buildah("from", "--pull-never", "--name=" + module, module);
-        List<String> run = new ArrayList<>(
-                List.of("run", "--isolation=chroot", "--env=JAVA_TOOL_OPTIONS=-XX:AOTMode=" + aotMode, module, "--"));
-        config.path("Entrypoint").forEach(word -> run.add(word.asText()));
-        run.add("--version");
-        assertThat(buildah(run.toArray(String[]::new))).contains("holdfast-" + module + " " + Project.VERSION + "\n");
+        return Kube.json(buildah("inspect", "--type=image", module)).at("/OCIv1/config");
     }
 
     private String buildah(String... arguments) {

@@ -2,6 +2,9 @@ package dev.holdfast.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.ArrayNode;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -13,6 +16,7 @@ import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestInstance.Lifecycle;
 import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
 import org.junit.jupiter.api.io.TempDir;
+import org.yaml.snakeyaml.Yaml;
 
 /** Builds the last commit as a release, and uses only that folder, on a cluster that has never seen Holdfast. */
 @EnabledIfEnvironmentVariable(named = MachinesE2eTest.COMMAND, matches = ".+", disabledReason = "needs e2e/cluster")
@@ -54,7 +58,7 @@ class ReleaseE2eTest {
                         .filter(name -> !name.equals("checksums.txt"))
                         .map(name -> name + ": OK")
                         .toList());
-        for (String image : List.of("operator", "sidecar")) {
+        for (String image : List.of("operator", "sidecar", "local")) {
             assertThat(Kube.json(shell("cat holdfast-" + image + "-*.cdx.json"))
                             .at("/metadata/component/version")
                             .asText())
@@ -115,7 +119,61 @@ class ReleaseE2eTest {
             assertThat(List.of("first -c holdfast", "-n holdfast-system deployment/holdfast-operator"))
                     .allSatisfy(pod -> assertThat(shell(login + "kubectl logs " + pod))
                             .contains("\"version\":\"" + VERSION + '"'));
+
+            assertLocalImageServesItsNeighbor(cluster.kube, login);
         }
+    }
+
+    /**
+     * A pod stands in for Compose, with the command and the health check of that file. The tests' base image has a Redis
+     * server, which the public one lacks, so the pod hides it.
+     */
+    private void assertLocalImageServesItsNeighbor(Kube kube, String login) {
+        JsonNode service = compose().at("/services/holdfast");
+        ArrayNode check = service.at("/healthcheck/test").deepCopy();
+        check.remove(0);
+        String[] volume = service.at("/volumes/0").asText().split(":", 3);
+        shell(login + "kubectl create configmap locks --from-literal none= --from-file locks="
+                + Project.ROOT.resolve("local/" + volume[0]));
+        kube.apply("""
+                apiVersion: v1
+                kind: Pod
+                metadata: {name: laptop}
+                spec:
+                  containers:
+                    - name: local
+                      image: %s
+                      args: %s
+                      readinessProbe: {exec: {command: %s}, periodSeconds: 2}
+                      volumeMounts:
+                        - {name: locks, subPath: locks, mountPath: %s}
+                        - {name: locks, subPath: none, mountPath: /usr/bin/redis-server}
+                    - {name: app, image: "%s", command: [sleep, infinity]}
+                  volumes: [{name: locks, configMap: {name: locks}}]
+                """.formatted(
+                        service.path("image").asText().replace(Project.VERSION, VERSION),
+                        service.path("command"),
+                        check,
+                        volume[1],
+                        Images.app()));
+        shell(login + "kubectl wait pod laptop --for condition=Ready --timeout 3m");
+
+        String acquire =
+                "curl -s -o /dev/null -w '%%{http_code} ' 127.0.0.1:%d/v1/locks/orders/keys/a/acquire -d '%s';";
+        assertThat(kube.exec(
+                        "laptop",
+                        "app",
+                        "sh",
+                        "-c",
+                        acquire.formatted(4040, "{\"wait\":\"30s\",\"autoRenew\":true}")
+                                + acquire.formatted(4050, "{}")))
+                .contains("201 409");
+        assertThat(shell(login + "kubectl logs laptop -c local")).contains("of version 6.2");
+    }
+
+    private static JsonNode compose() {
+        return new ObjectMapper()
+                .valueToTree(new Yaml().load(Project.read(Project.ROOT.resolve("local/compose.yaml"))));
     }
 
     private static ProgramRun build(String version, Path folder) {
