@@ -13,6 +13,7 @@ import time
 import pytest
 
 import holdfast
+from holdfast._runtime import THREADS
 
 
 def is_free(locks, key):
@@ -249,6 +250,19 @@ def test_release_waits_for_the_callback(locks, end, caplog):
 
     assert seen == ["called", False]
     assert "ZeroDivisionError" in caplog.text
+
+
+def test_callback_runs_although_no_thread_can_start(locks, monkeypatch):
+    seen = []
+
+    def refuse(_):
+        raise RuntimeError("can't create new thread at interpreter shutdown")
+
+    with locks.pod().key("orders", "a") as lease:
+        lease.on_end(lambda: seen.append("called"))
+        monkeypatch.setattr(THREADS, "start", refuse)
+
+    assert seen == ["called"]
 
 
 def test_callback_may_be_a_coroutine_function(locks):

@@ -3,7 +3,7 @@ import inspect
 import threading
 from collections.abc import Callable
 
-from ._runtime import Tasks, Threads
+from ._runtime import Tasks, Threads, run_blocking
 from ._sidecar import log
 from ._work import require_blocking
 
@@ -25,7 +25,11 @@ class EndCallbacks:
         """Starts those that have not started, and returns whether any still runs."""
         with self._mutex:
             while self._waiting:
-                self._started.append(self._runtime.start(functools.partial(self._call, self._waiting.pop(0))))
+                job = functools.partial(self._call, self._waiting.pop(0))
+                try:
+                    self._started.append(self._runtime.start(job))
+                except RuntimeError:  # Python 3.12 starts no thread while it exits.
+                    run_blocking(job())
             return any(is_running() for is_running in self._started)
 
     async def _call(self, callback: Callable[[], object]) -> None:
