@@ -81,6 +81,7 @@ func (p *program) stopOrphans() {
 }
 
 func (p *program) send(pid int, signal syscall.Signal) {
+	p.isTold[pid] = p.isTold[pid] || signal == p.stopSignal
 	if isSu(pid) {
 		if children := readChildren()[pid]; len(children) > 0 {
 			for _, child := range children {
@@ -89,7 +90,6 @@ func (p *program) send(pid int, signal syscall.Signal) {
 			return
 		}
 	}
-	p.isTold[pid] = p.isTold[pid] || signal == p.stopSignal
 	if signal == p.stopSignal && signal != syscall.SIGTERM && !stopsOn(pid, signal) {
 		signal = syscall.SIGTERM // If it is an entry script, its children are orphans next.
 	}

@@ -25,6 +25,7 @@ func TestOnlyTheServerGetsTheStopSignal(t *testing.T) {
 		"alone":   {"perl", "-e", server},
 		"sh":      {"sh", "-c", `perl -e "$SERVER"; exit`},
 		"scripts": {"bash", "-c", `sh -c 'perl -e "$SERVER"; exit'; exit`},
+		"sh su":   {"sh", "-c", `perl -e '$SIG{TERM} = sub { select(undef, undef, undef, 0.1); exit }; sleep 60' & su -m -s /bin/sh nobody -c 'exec perl -e "$SERVER"'; exit`},
 		"su":      {"su", "-m", "-s", "/bin/sh", "nobody", "-c", `exec perl -e "$SERVER"`},
 		"su sh":   {"su", "-m", "-s", "/bin/sh", "nobody", "-c", `perl -e "$SERVER"; exit`},
 	}
@@ -32,7 +33,7 @@ func TestOnlyTheServerGetsTheStopSignal(t *testing.T) {
 		for _, name := range []string{"TERM", "INT", "QUIT", "WINCH"} {
 			for _, event := range []string{"end", "hand-over"} {
 				t.Run(entry+" "+name+" "+event, func(t *testing.T) {
-					if command[0] == "su" && os.Geteuid() != 0 {
+					if strings.Contains(entry, "su") && os.Geteuid() != 0 {
 						t.Skip("needs root, to change the user")
 					}
 					p := newPod(t)

@@ -69,14 +69,7 @@ class SupervisorTest {
                                 nodes.set().nodes())
                         .put("lockDelay", "5m")
                         .encode());
-        sidecar = new SidecarProcess(
-                "pod",
-                "reports",
-                LEASE,
-                nodes.set(),
-                nodes.set().nodes(),
-                Map.of("HOLDFAST_CONFIG", folder.toString()),
-                List.of());
+        sidecar = sidecar("pod");
     }
 
     @AfterEach
@@ -86,9 +79,9 @@ class SupervisorTest {
         nodes.close();
     }
 
-    private SidecarProcess otherPod() throws IOException {
+    private SidecarProcess sidecar(String pod) throws IOException {
         return new SidecarProcess(
-                "other",
+                pod,
                 "reports",
                 LEASE,
                 nodes.set(),
@@ -135,7 +128,7 @@ class SupervisorTest {
 
         Process first = run(job, "echo working; sleep 1");
         assertThat(first.inputReader(UTF_8).readLine()).isEqualTo("working");
-        try (var other = otherPod()) {
+        try (var other = sidecar("other")) {
             assertThat(run(other, job, "exit 4").waitFor()).isZero();
         }
         assertThat(first.waitFor()).isZero();
@@ -165,7 +158,7 @@ class SupervisorTest {
         start("lockDelay", "1s");
         Process frozen = run("reports", "echo $$; exec sleep 100");
         String processes = frozen.pid() + " " + frozen.inputReader(UTF_8).readLine();
-        try (var other = otherPod()) {
+        try (var other = sidecar("other")) {
             Process standby = run(other, "reports", "true");
 
             Shell.run(folder, "kill -STOP " + processes);

@@ -258,8 +258,8 @@ public final class Lease implements AutoCloseable {
     <E extends Exception> void run(Work<E> work, WorkLogger logger) throws E {
         CompletableFuture<Boolean> ended = new CompletableFuture<>();
         worker = Thread.currentThread();
-        lost.thenRun(this::interrupt);
         lost().thenAccept(reason -> logger.warnUnlessItEnds(this, reason, ended));
+        lost.thenRun(this::interrupt);
         boolean isCutShort = false;
         try {
             work.run(this);
