@@ -63,11 +63,16 @@ class WorkerRoutesTest {
         LeaderPod(Duration lease) throws Exception {
             election = new Election(pods.cluster.client("pod-c"), Lock.named("lock-" + ++locks, lease));
             path = "/v1/locks/" + election.lock();
-            var settings =
-                    new ApiServer.WorkerSettings(false, Set.of(), () -> lacksCpu, (_, status) -> statuses.add(status));
+            var settings = new ApiServer.WorkerSettings(false, Set.of(), () -> lacksCpu, this::onStatus);
             api = new ApiServer(pods.vertx, "pod-c", List.of(election), List.of(), List.of(), pods.leases, settings);
             server = join(api.listen(port));
             election.start();
+        }
+
+        /** Lowers the priority as a sidecar does. Otherwise this pod would win its own hand-overs. */
+        private void onStatus(String lock, Status status) {
+            statuses.add(status);
+            election.stand(status == Status.PRESENT ? Standing.WORKS : Standing.FAILING);
         }
 
         HttpWorker worker(String id) {
