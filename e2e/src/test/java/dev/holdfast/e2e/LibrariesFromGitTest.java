@@ -18,10 +18,11 @@ class LibrariesFromGitTest {
 
         user.run(Project.read(Project.ROOT.resolve("clients/java/README.md"))
                 .lines()
-                .filter(line -> line.matches(" {4}(git clone|mvn -f holdfast) .*"))
+                .filter(line -> line.matches(" {4}(git clone|mvn -f ../holdfast) .*"))
                 .map(line ->
                         line.replaceFirst("https://\\S+", Project.ROOT.toUri().toString()))
-                .collect(joining("\n")));
+                .sorted() // The page begins with the second command, for those who have a clone.
+                .collect(joining("\n", "mkdir application; cd application\n", "")));
 
         user.assertResolves("0.1.0-SNAPSHOT", "");
     }
