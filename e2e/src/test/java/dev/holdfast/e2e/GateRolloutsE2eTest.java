@@ -108,7 +108,10 @@ class GateRolloutsE2eTest {
         cases.during("default settings, for " + STUCK_AFTER.toSeconds() + " s", workload, () -> {
             assertThatThrownBy(() -> workload.upgrade(installation.kubeconfig(), STUCK_AFTER))
                     .hasMessageContaining("deadline");
-            assertThat(workload.pods()).hasSize(4);
+            // After the hand-over to the new pod, the Deployment deletes one old pod before it creates another.
+            await("a surge of one pod")
+                    .atMost(PATIENCE)
+                    .until(() -> workload.pods().size() == 4);
             assertThat(workload.ofRevision(revision)).isNotEmpty();
             assertThat(workload.holders()).hasSize(1);
         });
