@@ -4,10 +4,8 @@ To cancel ``await asyncio.to_thread(step)`` ends only the wait. No API leads fro
 the stacks. It knows the pools of concurrent.futures, AnyIO and asgiref, which FastAPI and Django use.
 """
 
-import contextlib
 import contextvars
 import functools
-import gc
 import sys
 import threading
 import traceback
@@ -15,7 +13,7 @@ from collections.abc import Callable, Iterator
 from types import FrameType
 
 from ._clock import now
-from ._fork import after_fork
+from ._collector import COLLECTOR
 
 _EXECUTOR = "concurrent.futures.thread"
 _ANYIO = "anyio._backends._asyncio"
@@ -85,7 +83,7 @@ class _Stack:
 
     def contexts(self) -> list[contextvars.Context]:
         """Those in which a pool runs its call."""
-        with _COLLECTOR.paused():
+        with COLLECTOR.paused():
             values = [
                 value for job in self.jobs() for value in getattr(job.f_locals.get("self"), "__dict__", {}).values()
             ]
@@ -108,39 +106,5 @@ def _contexts_in(value: object) -> Iterator[contextvars.Context]:
 
 def _stacks() -> dict[int, _Stack]:
     own = threading.get_ident()
-    with _COLLECTOR.paused():
+    with COLLECTOR.paused():
         return {ident: _Stack(top) for ident, top in sys._current_frames().items() if ident != own}
-
-
-class _Collector:
-    """Python 3.11 can deadlock or crash if it collects garbage while it reads the frames of another thread."""
-
-    def __init__(self) -> None:
-        self._is_paused = False
-        self._reset()
-        after_fork(self._reset)
-
-    def _reset(self) -> None:
-        self._mutex = threading.RLock()
-        self._resume()
-
-    def _resume(self) -> None:
-        if self._is_paused:
-            gc.enable()
-            self._is_paused = False
-
-    @contextlib.contextmanager
-    def paused(self) -> Iterator[None]:
-        with self._mutex:
-            if not gc.isenabled():
-                yield
-                return
-            try:
-                self._is_paused = True
-                gc.disable()
-                yield
-            finally:
-                self._resume()
-
-
-_COLLECTOR = _Collector()
