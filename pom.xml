@@ -75,17 +75,15 @@
     <awaitility.version>4.3.0</awaitility.version>
     <embedded-redis.version>1.4.4</embedded-redis.version>
     <errorprone.version>2.52.0</errorprone.version>
-    <!-- The next two are used only by the build and by tests. -->
-    <fabric8.annotations.version>7.7.0</fabric8.annotations.version>
-    <fabric8.tooling.version>7.6.1</fabric8.tooling.version>
-    <!-- Newer than that of the Operator SDK. Before 7.7.0, two replicas could lead (kubernetes-client#7350). -->
-    <fabric8.version>7.8.0</fabric8.version>
+    <!-- Version 8 uses Jackson 3, and the Operator SDK uses Jackson 2. -->
+    <fabric8.version>7.9.0</fabric8.version>
     <helm-java.version>0.0.21</helm-java.version>
-    <jackson.version>2.21.4</jackson.version>
+    <jackson.version>2.23.0</jackson.version>
     <jedis.version>8.0.2</jedis.version>
-    <josdk.version>5.2.3</josdk.version>
+    <josdk.version>5.5.0</josdk.version>
     <jspecify.version>1.0.1</jspecify.version>
     <junit.version>5.14.4</junit.version>
+    <kube-api-test.version>7.6.1</kube-api-test.version>
     <micrometer.version>1.17.2</micrometer.version>
     <nullaway.version>0.14.3</nullaway.version>
     <palantir-java-format.version>2.103.0</palantir-java-format.version>
@@ -94,7 +92,7 @@
     <slf4j.version>2.0.20</slf4j.version>
     <snakeyaml.version>2.6</snakeyaml.version>
     <testcontainers.version>2.0.5</testcontainers.version>
-    <vertx.version>5.1.6</vertx.version>
+    <vertx.version>5.2.5</vertx.version>
   </properties>
 
   <dependencyManagement>
@@ -154,18 +152,8 @@
       </dependency>
       <dependency>
         <groupId>io.fabric8</groupId>
-        <artifactId>generator-annotations</artifactId>
-        <version>${fabric8.annotations.version}</version>
-      </dependency>
-      <dependency>
-        <groupId>io.fabric8</groupId>
-        <artifactId>crd-generator-api-v2</artifactId>
-        <version>${fabric8.tooling.version}</version>
-      </dependency>
-      <dependency>
-        <groupId>io.fabric8</groupId>
         <artifactId>kube-api-test</artifactId>
-        <version>${fabric8.tooling.version}</version>
+        <version>${kube-api-test.version}</version>
       </dependency>
       <dependency>
         <groupId>com.fasterxml.jackson</groupId>
@@ -190,10 +178,8 @@
       </dependency>
       <dependency>
         <groupId>io.javaoperatorsdk</groupId>
-        <artifactId>operator-framework-bom</artifactId>
+        <artifactId>operator-framework-core</artifactId>
         <version>${josdk.version}</version>
-        <type>pom</type>
-        <scope>import</scope>
       </dependency>
       <dependency>
         <groupId>io.vertx</groupId>

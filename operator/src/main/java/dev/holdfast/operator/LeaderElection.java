@@ -8,21 +8,24 @@ import io.fabric8.kubernetes.client.KubernetesClientBuilder;
 import io.fabric8.kubernetes.client.KubernetesClientException;
 import io.fabric8.kubernetes.client.dsl.Resource;
 import io.fabric8.kubernetes.client.extended.leaderelection.LeaderCallbacks;
-import io.javaoperatorsdk.operator.api.config.LeaderElectionConfiguration;
-import io.javaoperatorsdk.operator.api.config.LeaderElectionConfigurationBuilder;
+import io.fabric8.kubernetes.client.extended.leaderelection.LeaderElectionConfigBuilder;
+import io.fabric8.kubernetes.client.extended.leaderelection.LeaderElector;
+import io.fabric8.kubernetes.client.extended.leaderelection.resourcelock.LeaseLock;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.function.BiFunction;
+import java.util.function.Function;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs the reconcile loops of this replica. The operator SDK elects the replica whose loops run. When that replica
- * loses its lease, the SDK would end the process, and the webhook with it. This class starts new loops instead.
- * Between two leaders, a {@link StandIn} shows the holders. Thread-safe.
+ * Elects the replica whose reconcile loops run, with Fabric8's elector. A replica that loses the Lease starts new loops
+ * as a standby. The election of the Operator SDK would end the process instead, and the webhook with it. Between two
+ * leaders, a {@link StandIn} shows the holders. Thread-safe.
  *
  * <p>As with every lease, two replicas may reconcile at the same time for a moment. That is safe, because they write
  * the same content or write conditionally.
@@ -36,12 +39,13 @@ final class LeaderElection implements AutoCloseable {
 
     private static final Logger log = LoggerFactory.getLogger(LeaderElection.class);
 
+    private static final Duration LEASE_DURATION = Duration.ofSeconds(15);
+    private static final Duration RENEW_DEADLINE = Duration.ofSeconds(10);
     private static final Duration RETRY = Duration.ofSeconds(2);
-    /** Twice the length of a lease. */
-    private static final Duration VACANT = Duration.ofSeconds(30);
+    private static final Duration VACANT = LEASE_DURATION.multipliedBy(2);
 
     private static final Duration PATIENCE = Duration.ofSeconds(10);
-    /** The SDK notices the end of its lease only between two requests, so a request that hangs must fail soon. */
+    /** The elector notices the end of its lease only between two requests, so a request that hangs must fail soon. */
     private static final Duration REQUEST = Duration.ofSeconds(4);
 
     private static final int TIMED_OUT = 408;
@@ -50,7 +54,7 @@ final class LeaderElection implements AutoCloseable {
     private final KubernetesClient client;
     private final String namespace;
     private final String identity;
-    private final BiFunction<KubernetesClient, LeaderElectionConfiguration, Reconciliation> loops;
+    private final Function<KubernetesClient, Reconciliation> loops;
     private final Thread thread = Thread.ofVirtual().name("leadership").unstarted(this::run);
     /** Wakes the thread when one of the flags has changed. */
     private final Semaphore news = new Semaphore(0);
@@ -70,7 +74,7 @@ final class LeaderElection implements AutoCloseable {
             KubernetesClient client,
             String namespace,
             String identity,
-            BiFunction<KubernetesClient, LeaderElectionConfiguration, Reconciliation> loops) {
+            Function<KubernetesClient, Reconciliation> loops) {
         this.client = new KubernetesClientBuilder()
                 .withConfig(new ConfigBuilder(client.getConfiguration())
                         .withRequestTimeout(Math.toIntExact(REQUEST.toMillis()))
@@ -135,7 +139,7 @@ final class LeaderElection implements AutoCloseable {
                         .log(
                                 "cannot reconcile; the operator tries again. Check that the whole chart is installed, with CRDs and roles");
             }
-            news.drainPermits(); // The loops that have just ended leave one, which would end the pause.
+            news.drainPermits(); // The election that has just ended leaves one, which would end the pause.
             if (!closed) {
                 awaitNews(RETRY);
             }
@@ -146,13 +150,16 @@ final class LeaderElection implements AutoCloseable {
     private void campaign() {
         AtomicBoolean won = new AtomicBoolean();
         AtomicBoolean lost = new AtomicBoolean();
-        try (Reconciliation started = loops.apply(client, election(won, lost));
+        Future<?> election = CompletableFuture.completedFuture(null);
+        try (Reconciliation started = loops.apply(client);
                 StandIn standIn = new StandIn(() -> lease().get(), identity, started::newSweep)) {
-            started.start();
+            started.fillCaches();
+            election = elector(won, lost).start();
             standIn.start();
             hasReadLocks = true;
             while (!lost.get() && !closed && !started.isOutdated()) {
                 if (won.get() && !leading) {
+                    started.reconcile();
                     leading = true;
                     log.atInfo().addKeyValue("identity", identity).log("this replica reconciles");
                 }
@@ -169,7 +176,8 @@ final class LeaderElection implements AutoCloseable {
                 leading = false;
                 log.atInfo().addKeyValue("identity", identity).log("this replica stopped reconciling");
             }
-            // The loops have ended at this point, so another replica may lead.
+            // The loops have ended at this point, so another replica may lead. This waits for a running renewal.
+            election.cancel(false);
             release();
         }
     }
@@ -224,12 +232,16 @@ final class LeaderElection implements AutoCloseable {
         }
     }
 
-    private LeaderElectionConfiguration election(AtomicBoolean won, AtomicBoolean lost) {
-        return LeaderElectionConfigurationBuilder.aLeaderElectionConfiguration(LEASE)
-                .withLeaseNamespace(namespace)
-                .withIdentity(identity)
-                .withLeaderCallbacks(new LeaderCallbacks(() -> tell(won), () -> tell(lost), _ -> {}))
-                .withExitOnStopLeading(false)
+    private LeaderElector elector(AtomicBoolean won, AtomicBoolean lost) {
+        return client.leaderElector()
+                .withConfig(new LeaderElectionConfigBuilder()
+                        .withName(LEASE)
+                        .withLock(new LeaseLock(namespace, LEASE, identity))
+                        .withLeaseDuration(LEASE_DURATION)
+                        .withRenewDeadline(RENEW_DEADLINE)
+                        .withRetryPeriod(RETRY)
+                        .withLeaderCallbacks(new LeaderCallbacks(() -> tell(won), () -> tell(lost), _ -> {}))
+                        .build())
                 .build();
     }
 

@@ -12,13 +12,13 @@ import dev.holdfast.operator.webhook.ApiLookup;
 import dev.holdfast.operator.webhook.InjectionSettings.AutoCpu;
 import dev.holdfast.operator.webhook.WebhookServer;
 import io.fabric8.kubernetes.client.KubernetesClient;
-import io.javaoperatorsdk.operator.api.config.LeaderElectionConfiguration;
-import io.javaoperatorsdk.operator.monitoring.micrometer.MicrometerMetrics;
 import io.vertx.core.Vertx;
 import io.vertx.core.VertxOptions;
 import io.vertx.core.file.FileSystemOptions;
+import io.vertx.core.http.HttpMethod;
 import io.vertx.core.http.HttpServer;
-import io.vertx.ext.web.Router;
+import io.vertx.core.http.HttpServerRequest;
+import io.vertx.core.http.HttpServerResponse;
 import java.nio.file.Path;
 import java.time.Clock;
 import java.util.ArrayList;
@@ -79,7 +79,8 @@ final class OperatorApp implements AutoCloseable {
         this.leadership =
                 new LeaderElection(client, config.namespace(), config.pod() + '_' + UUID.randomUUID(), this::loops);
         metrics.showLeading(leadership::isLeading);
-        this.health = HttpPort.forProbes(vertx, probesAndMetrics());
+        metrics.showLoops(() -> newestLoops);
+        this.health = HttpPort.forProbes(vertx, this::serveProbesAndMetrics);
     }
 
     private boolean hasPodsOnClusterRedis(String namespace, String lock) {
@@ -96,7 +97,7 @@ final class OperatorApp implements AutoCloseable {
                 : new MountedCertificate(Path.of(config.webhookCertificate()), place.name(), Clock.systemUTC(), server);
     }
 
-    private Reconciliation loops(KubernetesClient impatient, LeaderElectionConfiguration election) {
+    private Reconciliation loops(KubernetesClient impatient) {
         if (installation.load()
                 && installation.isUpgraded()
                 && config.injection().autoCpu() == AutoCpu.UNLESS_UPGRADED) {
@@ -116,8 +117,7 @@ final class OperatorApp implements AutoCloseable {
                         config.trustsWallClocks().orElse(!installation.isUpgraded()),
                         config.injection().sidecarImage()),
                 config.ownNodeSet(),
-                MicrometerMetrics.withoutPerResourceMetrics(metrics.forNewLoops()),
-                election);
+                metrics.forNewLoops());
         newestLoops = loops;
         return loops;
     }
@@ -137,21 +137,25 @@ final class OperatorApp implements AutoCloseable {
     }
 
     /** Serves the kubelet and Prometheus, read-only and on every address. */
-    private Router probesAndMetrics() {
-        Router router = Router.router(vertx);
-        // Any answer is enough. If this checked more, a fault elsewhere would restart the operator.
-        router.get("/livez").handler(call -> call.end("ok\n"));
-        router.get("/readyz").handler(call -> {
-            List<String> obstacles = obstacles();
-            call.response()
-                    .setStatusCode(obstacles.isEmpty() ? 200 : 503)
-                    .end(obstacles.isEmpty() ? "ok\n" : "not ready: " + String.join("; ", obstacles) + '\n');
-        });
-        router.get("/metrics")
-                .handler(call -> call.response()
-                        .putHeader("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
-                        .end(metrics.scrape()));
-        return router;
+    private void serveProbesAndMetrics(HttpServerRequest request) {
+        HttpServerResponse response = request.response();
+        if (!HttpMethod.GET.equals(request.method())) {
+            response.setStatusCode(405).putHeader("Allow", "GET").end();
+            return;
+        }
+        switch (String.valueOf(request.path())) {
+            // Any answer is enough. If this checked more, a fault elsewhere would restart the operator.
+            case "/livez", "/livez/" -> response.end("ok\n");
+            case "/readyz", "/readyz/" -> {
+                List<String> obstacles = obstacles();
+                response.setStatusCode(obstacles.isEmpty() ? 200 : 503)
+                        .end(obstacles.isEmpty() ? "ok\n" : "not ready: " + String.join("; ", obstacles) + '\n');
+            }
+            case "/metrics", "/metrics/" ->
+                response.putHeader("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
+                        .end(metrics.scrape());
+            default -> response.setStatusCode(404).end("there is nothing here; use /livez, /readyz or /metrics\n");
+        }
     }
 
     /**

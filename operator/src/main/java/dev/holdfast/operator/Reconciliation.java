@@ -24,7 +24,6 @@ import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import io.fabric8.kubernetes.client.KubernetesClientException;
 import io.javaoperatorsdk.operator.Operator;
-import io.javaoperatorsdk.operator.api.config.LeaderElectionConfiguration;
 import io.javaoperatorsdk.operator.api.monitoring.Metrics;
 import io.javaoperatorsdk.operator.api.reconciler.Reconciler;
 import io.javaoperatorsdk.operator.processing.Controller;
@@ -34,11 +33,10 @@ import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The reconcile loops of both resources, and their caches. With an election, only the leader's loops run. */
+/** The reconcile loops of both resources, and their caches. A standby fills the caches, and runs no loop. */
 final class Reconciliation implements AutoCloseable {
 
     private static final Logger log = LoggerFactory.getLogger(Reconciliation.class);
@@ -49,6 +47,8 @@ final class Reconciliation implements AutoCloseable {
 
     final ReconcileThreads threads = new ReconcileThreads(AT_A_TIME);
     final NamespaceNodeSets namespaces;
+    final LockReconciler lockReconciler;
+    final NodeSetReconciler setReconciler;
 
     private final KubernetesClient client;
     private final Set<String> leftOut;
@@ -56,7 +56,6 @@ final class Reconciliation implements AutoCloseable {
     private final Operator operator;
     private final SharedSets sharedSets;
     private final Poller rollbackGuard;
-    private final LockReconciler lockReconciler;
     private final Controller<DistributedLock> locks;
     private final Controller<RedisNodeSet> nodeSets;
 
@@ -66,7 +65,6 @@ final class Reconciliation implements AutoCloseable {
      *
      * @param watched the namespaces of locks; empty for all
      * @param ownNodeSet the spec of the set for a namespace that asks for its own nodes
-     * @param election null to start the loops without an election
      */
     Reconciliation(
             KubernetesClient client,
@@ -74,8 +72,7 @@ final class Reconciliation implements AutoCloseable {
             Set<String> watched,
             NodeSetReconciler.Settings settings,
             Map<String, Object> ownNodeSet,
-            Metrics metrics,
-            @Nullable LeaderElectionConfiguration election) {
+            Metrics metrics) {
         this.client = client;
         this.leftOut = watched.stream().filter(it -> !mayRead(it)).collect(Collectors.toSet());
         Set<String> served = served(watched);
@@ -87,14 +84,12 @@ final class Reconciliation implements AutoCloseable {
         this.operator = new Operator(overrides -> overrides
                 .withKubernetesClient(client)
                 .withCloseClientOnStop(false)
-                .withLeaderElectionConfiguration(election)
                 .withUseSSAToPatchPrimaryResource(true)
-                .withPreviousAnnotationForDependentResources(false)
                 .withExecutorService(threads.executor)
                 .withReconciliationTerminationTimeout(LAST_WORDS)
                 .withMetrics(metrics));
         this.sharedSets = new SharedSets(client, nodes, settings.clusterName());
-        NodeSetReconciler setReconciler = new NodeSetReconciler(
+        this.setReconciler = new NodeSetReconciler(
                 client,
                 patient,
                 sharedSets,
@@ -193,8 +188,21 @@ final class Reconciliation implements AutoCloseable {
     }
 
     /** Returns when the caches are filled. Throws if the API server refuses a request. */
+    void fillCaches() {
+        locks.start(false);
+        nodeSets.start(false);
+    }
+
+    /** Starts the loops, with all that has happened since {@link #fillCaches}. */
+    void reconcile() {
+        nodeSets.startEventProcessing();
+        locks.startEventProcessing();
+    }
+
+    /** Starts without an election. */
     void start() {
-        operator.start();
+        fillCaches();
+        reconcile();
     }
 
     /** Answers from the cache of pods, which every replica has. */
@@ -202,7 +210,7 @@ final class Reconciliation implements AutoCloseable {
         return lockReconciler.hasPodsOnClusterRedis(namespace, lock);
     }
 
-    /** Shows holders without these loops. Call it after {@link #start}. */
+    /** Shows holders without these loops. Call it after {@link #fillCaches}. */
     HolderSweep newSweep() {
         return new HolderSweep(locks, lockReconciler);
     }
@@ -222,12 +230,10 @@ final class Reconciliation implements AutoCloseable {
     @Override
     public void close() {
         rollbackGuard.close();
-        operator.stop();
+        locks.stop();
+        nodeSets.stop();
+        operator.stop(); // Waits for the running reconciliations.
         sharedSets.close();
         namespaces.stop();
-        // If some event sources cannot start, the SDK does not stop the others.
-        Stream.of(locks, nodeSets)
-                .flatMap(controller -> controller.getEventSourceManager().allEventSources().stream())
-                .forEach(source -> source.stop());
     }
 }

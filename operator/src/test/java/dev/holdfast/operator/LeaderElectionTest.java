@@ -98,9 +98,8 @@ class LeaderElectionTest {
     void loopsThatFailStartAgainAfterAPause() throws Exception {
         answer = 404; // No replica has created the lease yet.
         AtomicInteger starts = new AtomicInteger();
-        LeaderElection leadership = new LeaderElection(client, "holdfast-system", "one", (_, election) -> {
+        LeaderElection leadership = new LeaderElection(client, "holdfast-system", "one", _ -> {
             starts.incrementAndGet();
-            election.getLeaderCallbacks().orElseThrow().onStopLeading(); // Running loops that close call this, too.
             throw new IllegalStateException("the API server refuses the cluster's node set");
         });
         leadership.start();

@@ -75,8 +75,7 @@ class LocalNodeRestartTest {
                 OperatorClient.builder().withConfig(server.config().build()).build();
         var settings = new NodeSetReconciler.Settings(
                 "holdfast-system", Duration.ZERO, Optional.empty(), "ams", false, "sidecar");
-        this.operator =
-                new Reconciliation(client, nodes, Set.of(namespace.name()), settings, Map.of(), Metrics.NOOP, null);
+        this.operator = new Reconciliation(client, nodes, Set.of(namespace.name()), settings, Map.of(), Metrics.NOOP);
     }
 
     @BeforeEach

@@ -111,8 +111,7 @@ class NamespaceNodeSetsTest {
                 Set.of(shop.name(), bank.name()),
                 new NodeSetReconciler.Settings(operator.name(), PROPAGATION, Optional.of(spec), "", false, "sidecar"),
                 Map.of(),
-                Metrics.NOOP,
-                null);
+                Metrics.NOOP);
         started.start();
         started.applyClusterNodeSet();
         return started;

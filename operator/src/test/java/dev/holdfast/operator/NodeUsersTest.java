@@ -46,8 +46,7 @@ class NodeUsersTest {
                         new NodeSetReconciler.Settings(
                                 "holdfast-system", PROPAGATION, Optional.empty(), "", false, "sidecar"),
                         Map.of(),
-                        Metrics.NOOP,
-                        null)) {
+                        Metrics.NOOP)) {
             loops.start();
             namespace.createNodeSet("default", "{nodes: 1}");
             await().atMost(SOON).until(() -> namespace.exists(Secret.class, "holdfast-default-nodes"));

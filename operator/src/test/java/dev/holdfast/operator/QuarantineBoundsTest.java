@@ -103,7 +103,7 @@ class QuarantineBoundsTest {
                 "",
                 true,
                 "sidecar");
-        var leader = new Reconciliation(client, observed, Set.of(shop.name()), settings, Map.of(), Metrics.NOOP, null);
+        var leader = new Reconciliation(client, observed, Set.of(shop.name()), settings, Map.of(), Metrics.NOOP);
         leaders.add(leader);
         leader.start();
         leader.applyClusterNodeSet();

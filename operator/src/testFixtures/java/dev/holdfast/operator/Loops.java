@@ -35,8 +35,7 @@ final class Loops implements AutoCloseable {
                 new NodeSetReconciler.Settings(
                         "holdfast-system", SECRET_PROPAGATION_TIMEOUT, Optional.empty(), cluster, false, "sidecar"),
                 Map.of(),
-                Metrics.NOOP,
-                null);
+                Metrics.NOOP);
     }
 
     static Loops start(ApiServer server, TestNamespace namespace) {

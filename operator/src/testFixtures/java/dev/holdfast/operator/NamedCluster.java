@@ -51,7 +51,7 @@ final class NamedCluster implements AutoCloseable {
         stop();
         var settings = new NodeSetReconciler.Settings(
                 "holdfast-system", Loops.SECRET_PROPAGATION_TIMEOUT, Optional.empty(), name, false, "sidecar");
-        operator = new Reconciliation(client, nodes, Set.of(shop.name()), settings, Map.of(), Metrics.NOOP, null);
+        operator = new Reconciliation(client, nodes, Set.of(shop.name()), settings, Map.of(), Metrics.NOOP);
         operator.start();
     }
 

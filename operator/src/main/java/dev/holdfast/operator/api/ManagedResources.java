@@ -86,7 +86,7 @@ public final class ManagedResources<R extends HasMetadata, P extends HasMetadata
 
     @Override
     protected InformerEventSource<R, P> createEventSource(EventSourceContext<P> context) {
-        return new TidyEventSource<>(
+        return new InformerEventSource<>(
                 informerConfigurationBuilder(context)
                         .withName(name())
                         .withLabelSelector(Labels.SELECTOR)

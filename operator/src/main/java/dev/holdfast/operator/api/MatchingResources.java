@@ -1,19 +1,12 @@
 package dev.holdfast.operator.api;
 
 import io.fabric8.kubernetes.api.model.HasMetadata;
-import java.util.AbstractMap;
-import java.util.Map;
-import java.util.Set;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/**
- * The resources that pass a test, as their names by their uids. It is a map because the operator SDK shows
- * the size of a map as a gauge. It is a view of the cache, so a deleted resource leaves nothing behind. Thread-safe.
- */
-public final class MatchingResources<R extends HasMetadata> extends AbstractMap<String, String> {
+/** Counts the resources in a cache that pass a test. Thread-safe. */
+public final class MatchingResources<R extends HasMetadata> {
 
     private volatile Supplier<Stream<R>> resources = Stream::empty;
     private final Predicate<R> test;
@@ -22,17 +15,12 @@ public final class MatchingResources<R extends HasMetadata> extends AbstractMap<
         this.test = test;
     }
 
-    /** Until this call, the map is empty. */
+    /** Until this call, the count is 0. */
     public void follow(Supplier<Stream<R>> cache) {
         resources = cache;
     }
 
-    @Override
-    public Set<Map.Entry<String, String>> entrySet() {
-        return resources
-                .get()
-                .filter(test)
-                .map(it -> Map.entry(it.getMetadata().getUid(), it.getMetadata().getName()))
-                .collect(Collectors.toSet());
+    public int count() {
+        return Math.toIntExact(resources.get().filter(test).count());
     }
 }

@@ -4,7 +4,6 @@ import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.api.NodeSetNames;
-import dev.holdfast.operator.api.TidyEventSource;
 import dev.holdfast.operator.lock.clusters.LockNotes;
 import dev.holdfast.operator.lock.handover.CordonedMachines;
 import dev.holdfast.operator.lock.pods.EndedPods;
@@ -57,7 +56,7 @@ final class LockEventSources {
     }
 
     List<EventSource<?, DistributedLock>> prepare(EventSourceContext<DistributedLock> context) {
-        InformerEventSource<Pod, DistributedLock> pods = new TidyEventSource<>(
+        InformerEventSource<Pod, DistributedLock> pods = new InformerEventSource<>(
                 InformerEventSourceConfiguration.from(Pod.class, DistributedLock.class)
                         .withLabelSelector(PodContract.INJECT_LABEL + "=true")
                         .withInformerListLimit(NodeSetReconciler.PAGE_SIZE)
@@ -73,7 +72,7 @@ final class LockEventSources {
         var informer = context.getControllerConfiguration().getInformerConfig();
         Set<String> namespaces =
                 informer.watchAllNamespaces() ? informer.getNamespaces() : nodeSets.watched(informer.getNamespaces());
-        InformerEventSource<RedisNodeSet, DistributedLock> sets = new TidyEventSource<>(
+        InformerEventSource<RedisNodeSet, DistributedLock> sets = new InformerEventSource<>(
                 InformerEventSourceConfiguration.from(RedisNodeSet.class, DistributedLock.class)
                         .withNamespaces(namespaces)
                         .withInformerListLimit(NodeSetReconciler.PAGE_SIZE)

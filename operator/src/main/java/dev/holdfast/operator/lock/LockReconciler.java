@@ -47,9 +47,6 @@ import java.util.stream.Stream;
 @GradualRetry(maxAttempts = -1, initialInterval = 500, maxInterval = 30_000)
 public final class LockReconciler implements Reconciler<DistributedLock> {
 
-    /** The SDK's name of the gauge of locks with a holder whose workers have all gone. */
-    public static final String WITHOUT_WORKER_METRIC = "locks.without.worker";
-
     private final LockEventSources sources;
     private final MatchingResources<DistributedLock> withoutWorker;
     private final LockReconciliation.Tools tools;
@@ -99,6 +96,11 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
                         nanoClock));
     }
 
+    /** How many locks have a holder whose workers have all ended or are silent. 0 on a standby. */
+    public int locksWithoutWorker() {
+        return withoutWorker.count();
+    }
+
     @Override
     public UpdateControl<DistributedLock> reconcile(DistributedLock lock, Context<DistributedLock> context) {
         // Only here, because the cache cannot be read before it has started.
@@ -125,10 +127,6 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
 
     @Override
     public List<EventSource<?, DistributedLock>> prepareEventSources(EventSourceContext<DistributedLock> context) {
-        context.getControllerConfiguration()
-                .getConfigurationService()
-                .getMetrics()
-                .monitorSizeOf(withoutWorker, WITHOUT_WORKER_METRIC);
         return Stream.concat(tools.objects().eventSources(context).stream(), sources.prepare(context).stream())
                 .toList();
     }

@@ -15,7 +15,6 @@ import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.operator.api.SpecChanged;
 import dev.holdfast.operator.api.StatusPatch;
-import dev.holdfast.operator.api.TidyEventSource;
 import dev.holdfast.operator.api.UnknownValues;
 import dev.holdfast.operator.nodeset.NodeBootstrap.Progress;
 import dev.holdfast.operator.nodeset.NodeReplacement.ReplacementPlan;
@@ -74,12 +73,6 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
     static final String NAME = "redisnodeset";
     /** How many objects a list request returns. */
     public static final long PAGE_SIZE = ManagedResources.PAGE_SIZE;
-
-    /** The SDK's name for the gauge of node sets with a majority on one machine. */
-    public static final String CROWDED_METRIC = "crowded.node.sets";
-
-    /** The same for node sets that lack memory or connections. */
-    public static final String EXHAUSTED_METRIC = "exhausted.node.sets";
 
     /** The API group that only OpenShift has. Every account may look for it. */
     private static final String SECURITY_CONTEXT_CONSTRAINTS = "security.openshift.io";
@@ -187,7 +180,7 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
 
     @Override
     public List<EventSource<?, RedisNodeSet>> prepareEventSources(EventSourceContext<RedisNodeSet> context) {
-        InformerEventSource<Secret, RedisNodeSet> secrets = new TidyEventSource<>(
+        InformerEventSource<Secret, RedisNodeSet> secrets = new InformerEventSource<>(
                 InformerEventSourceConfiguration.from(Secret.class, RedisNodeSet.class)
                         .withLabelSelector(Labels.SELECTOR)
                         .withInformerListLimit(PAGE_SIZE)
@@ -197,7 +190,7 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
         List<EventSource<?, RedisNodeSet>> sources = new ArrayList<>(
                 EventSourceUtils.dependentEventSources(context, services, statefulSets, budgets, networkPolicies));
         sources.add(secrets);
-        InformerEventSource<DistributedLock, RedisNodeSet> locks = new TidyEventSource<>(
+        InformerEventSource<DistributedLock, RedisNodeSet> locks = new InformerEventSource<>(
                 InformerEventSourceConfiguration.from(DistributedLock.class, RedisNodeSet.class)
                         .withInformerListLimit(PAGE_SIZE)
                         .withSecondaryToPrimaryMapper(lock -> Optional.ofNullable(
@@ -217,7 +210,7 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
         store = opened;
         directory = openDirectory.apply(
                 new Tenants.Sources(context.getPrimaryCache()::list, locks, opened, events, watches::propagateEvent));
-        sources.add(new TidyEventSource<>(
+        sources.add(new InformerEventSource<>(
                 InformerEventSourceConfiguration.from(Pod.class, RedisNodeSet.class)
                         .withLabelSelector(Labels.SELECTOR + ',' + Labels.NODE_SET)
                         .withInformerListLimit(PAGE_SIZE)
@@ -231,10 +224,6 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
                                 (now, before) -> !Placement.machineOf(now).equals(Placement.machineOf(before)))
                         .build(),
                 context));
-        var metrics =
-                context.getControllerConfiguration().getConfigurationService().getMetrics();
-        metrics.monitorSizeOf(crowded, CROWDED_METRIC);
-        metrics.monitorSizeOf(exhausted, EXHAUSTED_METRIC);
         return sources;
     }
 
@@ -251,6 +240,16 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
                         isShared
                                 ? settings.operatorNamespace()
                                 : secret.getMetadata().getNamespace()));
+    }
+
+    /** How many sets have a majority on one Kubernetes node. 0 on a standby. */
+    public int crowdedSets() {
+        return crowded.count();
+    }
+
+    /** How many sets lack memory or connections. 0 on a standby. */
+    public int exhaustedSets() {
+        return exhausted.count();
     }
 
     @Override

@@ -13,7 +13,7 @@ import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.nodeset.placement.SpreadRule;
 import dev.holdfast.redlock.redis.NodeUser;
 import io.fabric8.kubernetes.api.model.Container;
-import io.fabric8.kubernetes.api.model.KeyToPath;
+import io.fabric8.kubernetes.api.model.KeyToPathBuilder;
 import io.fabric8.kubernetes.api.model.LabelSelector;
 import io.fabric8.kubernetes.api.model.LocalObjectReference;
 import io.fabric8.kubernetes.api.model.ObjectMeta;
@@ -302,7 +302,10 @@ final class NodeSetResources {
                 .withNewSecret()
                 .withName(secret)
                 .withItems(List.of(files).stream()
-                        .map(file -> new KeyToPath(file, null, file))
+                        .map(file -> new KeyToPathBuilder()
+                                .withKey(file)
+                                .withPath(file)
+                                .build())
                         .toList())
                 .endSecret()
                 .build();

@@ -10,6 +10,7 @@ import dev.holdfast.crds.RedisNodeSetSpec.Tls;
 import dev.holdfast.operator.webhook.PodInjector.WantedLock;
 import io.fabric8.kubernetes.api.model.Container;
 import io.fabric8.kubernetes.api.model.KeyToPath;
+import io.fabric8.kubernetes.api.model.KeyToPathBuilder;
 import io.fabric8.kubernetes.api.model.Quantity;
 import io.fabric8.kubernetes.api.model.Volume;
 import io.fabric8.kubernetes.api.model.VolumeBuilder;
@@ -179,7 +180,7 @@ final class SidecarVolumes {
     }
 
     private static KeyToPath item(String key, String path) {
-        return new KeyToPath(key, null, path);
+        return new KeyToPathBuilder().withKey(key).withPath(path).build();
     }
 
     /**
