@@ -29,6 +29,7 @@
     <module>crds</module>
     <module>logging</module>
     <module>redlock</module>
+    <module>sidecar/connections</module>
     <module>sidecar</module>
     <module>operator</module>
     <module>clients/java</module>
@@ -100,6 +101,11 @@
       <dependency>
         <groupId>dev.holdfast</groupId>
         <artifactId>holdfast-client</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.holdfast</groupId>
+        <artifactId>holdfast-connections</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>
@@ -187,6 +193,18 @@
         <version>${vertx.version}</version>
         <type>pom</type>
         <scope>import</scope>
+      </dependency>
+      <dependency>
+        <groupId>io.vertx</groupId>
+        <artifactId>vertx-core</artifactId>
+        <version>${vertx.version}</version>
+        <exclusions>
+          <!-- Holdfast uses Jackson 2. -->
+          <exclusion>
+            <groupId>tools.jackson.core</groupId>
+            <artifactId>*</artifactId>
+          </exclusion>
+        </exclusions>
       </dependency>
       <dependency>
         <groupId>io.micrometer</groupId>

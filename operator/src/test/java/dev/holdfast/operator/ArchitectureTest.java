@@ -104,6 +104,10 @@ class ArchitectureTest {
             .resideInAPackage("io.vertx..");
 
     @ArchTest
+    static final ArchRule NO_CLASS_USES_INTERNALS_OF_VERTX =
+            noClasses().should().dependOnClassesThat().resideInAnyPackage("io.vertx..impl..", "io.vertx..internal..");
+
+    @ArchTest
     static final ArchRule ONLY_CERTIFICATES_USE_BOUNCY_CASTLE = noClasses()
             .that()
             .resideOutsideOfPackage("..certificates..")

@@ -33,7 +33,6 @@ import io.vertx.core.Vertx;
 import io.vertx.core.VertxBuilder;
 import io.vertx.core.VertxOptions;
 import io.vertx.core.file.FileSystemOptions;
-import io.vertx.core.internal.VertxInternal;
 import io.vertx.core.transport.Transport;
 import java.security.Security;
 import java.time.Clock;
@@ -172,12 +171,7 @@ public final class SidecarMain {
                         .setFileCachingEnabled(false));
         VertxBuilder builder = Vertx.builder().with(options);
         transport.ifPresent(builder::withTransport);
-        Vertx vertx = builder.build();
-        // Without a scheduled task, an event loop wakes up every second to look for one.
-        ((VertxInternal) vertx)
-                .acceptorEventLoopGroup()
-                .forEach(loop -> loop.scheduleAtFixedRate(() -> {}, 1, 1, TimeUnit.HOURS));
-        return vertx;
+        return builder.build();
     }
 
     private Optional<PodConditions> conditions(Cluster cluster) {

@@ -11,7 +11,9 @@ import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
 
 /** Restricts the dependencies between packages. */
-@AnalyzeClasses(packages = "dev.holdfast.sidecar", importOptions = ImportOption.DoNotIncludeTests.class)
+@AnalyzeClasses(
+        packages = {"dev.holdfast.sidecar", "dev.holdfast.connections"},
+        importOptions = ImportOption.DoNotIncludeTests.class)
 class ArchitectureTest {
 
     @ArchTest
@@ -82,14 +84,14 @@ class ArchitectureTest {
             .dependOnClassesThat()
             .resideInAnyPackage("io.vertx.core.http..", "io.vertx.ext..");
 
-    /** These may break with any upgrade of Vert.x. Add no more. */
+    /** These may break with any upgrade of Vert.x. */
     @ArchTest
-    static final ArchRule FEW_CLASSES_USE_INTERNALS_OF_VERTX = noClasses()
+    static final ArchRule ONE_CLASS_USES_INTERNALS_OF_VERTX = noClasses()
             .that()
-            .haveNameNotMatching(".*\\.(NettyChannels|Connection|EarlySocket)(\\$.*)?")
+            .doNotHaveFullyQualifiedName("dev.holdfast.connections.NettyChannels")
             .should()
             .dependOnClassesThat()
-            .resideInAnyPackage("io.vertx..impl..");
+            .resideInAnyPackage("io.vertx..impl..", "io.vertx..internal..");
 
     @ArchTest
     static final ArchRule NO_CYCLES =

@@ -1,26 +1,22 @@
 package dev.holdfast.operator.http;
 
-import io.netty.channel.Channel;
-import io.netty.channel.ChannelHandlerContext;
-import io.netty.channel.ChannelInboundHandlerAdapter;
-import io.netty.channel.EventLoop;
-import io.vertx.core.Context;
+import dev.holdfast.connections.ConnectionLimiter;
+import dev.holdfast.connections.ConnectionLimits;
 import io.vertx.core.Handler;
 import io.vertx.core.Vertx;
 import io.vertx.core.http.HttpConnection;
 import io.vertx.core.http.HttpServer;
-import io.vertx.core.http.HttpServerOptions;
 import io.vertx.core.http.HttpServerRequest;
-import io.vertx.core.http.impl.HttpServerConnection;
 import java.net.InetAddress;
 import java.time.Duration;
+import java.util.Collection;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.SequencedCollection;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.function.ToLongFunction;
@@ -34,7 +30,7 @@ import org.slf4j.LoggerFactory;
  * <p>When room is short, the address that holds the most gives way, with its oldest connection. So a prompt caller gets
  * through, however many connections another one leaves unfinished.
  */
-public final class HttpPort {
+public final class HttpPort extends ConnectionLimiter<PortConnection> {
 
     private static final Logger log = LoggerFactory.getLogger(HttpPort.class);
 
@@ -50,27 +46,20 @@ public final class HttpPort {
     private static final Duration SLOW = Duration.ofSeconds(1);
 
     private static final int SLOW_WEIGHT = 4;
-    private static final Duration LOOK_EVERY = Duration.ofMillis(500);
-    private static final Duration WARN_EVERY = Duration.ofMinutes(1);
 
-    private final Vertx vertx;
     private final String name;
-    private final Limits limits;
-    private final Map<HttpConnection, PortConnection> open = new LinkedHashMap<>();
-    private boolean looking;
-    private boolean makingRoom;
-    private long quietUntil = System.nanoTime();
+    private final Supplier<Optional<SSLEngine>> tls;
 
-    private HttpPort(Vertx vertx, String name, Limits limits) {
-        this.vertx = vertx;
+    private HttpPort(Vertx vertx, String name, Limits limits, Supplier<Optional<SSLEngine>> tls) {
+        super(vertx, new ConnectionLimits(limits.connections(), limits.bytes(), IDLE, limits.patience()));
         this.name = name;
-        this.limits = limits;
+        this.tls = tls;
     }
 
     /** Creates the server for probes and metrics. It does not listen yet. */
     public static HttpServer forProbes(Vertx vertx, Handler<HttpServerRequest> routes) {
-        return new HttpPort(vertx, "probes", PROBES)
-                .server(Optional::empty, exchange -> routes.handle(exchange.request()));
+        return new HttpPort(vertx, "probes", PROBES, Optional::empty)
+                .server(vertx, exchange -> routes.handle(exchange.request()));
     }
 
     /**
@@ -82,111 +71,75 @@ public final class HttpPort {
      */
     public static HttpServer withTls(
             Vertx vertx, String name, Limits limits, Supplier<SSLEngine> tls, Consumer<Exchange> handler) {
-        return new HttpPort(vertx, name, limits).server(() -> Optional.of(tls.get()), handler);
+        return new HttpPort(vertx, name, limits, () -> Optional.of(tls.get())).server(vertx, handler);
     }
 
     /** Vert.x does not get the certificate, because it would report a connection only after its handshake. */
-    private HttpServer server(Supplier<Optional<SSLEngine>> tls, Consumer<Exchange> handler) {
-        HttpServerOptions options = new HttpServerOptions()
-                // With HTTP/2, one connection could carry many requests, and would count only after its first bytes.
-                .setHttp2ClearTextEnabled(false)
-                .setPerFrameWebSocketCompressionSupported(false)
-                .setPerMessageWebSocketCompressionSupported(false)
-                .setHandle100ContinueAutomatically(true);
-        return vertx.createHttpServer(options)
-                .connectionHandler(connection -> accept(connection, tls.get()))
-                .requestHandler(request -> {
-                    PortConnection connection = open.get(request.connection());
-                    if (connection != null) {
-                        handler.accept(connection.begin(request));
-                    }
-                });
-    }
-
-    private void accept(HttpConnection accepted, Optional<SSLEngine> tls) {
-        assert Context.isOnEventLoopThread();
-        Channel channel =
-                ((HttpServerConnection) accepted).channelHandlerContext().channel();
-        if (channel.parent().pipeline().get(Pace.class) == null) {
-            channel.parent().pipeline().addFirst(new Pace(channel.eventLoop()));
-        }
-        open.put(accepted, PortConnection.on(channel, tls, this::makeRoom, () -> open.remove(accepted)));
-        if (open.size() > limits.connections()) {
-            warn("too many connections");
-            // At least the new connection can give way.
-            givingWay(connection -> connection.isWorkedOn() ? 0 : 1)
-                    .close(503, "more than " + limits.connections() + " connections are open; try again");
-        }
-        if (!looking) {
-            looking = true;
-            vertx.setPeriodic(LOOK_EVERY.toMillis(), this::closeLate);
-        }
-    }
-
-    /** Call it when a connection keeps more bytes than before. */
-    private void makeRoom() {
-        assert Context.isOnEventLoopThread();
-        if (makingRoom) {
-            return; // A refusal is an answer, and so comes here again.
-        }
-        makingRoom = true;
-        try {
-            while (open.values().stream().mapToLong(PortConnection::bytes).sum() > limits.bytes()) {
-                warn("too many bytes under way");
-                givingWay(PortConnection::bytes)
-                        .free(503, "requests of more than " + limits.bytes() + " bytes are under way; try again");
+    private HttpServer server(Vertx vertx, Consumer<Exchange> handler) {
+        return vertx.createHttpServer(serverOptions()).connectionHandler(this).requestHandler(request -> {
+            PortConnection connection = use(request.connection());
+            if (connection != null) {
+                handler.accept(connection.begin(request));
             }
-        } finally {
-            makingRoom = false;
+        });
+    }
+
+    @Override
+    protected PortConnection accept(HttpConnection http) {
+        return PortConnection.of(http, tls.get());
+    }
+
+    @Override
+    protected void freeConnection(List<PortConnection> candidates) {
+        warn("too many connections");
+        givingWay(candidates, _ -> 1)
+                .close(503, "more than " + limits.connections() + " connections are open; try again");
+    }
+
+    @Override
+    protected PortConnection freeBytes(SequencedCollection<PortConnection> candidates) {
+        warn("too many bytes under way");
+        PortConnection chosen = givingWay(candidates, PortConnection::bytes);
+        chosen.free(503, "requests of more than " + limits.bytes() + " bytes are under way; try again");
+        return chosen;
+    }
+
+    @Override
+    protected void timeOut(PortConnection connection) {
+        Duration allowed = limits.requestTimeout();
+        if (connection.isUnfinished()) {
+            warn("a request took too long");
+        }
+        if (connection.isReceiving() && !connection.wasAheadWithin(allowed.dividedBy(2))) {
+            connection.close(408, "send the whole request within " + allowed.toMillis() + " ms");
+        } else {
+            connection.close(503, "too many requests wait; try again");
         }
     }
 
-    /** The oldest connection of the address that holds the most. At least one connection must hold something. */
-    private PortConnection givingWay(ToLongFunction<PortConnection> held) {
+    /** The oldest connection of the address that holds the most. */
+    private static PortConnection givingWay(
+            Collection<PortConnection> candidates, ToLongFunction<PortConnection> held) {
         long now = System.nanoTime();
         Map<InetAddress, Long> shares = new HashMap<>();
-        for (PortConnection connection : open.values()) {
+        for (PortConnection connection : candidates) {
             int weight = connection.age(now) > SLOW.toNanos() ? SLOW_WEIGHT : 1;
             shares.merge(connection.peer(), weight * held.applyAsLong(connection), Long::sum);
         }
         InetAddress greediest =
                 Collections.max(shares.entrySet(), Map.Entry.comparingByValue()).getKey();
-        return open.values().stream()
-                .filter(connection -> connection.peer().equals(greediest) && held.applyAsLong(connection) > 0)
+        return candidates.stream()
+                .filter(connection -> connection.peer().equals(greediest))
                 .max(Comparator.comparingLong(connection -> connection.age(now)))
                 .orElseThrow();
     }
 
-    private void closeLate(long timer) {
-        long now = System.nanoTime();
-        for (PortConnection connection : List.copyOf(open.values())) {
-            Duration allowed = connection.isIdle() ? IDLE : limits.patience();
-            if (connection.isWorkedOn() || connection.age(now) <= allowed.toNanos()) {
-                continue;
-            }
-            if (!connection.isIdle()) {
-                warn("a request took too long");
-            }
-            if (connection.isReceiving() && !connection.wasAheadWithin(allowed.dividedBy(2), now)) {
-                connection.close(408, "send the whole request within " + allowed.toMillis() + " ms");
-            } else {
-                connection.close(503, "too many requests wait; try again");
-            }
-        }
-        if (open.isEmpty()) {
-            looking = false;
-            vertx.cancelTimer(timer);
-        }
-    }
-
     private void warn(String reason) {
-        long now = System.nanoTime();
-        if (now - quietUntil >= 0 && !open.isEmpty()) {
-            quietUntil = now + WARN_EVERY.toNanos();
+        if (!open().isEmpty() && mayWarn()) {
             log.atWarn()
                     .addKeyValue("port", name)
                     .addKeyValue("reason", reason)
-                    .addKeyValue("busiestPeer", givingWay(_ -> 1).peer().getHostAddress())
+                    .addKeyValue("busiestPeer", givingWay(open(), _ -> 1).peer().getHostAddress())
                     .log("requests are refused; this is logged at most once a minute");
         }
     }
@@ -199,28 +152,4 @@ public final class HttpPort {
      * @param patience for each of these: a handshake, a whole request, its wait for its turn, and reading its answer
      */
     public record Limits(int connections, long bytes, Duration patience) {}
-
-    /**
-     * Accepts connections no faster than the event loop counts them. Vert.x accepts on another thread, so they would
-     * pile up in memory while the event loop is busy.
-     */
-    private static final class Pace extends ChannelInboundHandlerAdapter {
-        private static final int AT_A_TIME = 32;
-
-        private final EventLoop counting;
-        private int accepted;
-
-        Pace(EventLoop counting) {
-            this.counting = counting;
-        }
-
-        @Override
-        public void channelRead(ChannelHandlerContext listener, Object connection) {
-            listener.fireChannelRead(connection);
-            if (++accepted % AT_A_TIME == 0) {
-                listener.channel().config().setAutoRead(false);
-                counting.execute(() -> listener.channel().config().setAutoRead(true));
-            }
-        }
-    }
 }

@@ -1,5 +1,6 @@
 package dev.holdfast.sidecar.http;
 
+import dev.holdfast.connections.NettyChannels;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelDuplexHandler;
 import io.netty.channel.ChannelHandlerContext;

@@ -1,80 +1,73 @@
 package dev.holdfast.sidecar.http;
 
-import io.netty.channel.Channel;
-import io.netty.channel.ChannelHandlerContext;
-import io.netty.channel.ChannelInboundHandlerAdapter;
-import io.netty.channel.EventLoop;
+import dev.holdfast.connections.ConnectionLimiter;
+import dev.holdfast.connections.ConnectionLimits;
 import io.vertx.core.Context;
-import io.vertx.core.Handler;
 import io.vertx.core.Vertx;
 import io.vertx.core.http.HttpConnection;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.Comparator;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
-import java.util.SequencedMap;
+import java.util.SequencedCollection;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Limits the connections of one server, the memory that they keep, and the calls that wait or stream. Use it on the
- * server's event loop only.
- *
- * <p>It closes idle connections and unfinished requests after a while. If room is short, the oldest of them gives way,
- * so no caller can lock others out. It never closes a connection whose call runs, waits or streams. If all connections
- * have such a call, it closes a new connection at once.
+ * The connections of one of the sidecar's servers, and the calls that wait or stream. At a limit it closes the oldest
+ * idle or unfinished connection, so no client can lock others out. If all connections are busy, that is the new one.
+ * Use it on the server's event loop only.
  */
-final class Connections implements Handler<HttpConnection> {
+final class Connections extends ConnectionLimiter<Connection> {
 
     private static final Logger log = LoggerFactory.getLogger("http");
 
-    /** Deadlines count rounds instead of time, so that a pause of this process does not count against its callers. */
-    private static final int LOOKS = 12;
-
-    private final Vertx vertx;
-    private final Limits limits;
+    private final int mostWaiting;
     private final AtomicInteger waiting = new AtomicInteger();
 
-    /** In the order of their last use. */
-    private final Map<HttpConnection, Connection> open = new LinkedHashMap<>(16, 0.75f, true);
-
-    /** The bytes of each connection with an unfinished request or with unread answers, the oldest first. */
-    private final SequencedMap<Connection, Long> keeping = new LinkedHashMap<>();
-
-    private long keptBytes;
-    private boolean hasWarned;
-    private boolean wasShort;
-    private boolean looksForIdle;
-    private boolean looksForUnfinished;
-
     Connections(Vertx vertx, Limits limits) {
-        this.vertx = vertx;
-        this.limits = limits;
+        super(vertx, new ConnectionLimits(limits.connections(), limits.bytes(), limits.idle(), limits.request()));
+        this.mostWaiting = limits.waiting();
     }
 
     @Override
-    public void handle(HttpConnection http) {
-        assert Context.isOnEventLoopThread();
-        Connection connection = Connection.of(http, this::onChange);
-        open.put(http, connection);
-        http.closeHandler(_ -> forget(connection));
-        if (open.size() > limits.connections()) {
-            warn("too many connections; closing those that are idle longest", limits.connections());
-            // At least the new connection is idle. Connections that their callers have ended go first.
-            open.values().stream()
-                    .filter(it -> !it.isBusy())
-                    .min(Comparator.comparing(it -> !it.isEnded()))
-                    .ifPresent(it -> close(it, shortOf(limits.connections() + " connections are open")));
+    protected Connection accept(HttpConnection http) {
+        return new Connection(http);
+    }
+
+    @Override
+    protected void freeConnection(List<Connection> candidates) {
+        warn("too many connections; closing those that are idle longest", limits.connections());
+        Collections.min(candidates, Comparator.comparing(it -> !it.isHalfClosed()))
+                .close(shortOf(limits.connections() + " connections are open"));
+    }
+
+    @Override
+    protected Connection freeBytes(SequencedCollection<Connection> candidates) {
+        warn("unfinished requests and unread answers take too many bytes; closing the oldest", limits.bytes());
+        Connection oldest = candidates.getFirst();
+        oldest.close(shortOf("too many requests are unfinished"));
+        return oldest;
+    }
+
+    @Override
+    protected void timeOut(Connection connection) {
+        String detail = connection.isUnfinished()
+                ? "send the whole request within " + limits.requestTimeout().toSeconds() + " seconds"
+                : "the connection was idle for too long";
+        connection.close(new Problem(408, "Request Timeout", detail));
+    }
+
+    private void warn(String message, long most) {
+        if (mayWarn()) {
+            log.atWarn().addKeyValue("most", most).log(message);
         }
-        if (!looksForIdle) {
-            looksForIdle = true;
-            vertx.setPeriodic(limits.idle().dividedBy(LOOKS).toMillis(), _ -> closeIdle());
-            Channel channel = connection.channel();
-            channel.parent().pipeline().addFirst(new Pace(channel.eventLoop()));
-        }
+    }
+
+    private static Problem shortOf(String reason) {
+        return Problem.unavailable(reason + ", and this request gave way; send it again, all at once");
     }
 
     /**
@@ -84,11 +77,11 @@ final class Connections implements Handler<HttpConnection> {
      */
     @Nullable
     Connection begin(Call call) {
-        Connection connection = open.get(call.request().connection());
+        Connection connection = use(call.request().connection());
         if (connection != null) {
             connection.begin(call);
             call.atEnd(() -> {
-                open.get(connection.http());
+                use(connection.http());
                 connection.end();
             });
         }
@@ -98,7 +91,7 @@ final class Connections implements Handler<HttpConnection> {
     /** Counts a call as waiting or streaming until it is over. Returns false if there are too many such calls. */
     boolean mayWait(Call call) {
         assert Context.isOnEventLoopThread();
-        if (waiting.incrementAndGet() > limits.waiting()) {
+        if (waiting.incrementAndGet() > mostWaiting) {
             waiting.decrementAndGet();
             return false;
         }
@@ -107,7 +100,7 @@ final class Connections implements Handler<HttpConnection> {
     }
 
     int mostWaiting() {
-        return limits.waiting();
+        return mostWaiting;
     }
 
     /** How many calls wait or stream now. Thread-safe. */
@@ -115,90 +108,10 @@ final class Connections implements Handler<HttpConnection> {
         return waiting.get();
     }
 
-    private void onChange(Connection connection) {
-        assert Context.isOnEventLoopThread();
-        if (count(connection) == 0) {
-            return;
-        }
-        if (keptBytes > limits.bytes()) {
-            // No event reports that a caller has read a part of its answers.
-            List.copyOf(keeping.keySet()).forEach(this::count);
-        }
-        // The last one stays, so that an answer of any size can be read.
-        while (keptBytes > limits.bytes() && keeping.size() > 1) {
-            warn("unfinished requests and unread answers take too many bytes; closing the oldest", limits.bytes());
-            close(keeping.firstEntry().getKey(), shortOf("too many requests are unfinished"));
-        }
-        if (!looksForUnfinished) {
-            looksForUnfinished = true;
-            vertx.setPeriodic(limits.request().dividedBy(LOOKS).toMillis(), this::closeUnfinished);
-        }
-    }
-
-    /** Updates and returns the bytes that a connection keeps. */
-    private long count(Connection connection) {
-        long bytes = connection.bytes();
-        if (bytes > 0 || !keeping.isEmpty()) {
-            @Nullable Long before = bytes > 0 ? keeping.put(connection, bytes) : keeping.remove(connection);
-            keptBytes += bytes - (before == null ? 0 : before);
-        }
-        return bytes;
-    }
-
-    private void closeUnfinished(long timer) {
-        for (Connection connection : List.copyOf(keeping.keySet())) {
-            if (count(connection) > 0 && connection.countUnfinished() >= LOOKS) {
-                String detail =
-                        "send the whole request within " + limits.request().toSeconds() + " seconds";
-                close(connection, new Problem(408, "Request Timeout", detail));
-            }
-        }
-        if (keeping.isEmpty()) { // An idle sidecar should sleep.
-            looksForUnfinished = false;
-            vertx.cancelTimer(timer);
-        }
-    }
-
-    private void closeIdle() {
-        hasWarned &= wasShort;
-        wasShort = false;
-        List<Connection> idle =
-                open.values().stream().filter(it -> it.countIdle() >= LOOKS).toList();
-        idle.forEach(it -> close(it, new Problem(408, "Request Timeout", "the connection was idle for too long")));
-    }
-
-    /** Logs once, until a whole round has had enough room. */
-    private void warn(String message, long most) {
-        if (!hasWarned) {
-            log.atWarn().addKeyValue("most", most).log(message);
-        }
-        hasWarned = true;
-        wasShort = true;
-    }
-
-    private static Problem shortOf(String reason) {
-        return Problem.unavailable(reason + ", and this request gave way; send it again, all at once");
-    }
-
-    private void close(Connection connection, Problem why) {
-        connection.close(why);
-        forget(connection);
-    }
-
-    private void forget(Connection connection) {
-        connection.drop();
-        open.remove(connection.http());
-        @Nullable Long bytes = keeping.remove(connection);
-        keptBytes -= bytes == null ? 0 : bytes;
-    }
-
     /**
-     * What all callers of one server may hold together. A connection is closed within a twelfth of a time after it.
+     * See {@link ConnectionLimits}.
      *
      * @param waiting how many calls may wait or stream
-     * @param bytes the memory for unfinished requests and unread answers
-     * @param idle how long a connection may be idle
-     * @param request how long a request may take from its first byte to its last
      */
     record Limits(int connections, int waiting, long bytes, Duration idle, Duration request) {
 
@@ -212,30 +125,6 @@ final class Connections implements Handler<HttpConnection> {
 
         Limits(int connections, int waiting, long bytes) {
             this(connections, waiting, bytes, IDLE, REQUEST);
-        }
-    }
-
-    /**
-     * Accepts connections no faster than the event loop counts them. Vert.x accepts on another thread, so they would
-     * pile up in memory while the event loop is busy.
-     */
-    private static final class Pace extends ChannelInboundHandlerAdapter {
-        private static final int AT_A_TIME = 32;
-
-        private final EventLoop counting;
-        private int accepted;
-
-        Pace(EventLoop counting) {
-            this.counting = counting;
-        }
-
-        @Override
-        public void channelRead(ChannelHandlerContext listener, Object connection) {
-            listener.fireChannelRead(connection);
-            if (++accepted % AT_A_TIME == 0) {
-                listener.channel().config().setAutoRead(false);
-                counting.execute(() -> listener.channel().config().setAutoRead(true));
-            }
         }
     }
 }

@@ -1,15 +1,20 @@
 package dev.holdfast.sidecar.http;
 
+import io.netty.channel.Channel;
 import io.netty.channel.ChannelFactory;
+import io.netty.channel.EventLoopGroup;
+import io.netty.channel.IoHandlerFactory;
 import io.netty.channel.ServerChannel;
+import io.netty.channel.socket.DatagramChannel;
 import io.netty.channel.socket.nio.NioServerSocketChannel;
-import io.vertx.core.impl.transports.NioTransport;
 import io.vertx.core.transport.Transport;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import java.nio.channels.ServerSocketChannel;
 import java.util.Optional;
+import java.util.concurrent.ThreadFactory;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
@@ -50,13 +55,7 @@ public final class EarlySocket implements Transport {
 
     @Override
     public io.vertx.core.spi.transport.Transport implementation() {
-        return new NioTransport() {
-            @Override
-            public ChannelFactory<? extends ServerChannel> serverChannelFactory(boolean domainSocket) {
-                ChannelFactory<? extends ServerChannel> usual = super.serverChannelFactory(domainSocket);
-                return () -> isAdopted.getAndSet(true) ? usual.newChannel() : new Adopted(socket);
-            }
-        };
+        return new Nio();
     }
 
     @Override
@@ -72,6 +71,48 @@ public final class EarlySocket implements Transport {
     @Override
     public @Nullable Throwable unavailabilityCause() {
         return null;
+    }
+
+    /** The usual transport of Vert.x, whose first server gets the early socket. */
+    private final class Nio implements io.vertx.core.spi.transport.Transport {
+        private final io.vertx.core.spi.transport.Transport usual = Transport.NIO.implementation();
+
+        @Override
+        public ChannelFactory<? extends ServerChannel> serverChannelFactory(boolean domainSocket) {
+            ChannelFactory<? extends ServerChannel> later = usual.serverChannelFactory(domainSocket);
+            return () -> isAdopted.getAndSet(true) ? later.newChannel() : new Adopted(socket);
+        }
+
+        @Override
+        public EventLoopGroup eventLoopGroup(int type, int threads, ThreadFactory factory, int ioRatio) {
+            EventLoopGroup group = usual.eventLoopGroup(type, threads, factory, ioRatio);
+            if (type == ACCEPTOR_EVENT_LOOP_GROUP) {
+                // Without a scheduled task, an event loop wakes up every second to look for one.
+                group.forEach(loop -> loop.scheduleAtFixedRate(() -> {}, 1, 1, TimeUnit.HOURS));
+            }
+            return group;
+        }
+
+        @Override
+        public IoHandlerFactory ioHandlerFactory() {
+            return usual.ioHandlerFactory();
+        }
+
+        @Override
+        public ChannelFactory<? extends Channel> channelFactory(boolean domainSocket) {
+            return usual.channelFactory(domainSocket);
+        }
+
+        @Override
+        public ChannelFactory<? extends DatagramChannel> datagramChannelFactory() {
+            return usual.datagramChannelFactory();
+        }
+
+        @Override
+        @SuppressWarnings("deprecation") // The interface has this type.
+        public DatagramChannel datagramChannel(io.netty.channel.socket.InternetProtocolFamily family) {
+            return usual.datagramChannel(family);
+        }
     }
 
     private static final class Adopted extends NioServerSocketChannel {

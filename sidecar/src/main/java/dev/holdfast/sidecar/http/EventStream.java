@@ -1,5 +1,6 @@
 package dev.holdfast.sidecar.http;
 
+import dev.holdfast.connections.NettyChannels;
 import io.vertx.core.Context;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;

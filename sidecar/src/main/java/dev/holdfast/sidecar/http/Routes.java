@@ -1,5 +1,6 @@
 package dev.holdfast.sidecar.http;
 
+import dev.holdfast.connections.ConnectionLimiter;
 import io.netty.handler.codec.http.TooLongHttpHeaderException;
 import io.netty.handler.codec.http.TooLongHttpLineException;
 import io.vertx.core.Context;
@@ -92,13 +93,7 @@ final class Routes {
 
     /** Listens on this address. Fails if the port is in use. */
     Future<HttpServer> listen(String address, int port) {
-        HttpServerOptions options = new HttpServerOptions()
-                .setHandle100ContinueAutomatically(true)
-                // With HTTP/2, connections would count only after their first bytes.
-                .setHttp2ClearTextEnabled(false)
-                // This server has no WebSockets, but each request would pass through their handlers.
-                .setPerFrameWebSocketCompressionSupported(false)
-                .setPerMessageWebSocketCompressionSupported(false)
+        HttpServerOptions options = ConnectionLimiter.serverOptions()
                 // Only the event loop writes. Otherwise each connection would have a queue of 4 KiB for other threads.
                 .setStrictThreadMode(true)
                 // Otherwise the kernel would buffer many events for a slow reader, which would then read outdated ones.

@@ -11,7 +11,9 @@ import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.sidecar.http.EventReader.Event;
 import dev.holdfast.sidecar.mutex.KeyLease;
-import io.vertx.core.internal.VertxInternal;
+import io.vertx.core.DeploymentOptions;
+import io.vertx.core.Future;
+import io.vertx.core.VertxOptions;
 import io.vertx.core.json.JsonObject;
 import java.io.InputStream;
 import java.net.InetAddress;
@@ -158,9 +160,13 @@ class HoldStreamTest extends TwoPods {
             Lock key = Lock.key("orders/ordered", ApiFixture.LEASE);
             CompletableFuture<Acquisition> next = ask(pods.cluster.client("pod-c"), key, Duration.ofSeconds(20));
 
-            ((VertxInternal) pods.vertx)
-                    .nettyEventLoopGroup()
-                    .forEach(loop -> loop.execute(() -> LockSupport.parkNanos(300_000_000)));
+            // Each instance blocks another event loop.
+            pods.vertx.deployVerticle(
+                    () -> _ -> {
+                        LockSupport.parkNanos(300_000_000);
+                        return Future.succeededFuture();
+                    },
+                    new DeploymentOptions().setInstances(VertxOptions.DEFAULT_EVENT_LOOP_POOL_SIZE));
             held.release(Optional.empty());
 
             Acquisition acquired = next.get(20, TimeUnit.SECONDS);

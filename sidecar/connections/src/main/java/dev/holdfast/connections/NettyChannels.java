@@ -1,21 +1,21 @@
-package dev.holdfast.sidecar.http;
+package dev.holdfast.connections;
 
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
 import io.vertx.core.http.HttpConnection;
 import io.vertx.core.http.impl.HttpServerConnection;
 
-/** The one way from a connection of Vert.x to its Netty channel. Vert.x has no API for that, so check it after an upgrade. */
-final class NettyChannels {
+/** Finds the Netty channel of a connection. Vert.x has no API for that, so only this class uses its internals. */
+public final class NettyChannels {
 
     private NettyChannels() {}
 
-    static Channel of(HttpConnection connection) {
+    public static Channel of(HttpConnection connection) {
         return context(connection).channel();
     }
 
     /** Vert.x itself would close the connection only after the caller has read all queued data. */
-    static void closeNow(HttpConnection connection) {
+    public static void closeNow(HttpConnection connection) {
         context(connection).close();
     }
 

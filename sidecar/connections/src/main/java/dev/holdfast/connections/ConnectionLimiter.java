@@ -1,0 +1,194 @@
+package dev.holdfast.connections;
+
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelInboundHandlerAdapter;
+import io.netty.channel.EventLoop;
+import io.vertx.core.Context;
+import io.vertx.core.Handler;
+import io.vertx.core.Vertx;
+import io.vertx.core.http.HttpConnection;
+import io.vertx.core.http.HttpServerOptions;
+import java.time.Duration;
+import java.util.Collection;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.SequencedCollection;
+import java.util.SequencedMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Keeps the connections of one server within its limits. It never closes a busy connection. Set it as the server's
+ * connection handler, and use it on the server's event loop only.
+ *
+ * @param <C> the connections of this server
+ */
+public abstract class ConnectionLimiter<C extends LimitedConnection> implements Handler<HttpConnection> {
+
+    /** Timeouts count checks instead of time, so that a pause of this process does not count against its clients. */
+    private static final int CHECKS = 12;
+
+    private static final Duration WARN_EVERY = Duration.ofMinutes(1);
+
+    protected final ConnectionLimits limits;
+
+    private final Vertx vertx;
+
+    /** In the order of their last use. */
+    private final Map<HttpConnection, C> open = new LinkedHashMap<>(16, 0.75f, true);
+
+    /** The bytes of each connection that keeps any, the oldest first. */
+    private final SequencedMap<C, Long> keeping = new LinkedHashMap<>();
+
+    private long keptBytes;
+    private boolean checksIdle;
+    private boolean checksUnfinished;
+    private boolean freesBytes;
+    private long quietUntil = System.nanoTime();
+
+    protected ConnectionLimiter(Vertx vertx, ConnectionLimits limits) {
+        this.vertx = vertx;
+        this.limits = limits;
+    }
+
+    /** The options that a limited server needs. */
+    public static HttpServerOptions serverOptions() {
+        return new HttpServerOptions()
+                .setHandle100ContinueAutomatically(true)
+                // With HTTP/2, one connection could carry many requests, and would count only after its first bytes.
+                .setHttp2ClearTextEnabled(false)
+                // There are no WebSockets, but each request would pass through their handlers.
+                .setPerFrameWebSocketCompressionSupported(false)
+                .setPerMessageWebSocketCompressionSupported(false);
+    }
+
+    /** Wraps a new connection, which has not been read yet. */
+    protected abstract C accept(HttpConnection http);
+
+    /** Closes one of these, because there are too many. None is busy, and the least recently used one is first. */
+    protected abstract void freeConnection(List<C> candidates);
+
+    /** Frees the bytes of one of these, and returns it. The one that has kept bytes for the longest time is first. */
+    protected abstract C freeBytes(SequencedCollection<C> candidates);
+
+    /** Closes a connection that has reached one of the timeouts. */
+    protected abstract void timeOut(C connection);
+
+    /** Returns null if the connection has just been closed. Each call counts as a use of the connection. */
+    protected final @Nullable C use(HttpConnection http) {
+        return open.get(http);
+    }
+
+    protected final Collection<C> open() {
+        return open.values();
+    }
+
+    /** True at most once a minute, so that a flood does not fill the log. */
+    protected final boolean mayWarn() {
+        long now = System.nanoTime();
+        if (now - quietUntil < 0) {
+            return false;
+        }
+        quietUntil = now + WARN_EVERY.toNanos();
+        return true;
+    }
+
+    @Override
+    public final void handle(HttpConnection http) {
+        assert Context.isOnEventLoopThread();
+        C connection = accept(http);
+        open.put(http, connection);
+        connection.attach(() -> onChange(connection));
+        if (!checksIdle) {
+            checksIdle = true;
+            vertx.setPeriodic(limits.idleTimeout().dividedBy(CHECKS).toMillis(), _ -> checkIdle());
+        }
+        Channel listener = connection.channel().parent();
+        if (listener.pipeline().get(AcceptPace.class) == null) {
+            listener.pipeline().addFirst(new AcceptPace(connection.channel().eventLoop()));
+        }
+        onChange(connection);
+        if (open.size() > limits.connections()) {
+            // At least the new connection is not busy.
+            freeConnection(open.values().stream().filter(it -> !it.isBusy()).toList());
+        }
+    }
+
+    private void onChange(C connection) {
+        assert Context.isOnEventLoopThread();
+        if (connection.isDropped()) {
+            open.remove(connection.http());
+        } else if (!checksUnfinished && connection.isUnfinished()) {
+            checksUnfinished = true;
+            vertx.setPeriodic(limits.requestTimeout().dividedBy(CHECKS).toMillis(), this::checkUnfinished);
+        }
+        // A refusal is a response, and so comes here again.
+        if (count(connection) > 0 && keptBytes > limits.bytes() && !freesBytes) {
+            freesBytes = true;
+            try {
+                keepWithinBytes();
+            } finally {
+                freesBytes = false;
+            }
+        }
+    }
+
+    private void keepWithinBytes() {
+        // No event reports that a client has read a part of its responses.
+        List.copyOf(keeping.keySet()).forEach(this::count);
+        // The last one stays, so that a response of any size can be read.
+        while (keptBytes > limits.bytes() && keeping.size() > 1) {
+            count(freeBytes(keeping.sequencedKeySet()));
+        }
+    }
+
+    /** Updates and returns the bytes that a connection keeps. */
+    private long count(C connection) {
+        long bytes = connection.isDropped() ? 0 : connection.bytes();
+        if (bytes > 0 || !keeping.isEmpty()) {
+            @Nullable Long before = bytes > 0 ? keeping.put(connection, bytes) : keeping.remove(connection);
+            keptBytes += bytes - (before == null ? 0 : before);
+        }
+        return bytes;
+    }
+
+    private void checkUnfinished(long timer) {
+        List<C> unfinished = open.values().stream().filter(C::isUnfinished).toList();
+        unfinished.stream().filter(it -> it.unfinishedChecks++ >= CHECKS).forEach(this::timeOut);
+        if (unfinished.isEmpty()) { // An idle process should sleep.
+            checksUnfinished = false;
+            vertx.cancelTimer(timer);
+        }
+    }
+
+    private void checkIdle() {
+        List.copyOf(open.values()).stream()
+                .filter(it -> !it.isBusy() && it.idleChecks++ >= CHECKS)
+                .forEach(this::timeOut);
+    }
+
+    /**
+     * Accepts connections no faster than the event loop counts them. Vert.x accepts on another thread, so they would
+     * pile up in memory while the event loop is busy.
+     */
+    private static final class AcceptPace extends ChannelInboundHandlerAdapter {
+        private static final int AT_A_TIME = 32;
+
+        private final EventLoop counting;
+        private int accepted;
+
+        AcceptPace(EventLoop counting) {
+            this.counting = counting;
+        }
+
+        @Override
+        public void channelRead(ChannelHandlerContext listener, Object connection) {
+            listener.fireChannelRead(connection);
+            if (++accepted % AT_A_TIME == 0) {
+                listener.channel().config().setAutoRead(false);
+                counting.execute(() -> listener.channel().config().setAutoRead(true));
+            }
+        }
+    }
+}
