@@ -86,7 +86,7 @@ public final class ManagedResources<R extends HasMetadata, P extends HasMetadata
 
     @Override
     protected InformerEventSource<R, P> createEventSource(EventSourceContext<P> context) {
-        return new InformerEventSource<>(
+        return new TidyEventSource<>(
                 informerConfigurationBuilder(context)
                         .withName(name())
                         .withLabelSelector(Labels.SELECTOR)

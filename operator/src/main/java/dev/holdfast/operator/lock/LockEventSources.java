@@ -1,5 +1,6 @@
 package dev.holdfast.operator.lock;
 
+import dev.holdfast.operator.api.TidyEventSource;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.RedisNodeSet;
@@ -56,7 +57,7 @@ final class LockEventSources {
     }
 
     List<EventSource<?, DistributedLock>> prepare(EventSourceContext<DistributedLock> context) {
-        InformerEventSource<Pod, DistributedLock> pods = new InformerEventSource<>(
+        InformerEventSource<Pod, DistributedLock> pods = new TidyEventSource<>(
                 InformerEventSourceConfiguration.from(Pod.class, DistributedLock.class)
                         .withLabelSelector(PodContract.INJECT_LABEL + "=true")
                         .withInformerListLimit(NodeSetReconciler.PAGE_SIZE)
@@ -72,7 +73,7 @@ final class LockEventSources {
         var informer = context.getControllerConfiguration().getInformerConfig();
         Set<String> namespaces =
                 informer.watchAllNamespaces() ? informer.getNamespaces() : nodeSets.watched(informer.getNamespaces());
-        InformerEventSource<RedisNodeSet, DistributedLock> sets = new InformerEventSource<>(
+        InformerEventSource<RedisNodeSet, DistributedLock> sets = new TidyEventSource<>(
                 InformerEventSourceConfiguration.from(RedisNodeSet.class, DistributedLock.class)
                         .withNamespaces(namespaces)
                         .withInformerListLimit(NodeSetReconciler.PAGE_SIZE)

@@ -1,5 +1,6 @@
 package dev.holdfast.operator.nodeset;
 
+import dev.holdfast.operator.api.TidyEventSource;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.RedisNodeSet;
@@ -180,7 +181,7 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
 
     @Override
     public List<EventSource<?, RedisNodeSet>> prepareEventSources(EventSourceContext<RedisNodeSet> context) {
-        InformerEventSource<Secret, RedisNodeSet> secrets = new InformerEventSource<>(
+        InformerEventSource<Secret, RedisNodeSet> secrets = new TidyEventSource<>(
                 InformerEventSourceConfiguration.from(Secret.class, RedisNodeSet.class)
                         .withLabelSelector(Labels.SELECTOR)
                         .withInformerListLimit(PAGE_SIZE)
@@ -190,7 +191,7 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
         List<EventSource<?, RedisNodeSet>> sources = new ArrayList<>(
                 EventSourceUtils.dependentEventSources(context, services, statefulSets, budgets, networkPolicies));
         sources.add(secrets);
-        InformerEventSource<DistributedLock, RedisNodeSet> locks = new InformerEventSource<>(
+        InformerEventSource<DistributedLock, RedisNodeSet> locks = new TidyEventSource<>(
                 InformerEventSourceConfiguration.from(DistributedLock.class, RedisNodeSet.class)
                         .withInformerListLimit(PAGE_SIZE)
                         .withSecondaryToPrimaryMapper(lock -> Optional.ofNullable(
@@ -210,7 +211,7 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
         store = opened;
         directory = openDirectory.apply(
                 new Tenants.Sources(context.getPrimaryCache()::list, locks, opened, events, watches::propagateEvent));
-        sources.add(new InformerEventSource<>(
+        sources.add(new TidyEventSource<>(
                 InformerEventSourceConfiguration.from(Pod.class, RedisNodeSet.class)
                         .withLabelSelector(Labels.SELECTOR + ',' + Labels.NODE_SET)
                         .withInformerListLimit(PAGE_SIZE)

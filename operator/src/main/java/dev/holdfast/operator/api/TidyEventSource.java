@@ -1,0 +1,45 @@
+package dev.holdfast.operator.api;
+
+import io.fabric8.kubernetes.api.model.HasMetadata;
+import io.javaoperatorsdk.operator.api.config.informer.InformerEventSourceConfiguration;
+import io.javaoperatorsdk.operator.api.reconciler.EventSourceContext;
+import io.javaoperatorsdk.operator.processing.event.ResourceID;
+import io.javaoperatorsdk.operator.processing.event.source.informer.InformerEventSource;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Set;
+
+/**
+ * A cache that notifies the former owners of a deleted object. Trimming reports an object that loses its owner as deleted,
+ * and the SDK would look for the owner in that event. It would also keep the object in its index. Thread-safe.
+ *
+ * @param <R> the objects' kind
+ * @param <P> the kind of the resources that they belong to
+ */
+public final class TidyEventSource<R extends HasMetadata, P extends HasMetadata> extends InformerEventSource<R, P> {
+
+    /** Each object as the index knows it. A deletion may show it with other owners. */
+    private final Map<ResourceID, R> indexed = new HashMap<>();
+
+    public TidyEventSource(InformerEventSourceConfiguration<R> configuration, EventSourceContext<P> context) {
+        super(configuration, context);
+    }
+
+    @Override
+    public synchronized void onAdd(R object) {
+        indexed.put(ResourceID.fromResource(object), object);
+        super.onAdd(object);
+    }
+
+    @Override
+    public synchronized void onUpdate(R before, R now) {
+        indexed.put(ResourceID.fromResource(now), now);
+        super.onUpdate(before, now);
+    }
+
+    @Override
+    public synchronized void onDelete(R object, boolean isFinalStateUnknown) {
+        R known = indexed.remove(ResourceID.fromResource(object));
+        super.onDelete(known == null ? object : known, isFinalStateUnknown);
+    }
+}
