@@ -13,8 +13,12 @@ import java.util.function.Supplier;
  */
 final class ReconcileThreads implements Yielding {
 
-    private final ThreadFactory threads =
-            Thread.ofVirtual().name("reconcile-", 0).factory();
+    /** An informer starts these threads, and the log fields of its event do not belong to the reconciliation. */
+    private final ThreadFactory threads = Thread.ofVirtual()
+            .name("reconcile-", 0)
+            .inheritInheritableThreadLocals(false)
+            .factory();
+
     private final Semaphore permits;
 
     final ExecutorService executor =

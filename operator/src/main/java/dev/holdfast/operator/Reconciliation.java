@@ -31,6 +31,7 @@ import java.time.Clock;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -58,6 +59,7 @@ final class Reconciliation implements AutoCloseable {
     private final Poller rollbackGuard;
     private final Controller<DistributedLock> locks;
     private final Controller<RedisNodeSet> nodeSets;
+    private final AtomicBoolean isClosed = new AtomicBoolean();
 
     /**
      * Calls the API server, but does not start the loops yet. Leaves out namespaces whose locks the operator may not
@@ -229,6 +231,9 @@ final class Reconciliation implements AutoCloseable {
 
     @Override
     public void close() {
+        if (isClosed.getAndSet(true)) {
+            return; // The SDK's threads have ended.
+        }
         rollbackGuard.close();
         locks.stop();
         nodeSets.stop();

@@ -132,13 +132,8 @@ class RightsTest {
             assertThat(account.calls())
                     .filteredOn(call -> call.namespace().isEmpty())
                     .extracting(ApiCall::resource)
-                    // Every account may read the API groups and its own rights.
-                    .containsOnly(
-                            "mutatingwebhookconfigurations",
-                            "nodes",
-                            "persistentvolumes",
-                            "selfsubjectrulesreviews",
-                            NO_OBJECT);
+                    // Every account may read the API groups.
+                    .containsOnly("mutatingwebhookconfigurations", "nodes", "persistentvolumes", NO_OBJECT);
             assertThat(unused(chart, "holdfast-operator", account.calls(), watched.name()))
                     .isEqualTo(CHECKED_BY_THE_API_SERVER.keySet());
             assertThat(unused(chart, "holdfast-operator-own", account.calls(), Chart.NAMESPACE))

@@ -43,8 +43,8 @@ record ApiCall(
         return !READING.contains(verb);
     }
 
-    /** Leader election renews a lease all the time, and checks its rights at the start. */
+    /** Leader election renews a lease all the time. */
     boolean isElection() {
-        return resource.equals("leases") || resource.equals("selfsubjectrulesreviews");
+        return resource.equals("leases");
     }
 }

@@ -99,6 +99,8 @@ class ArchitectureTest {
 
     @ArchTest
     static final ArchRule NO_CODE_READS_SYSTEM_CLOCKS = noClasses()
+            .that()
+            .resideInAPackage("dev.holdfast.sidecar..")
             .should()
             .callMethod(System.class, "nanoTime")
             .orShould()
@@ -109,7 +111,7 @@ class ArchitectureTest {
     @ArchTest
     static final ArchRule EVENT_LOOPS_NEVER_BLOCK = noClasses()
             .that()
-            .resideInAnyPackage("..http..", "..kubernetes..")
+            .resideInAnyPackage("..http..", "..kubernetes..", "..connections..")
             .should()
             .callMethod(Thread.class, "sleep", long.class)
             .orShould()
