@@ -23,6 +23,11 @@ jobs:
         with:
           distribution: temurin
           java-version: 25
+      - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
+        with:
+          go-version: stable # The runner's own Go gets no security fixes.
+          check-latest: true
+          cache: false
       # MariaDB's package would remove the runner's MySQL later. Without that one, .ci/programs takes MySQL from conda-forge.
       - run: sudo apt-get purge --yes 'mysql-server*'
       # The cluster needs root. A release runs all slices, and any other commit chooses one.

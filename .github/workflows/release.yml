@@ -29,7 +29,8 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
       - run: |
           .github/release notes "${GITHUB_REF_NAME#v}" >notes.md
-          gh release create "$GITHUB_REF_NAME" --draft --verify-tag --notes-file notes.md
+          gh release create "$GITHUB_REF_NAME" --draft --verify-tag --notes-file notes.md \
+            --prerelease=${{ contains(github.ref_name, '-') }}
         env:
           GH_TOKEN: ${{ github.token }}
 
@@ -51,6 +52,11 @@ jobs:
         with:
           distribution: temurin
           java-version: 25
+      - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
+        with:
+          go-version: stable # The runner's own Go gets no security fixes.
+          check-latest: true
+          cache: false
       - run: docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
         env:
           TOKEN: ${{ github.token }}
