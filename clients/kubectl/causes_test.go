@@ -96,29 +96,31 @@ func refusedPods(t *testing.T, _ string) string {
 
 // causes has the symptoms, headings and reasons of the troubleshooting page, with | between those of a kind.
 var causes = map[string]cause{
-	"Pods or locks are refused.":             {true, refusedPods},
-	"check the webhook":                      fromResponse("create*", failure(`failed calling webhook "inject.holdfast.dev"`), "does not give a new pod"),
-	"A pod stays in `Init:0/1`.":             sidecarWaits("no quorum", "PodInitializing", "1 of 3 nodes vote"),
-	"`Init:ImagePullBackOff`":                sidecarWaits("no pods", "ImagePullBackOff", "cannot be pulled"),
-	"`HOLDFAST_URL` is missing.":             fromExample(true, "no sidecar", "lacks the label"),
-	"Port 4040 or 4041 is in use.":           fromExample(true, "a port is in use", "is in use"),
-	`"this pod takes no lock"`:               fromExample(false, "a copy, and a pod that opts out", "it is a copy"),
-	"has lost its label":                     fromExample(true, "a pod has lost its label", "lost its label"),
-	"Two pods seem to hold the lock.":        fromExample(true, "two pods say that they hold", "by its own report"),
-	"A liveness probe fails on port 4041.":   fromExample(true, "the image of the holder cannot be pulled", "cannot be pulled"),
-	"A node that is full|OOM":                ofNode("OOM command not allowed"),
-	"A crash-looping Redis node|Unreachable": ofNode("Connection refused"),
-	"MISCONF":                                ofNode("MISCONF Errors writing to the AOF file"),
-	"Quarantined":                            ofNode("it has restarted"),
-	"The operator":                           fromResponse("list deployments*", operator(0), "0 of 2 replicas"),
-	"names the leader":                       fromResponse("list leases*", lease("11:50:00"), "no replica has led"),
-	"NoQuorum|NodesStarting|Bootstrapping":   {true, withoutQuorum},
-	"NotHeld":                                fromExample(true, "the health check fails", "does not answer GET"),
-	"ShardsWithoutOwner":                     fromExample(true, "pods want no more shards", "have no owner"),
-	"HolderWithoutWorker":                    fromExample(true, "no pod has a worker", "no other pod takes over; read its log, then delete the pod"),
-	"Superseded":                             fromExample(true, "superseded", "another pod has taken the lock"),
-	"Suspended":                              fromExample(false, paused, "paused for"),
-	"cannot reach the API server":            fromExample(true, "a sidecar does not report", "does not report"),
+	"Pods or locks are refused.": {true, refusedPods},
+	"check the webhook":          fromResponse("create*", failure(`failed calling webhook "inject.holdfast.dev"`), "does not give a new pod"),
+	"A pod stays in `Init`.":     sidecarWaits("no quorum", "PodInitializing", "1 of 3 nodes vote"),
+	"A Job's pod stays in `Init` after a crash of its sidecar.": sidecarWaits("no pods", "CrashLoopBackOff", "its sidecar"),
+	"`holdfast-wait` exits with code 2.":                        fromExample(true, "an init container keeps ending", "keeps ending"),
+	"`Init:ImagePullBackOff`":                                   sidecarWaits("no pods", "ImagePullBackOff", "cannot be pulled"),
+	"`HOLDFAST_URL` is missing.":                                fromExample(true, "no sidecar", "lacks the label"),
+	"Port 4040 or 4041 is in use.":                              fromExample(true, "a port is in use", "is in use"),
+	`"this pod takes no lock"`:                                  fromExample(false, "a copy, and a pod that opts out", "it is a copy"),
+	"has lost its label":                                        fromExample(true, "a pod has lost its label", "lost its label"),
+	"Two pods seem to hold the lock.":                           fromExample(true, "two pods say that they hold", "by its own report"),
+	"A liveness probe fails on port 4041.":                      fromExample(true, "the image of the holder cannot be pulled", "cannot be pulled"),
+	"A node that is full|OOM":                                   ofNode("OOM command not allowed"),
+	"A crash-looping Redis node|Unreachable":                    ofNode("Connection refused"),
+	"MISCONF":                                                   ofNode("MISCONF Errors writing to the AOF file"),
+	"Quarantined":                                               ofNode("it has restarted"),
+	"The operator":                                              fromResponse("list deployments*", operator(0), "0 of 2 replicas"),
+	"names the leader":                                          fromResponse("list leases*", lease("11:50:00"), "no replica has led"),
+	"NoQuorum|NodesStarting|Bootstrapping":                      {true, withoutQuorum},
+	"NotHeld":                                                   fromExample(true, "the health check fails", "does not answer GET"),
+	"ShardsWithoutOwner":                                        fromExample(true, "pods want no more shards", "have no owner"),
+	"HolderWithoutWorker":                                       fromExample(true, "no pod has a worker", "no other pod takes over; read its log, then delete the pod"),
+	"Superseded":                                                fromExample(true, "superseded", "another pod has taken the lock"),
+	"Suspended":                                                 fromExample(false, paused, "paused for"),
+	"cannot reach the API server":                               fromExample(true, "a sidecar does not report", "does not report"),
 
 	"NodesUnreachable|NodeSetMissing|NodeSetStarting|LeaseTooLong|UnknownValue|NodeSetReplaced|ModeChanging|ShardCountChanging|ShardCountMissing|" +
 		"ObjectRefused|NodeSetNotNamed|OtherNodesElsewhere|SharedSetDeleted|NotAcrossClusters": ofLock(true, healthy, "False", "Ready", "NodeSetReady"),
@@ -143,7 +145,8 @@ var causes = map[string]cause{
 
 // noCauses are the other entries of the page: normal states, the ends of past terms, and what no object of the cluster shows.
 const noCauses = "HeldInAnotherCluster|NoHolder|Held|Campaigning|LeftToSidecars|" +
-	"HandedOver|PodDeleted|Unhealthy|LostQuorum|Vanished|Released|Unknown|Requests go to a proxy.|Symptoms|Events"
+	"HandedOver|PodDeleted|Unhealthy|LostQuorum|Vanished|Released|Unknown|Requests go to a proxy.|Symptoms|Events|" +
+	`"missing value for HOLDFAST_MAY_START"`
 
 func TestStatusWhyAndCheckNameEachCauseOnce(t *testing.T) {
 	for names, each := range causes {

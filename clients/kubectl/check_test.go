@@ -24,6 +24,10 @@ func nodeSet(conditions ...object) object {
 	return items(object{"metadata": object{"namespace": "holdfast-system", "name": "cluster"}, "status": object{"conditions": conditions}})
 }
 
+func kubelet(version string) object {
+	return items(object{"metadata": object{"name": "node1"}, "status": object{"nodeInfo": object{"kubeletVersion": version}}})
+}
+
 func TestCheckOfASoundInstallation(t *testing.T) {
 	newMock(t, healthy).expect("check -A", 0, `
 ok  CRDs      the cluster knows DistributedLocks and RedisNodeSets
@@ -35,6 +39,7 @@ ok  nodes     all nodes vote in holdfast-system/cluster
 ok  locks     1 in use, 0 idle
 ok  pods      3 with locks and without a fault
 ok  sidecars  all have the image v2
+ok  kubelets  none has a version with a known fault
 
 Everything is in order in all namespaces.
 `)
@@ -54,6 +59,7 @@ func TestCheckCallsNothingFineThatItCouldNotRead(t *testing.T) {
 ??  nodes      you may not read the RedisNodeSet of the cluster's Redis
 ??  workloads  you may not read the Events of namespace shop
 ??  pods       you may not read the pods of namespace shop
+??  kubelets   you may not read their versions
 
 No fault was found in namespace shop, but the lines with ?? were not checked.
 `)
@@ -94,6 +100,7 @@ func TestCheckSaysWhatToDo(t *testing.T) {
                 kubectl -n holdfast-system describe rns cluster
 --  sidecars  1 of 2 have another image than v2: pay-c
                 kubectl holdfast upgrade --dry-run -n shop
+ok  kubelets  none has a version with a known fault
 
 error: 9 faults; the lines with !! say what to do
 `)
@@ -122,6 +129,50 @@ func TestCheckMentionsALockThatKeepsTheQuarantineLong(t *testing.T) {
 		_, out := execute(t.Context(), "check", "-A")
 		if strings.Contains(out, "it keeps the quarantine of its namespace "+remark) != (remark != "") {
 			t.Errorf("%s:\n%s", spec, out)
+		}
+	}
+}
+
+// podOnNode1 has a sidecar that runs under holdfast-run, and an application that has not started.
+func podOnNode1(metadata object, start string, initContainers ...object) object {
+	metadata["namespace"], metadata["name"] = "shop", "pay-x"
+	metadata["annotations"] = object{"holdfast.dev/locks": "pay", "holdfast.dev/start": start}
+	sidecar := object{"name": "holdfast", "image": "v2", "env": []object{{"name": "HOLDFAST_START", "value": start}}}
+	return object{"metadata": metadata, "spec": object{"nodeName": "node1", "initContainers": append([]object{sidecar}, initContainers...)},
+		"status": json.RawMessage(`{"initContainerStatuses":[{"name":"holdfast","state":{"running":{}}},{"name":"holdfast-wait","containerID":"c"}],
+			"conditions":[{"type":"holdfast.dev/pay","status":"False","reason":"Campaigning","message":"with holdfast-run, it campaigns"}]}`)}
+}
+
+func TestCheckNamesKubeletsWithKnownFaults(t *testing.T) {
+	const sound, unguarded = "ok kubelets none has", "!! pods pay-x: it lacks the init container holdfast-wait"
+	for _, c := range []struct {
+		version string
+		pod     object
+		want    string
+	}{
+		{"v1.34.9", podOnNode1(object{}, "WhenHeld"), sound},
+		{"v1.35.0", podOnNode1(object{}, "Always"), "!! kubelets node1: a restarted kubelet"},
+		{"v1.35.3-gke.1", podOnNode1(object{}, "Immediately"), "-- kubelets node1: a restarted kubelet"},
+		{"v1.35.4+k3s1", podOnNode1(object{}, "WhenHeld"), unguarded},
+		{"v1.36.0", podOnNode1(object{}, "WhenHeld", object{"name": "holdfast-wait"}), sound},
+	} {
+		newMock(t, healthy).on("list pods*", items(c.pod)).on("list nodes /", kubelet(c.version))
+		_, out := execute(t.Context(), "check")
+		out = strings.Join(strings.Fields(out), " ")
+		if !strings.Contains(out, c.want) || strings.Contains(out, unguarded) != (c.want == unguarded) {
+			t.Errorf("%s: %s", c.version, out)
+		}
+	}
+}
+
+func TestCheckNamesWorkloadsWhoseRolloutsDoNotHandOver(t *testing.T) {
+	for label, isNamed := range map[string]bool{"rollouts-pod-template-hash": true, "pod-template-hash": false} {
+		owners := []object{{"kind": "ReplicaSet", "name": "web-5f9b", "controller": true}}
+		pod := podOnNode1(object{"labels": object{label: "5f9b"}, "ownerReferences": owners}, "Always")
+		newMock(t, healthy).on("list pods*", items(pod))
+		_, out := execute(t.Context(), "check")
+		if strings.Contains(out, "web: this Rollout does not hand pay to its new pods first") != isNamed {
+			t.Errorf("%s:\n%s", label, out)
 		}
 	}
 }

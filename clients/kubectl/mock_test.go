@@ -71,7 +71,8 @@ clusters: [{name: here, cluster: {server: "`+server.URL+`"}}]`))
 	schema := json.RawMessage(`{"components":{"schemas":{"dev.holdfast.v1alpha1.DistributedLock":{"properties":{"spec":{"properties":{"suspend":{}}}}}}}}`)
 	return f.on("*", forbidden).on("list distributedlocks*", items(lock)).on(rereadLock, lock).on("list pods*", items(pods...)).
 		on("list events*", items()).on("list leases*", lease("11:59:59")).on("get schema", schema).on("create*dry-run", sound[0]).
-		on("list deployments*", operator(2)).on("list mutating*", webhook("abc")).on("list redisnodesets*", nodeSet())
+		on("list deployments*", operator(2)).on("list mutating*", webhook("abc")).on("list redisnodesets*", nodeSet()).
+		on("list nodes /", kubelet("v1.34.3"))
 }
 
 // on responds to the requests that match a pattern with *, and wins over earlier patterns. The last response repeats.

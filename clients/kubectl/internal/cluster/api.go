@@ -35,7 +35,7 @@ func (a API) Locks(scope Scope) ([]Lock, error) {
 	return list[Lock](a, holdfast, scope, locks, query{})
 }
 
-// Kubelets returns the version of each machine's kubelet, such as v1.34.3. It is empty if the user may not list machines.
+// Kubelets returns the version of each machine's kubelet, such as v1.34.3. The role view does not allow that.
 func (a API) Kubelets() (map[string]string, error) {
 	type machine struct {
 		Metadata Metadata
@@ -44,7 +44,7 @@ func (a API) Kubelets() (map[string]string, error) {
 		}
 	}
 	machines, err := list[machine](a, core, everywhere, "nodes", query{})
-	if err != nil && !apierrors.IsForbidden(err) {
+	if err != nil {
 		return nil, err
 	}
 	versions := map[string]string{}

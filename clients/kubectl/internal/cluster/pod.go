@@ -17,6 +17,8 @@ const (
 	InjectLabel     = "holdfast.dev/inject"
 	LocksAnnotation = "holdfast.dev/locks"
 	HealthPort      = 4041
+	// waitContainer is the init container that exits when a WhenHeld pod holds its locks.
+	waitContainer = "holdfast-wait"
 	// ClusterNodeSet is the node set of locks that name none. It is in the operator's namespace.
 	ClusterNodeSet = "cluster"
 )
@@ -73,7 +75,8 @@ type Condition struct {
 // ContainerStatus is what the kubelet reports about a container.
 type ContainerStatus struct {
 	Name, Image, ContainerID string
-	// Started is whether the startup probe has passed.
+	// Started is whether the startup probe has passed. From Kubernetes 1.35 on, a new container may show the value of the
+	// last one for a second, and a restarted kubelet may set it without a probe.
 	Started          bool
 	RestartCount     int
 	State, LastState State
@@ -115,6 +118,11 @@ func (s State) String() string {
 // CannotStart reports whether the kubelet has tried to start the container, and failed.
 func (s State) CannotStart() bool {
 	return s.Waiting != nil && !slices.Contains([]string{"", "ContainerCreating", "PodInitializing"}, s.Waiting.Reason)
+}
+
+// IsBlockedBySidecar reports whether the container lacks only the pod's locks. The kubelet names the empty variable.
+func (s State) IsBlockedBySidecar() bool {
+	return s.Waiting != nil && strings.Contains(s.Waiting.Message, "HOLDFAST_MAY_START")
 }
 
 // String returns namespace/name.
@@ -166,11 +174,23 @@ func (p Pod) StartsWhenHeld() bool {
 	return p.SidecarVariable("HOLDFAST_START") == "WhenHeld"
 }
 
-// ApplicationHasStarted reports whether the kubelet has created a container other than the sidecar.
+// ApplicationHasStarted reports whether the kubelet has created a container other than Holdfast's.
 func (p Pod) ApplicationHasStarted() bool {
 	return slices.ContainsFunc(
 		slices.Concat(p.Status.InitContainerStatuses, p.Status.ContainerStatuses),
-		func(status ContainerStatus) bool { return status.Name != Sidecar && status.ContainerID != "" })
+		func(status ContainerStatus) bool {
+			return status.Name != Sidecar && status.Name != waitContainer && status.ContainerID != ""
+		})
+}
+
+// HasWaitContainer reports whether more than a startup probe keeps a WhenHeld pod from starting.
+func (p Pod) HasWaitContainer() bool {
+	return slices.ContainsFunc(p.Spec.InitContainers, func(c Container) bool { return c.Name == waitContainer })
+}
+
+// IsSupervised reports whether the pod's program runs under holdfast-run with this lock.
+func (p Pod) IsSupervised(lock string) bool {
+	return strings.HasPrefix(p.Report(lock).Message, "with holdfast-run, ")
 }
 
 // IsOver reports whether the pod ends or has ended.

@@ -112,8 +112,12 @@ func Read(api cluster.API, clock survey.Clock, scope cluster.Scope, pods survey.
 	r.checkLocks()
 	r.checkPods()
 	r.checkSidecars(image)
-	slices.SortStableFunc(r.Findings, func(a, b *Finding) int { return slices.Index(order, a.Severity) - slices.Index(order, b.Severity) })
+	r.sort()
 	return r, api.Interrupted()
+}
+
+func (r *Report) sort() {
+	slices.SortStableFunc(r.Findings, func(a, b *Finding) int { return slices.Index(order, a.Severity) - slices.Index(order, b.Severity) })
 }
 
 // Lock returns a lock that a pod names, if it exists.

@@ -24,7 +24,7 @@ func Check(session *cli.Session) *cobra.Command {
 		Use:   "check [-n NAMESPACE | -A] [-l SELECTOR]",
 		Short: "Say whether everything is in order, and what to do if not",
 		Long: `Checks the definitions of the resources, the operator, its webhook, the node sets, the locks, their workloads and pods,
-and the versions of their sidecars. It changes nothing: the pod with which it tries the webhook is a dry run.
+and the versions of sidecars and kubelets. It changes nothing: the pod with which it tries the webhook is a dry run.
 
   !!  needs you; the next line says what to do
   ??  unknown, usually because you may not read it
@@ -41,6 +41,7 @@ Exit codes: 0 nothing that was checked needs you; 1 something does.`,
 		if err != nil {
 			return err
 		}
+		report.CheckPlatform(session.API)
 		if locks := selector.Locks(report.Locks); !selector.Empty() && len(locks) == 0 {
 			return fmt.Errorf("no lock in %s matches %v", report.Where(), selector)
 		} else if !selector.Empty() {

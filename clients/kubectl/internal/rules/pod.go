@@ -234,7 +234,7 @@ func (j judged) unlessStuck(verdict Verdict) Verdict {
 func (j judged) stuck() (fault, next string) {
 	for _, container := range slices.Concat(j.pod.Status.InitContainerStatuses, j.pod.Status.ContainerStatuses) {
 		switch ended := container.State.Terminated; {
-		case container.Name == cluster.Sidecar:
+		case container.Name == cluster.Sidecar, container.State.IsBlockedBySidecar():
 		case container.State.CannotStart():
 			return j.failure(container, "its container "+container.Name)
 		case ended != nil && ended.ExitCode != 0:

@@ -3,7 +3,6 @@ package rules
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"holdfast.dev/kubectl-holdfast/internal/cluster"
 )
@@ -81,8 +80,7 @@ func (s Succession) isBetter(pod, holder cluster.Pod, cause Cause) bool {
 	case Cordon:
 		return s.isCordoned(holder) && !s.isCordoned(pod)
 	case Rollout:
-		isSupervised := strings.HasPrefix(pod.Report(s.Lock.Metadata.Name).Message, "with holdfast-run, ")
-		return (s.Lock.IsExposed() || isSupervised) && s.isOutdated(holder) && !s.isOutdated(pod) &&
+		return (s.Lock.IsExposed() || pod.IsSupervised(s.Lock.Metadata.Name)) && s.isOutdated(holder) && !s.isOutdated(pod) &&
 			pod.Workload() == holder.Workload() && (s.isCordoned(holder) || !s.isCordoned(pod))
 	}
 	return Rank(s.Lock, pod) < Rank(s.Lock, holder) && !s.isOutdated(pod) && !s.isCordoned(pod)

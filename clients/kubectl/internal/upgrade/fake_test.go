@@ -14,6 +14,7 @@ import (
 
 // fake is a cluster with faults that a real one does not have on demand. Its kubelet takes one step whenever the
 // upgrade sleeps. The name of an image says how it behaves: missing, unpullable, deaf, crashing, or forgetful of its leases.
+// The image late-crashing seems to have started, as it may from Kubernetes 1.35 on, and then crashes.
 // The image volume-only is like that of 538a5c76, which resumes from a volume but ignores shared memory.
 type fake struct {
 	mutex sync.Mutex
@@ -203,6 +204,9 @@ func (f *fake) restart(before cluster.Pod, name string) {
 		steps = []change{runs}
 	case "crashing":
 		steps = []change{runs, exits(4)}
+	case "late-crashing":
+		inherits := func(p *cluster.Pod) { runs(p); passes(p); resumes(p) }
+		steps = []change{inherits, sidecar(func(s *cluster.ContainerStatus) { s.Started = false }), exits(4)}
 	}
 	f.kubelet[before.Metadata.Name] = steps
 }

@@ -141,7 +141,7 @@ func (r planner) decide(m *member, members []*member, locks []cluster.Lock) step
 		return skipped(m, "a later sidecar cannot read the configuration of this pod; "+recreate(m.Pod))
 	case isUnwell(m.Pod) && !m.SidecarRuns():
 		return step{pod: m.Pod, action: restart, notes: []string{"its sidecar does not run now"}}
-	case m.StartsWhenHeld() && m.SidecarRuns() && !m.SidecarStatus().Started && !m.ApplicationHasStarted() && !holdsAll(m):
+	case m.StartsWhenHeld() && m.SidecarRuns() && (!m.SidecarStatus().Started || m.HasWaitContainer()) && !m.ApplicationHasStarted() && !holdsAll(m):
 		return r.decideForWaiting(m)
 	case m.SidecarVariable("HOLDFAST_STOP_WITHIN") != "":
 		return skipped(m, "it has holdfast.dev/on-lost: Stop, so a slow restart of its sidecar would end its work; "+recreate(m.Pod))

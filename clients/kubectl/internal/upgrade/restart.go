@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"holdfast.dev/kubectl-holdfast/internal/cluster"
 )
@@ -129,8 +130,14 @@ func (u *upgrade) restore(s step) string {
 	return "Its old sidecar runs again. See " + describe
 }
 
-// watch waits until nothing is missing in a pod, or it ends.
+// steady is how long a sidecar must look healthy. From Kubernetes 1.35 on, a new container counts as started for up to a
+// second if the last one did (kubernetes#141342).
+const steady = 3 * time.Second
+
+// watch waits until nothing has been missing in a pod for a while, with the same sidecar, or until the pod ends.
 func (u *upgrade) watch(ctx context.Context, pod cluster.Pod, missing func(now cluster.Pod) error) error {
+	var healthy string // The id of the container.
+	var since time.Time
 	return u.until(ctx, func() error {
 		now, err := u.api.Reread(pod)
 		switch {
@@ -139,7 +146,17 @@ func (u *upgrade) watch(ctx context.Context, pod cluster.Pod, missing func(now c
 		case err != nil:
 			return err
 		}
-		return missing(now)
+		if err := missing(now); err != nil {
+			since = time.Time{}
+			return err
+		}
+		if id := now.SidecarStatus().ContainerID; since.IsZero() || id != healthy {
+			healthy, since = id, u.clock.Now()
+		}
+		if u.clock.Now().Sub(since) < steady {
+			return errSettling
+		}
+		return nil
 	})
 }
 

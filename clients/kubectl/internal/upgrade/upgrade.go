@@ -149,7 +149,7 @@ func (u *upgrade) read() (all [][]cluster.Pod, isSelected func(cluster.Pod) bool
 	if u.locks, err = u.api.Locks(u.scope); err != nil {
 		return nil, nil, err
 	}
-	if u.rules.kubelets, err = u.api.Kubelets(); err != nil {
+	if u.rules.kubelets, err = u.api.Kubelets(); err != nil && !cluster.LacksRight(err) {
 		return nil, nil, err
 	}
 	all = slices.DeleteFunc(groups(pods, u.locks), func(group []cluster.Pod) bool { return !slices.ContainsFunc(group, isSelected) })

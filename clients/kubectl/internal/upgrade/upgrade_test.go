@@ -135,7 +135,7 @@ func TestImageThatDoesNotStartChangesNoPod(t *testing.T) {
 }
 
 func TestPodThatDoesNotRecoverGetsItsImageBack(t *testing.T) {
-	for name, after := range map[string]string{"missing": "1s", "unpullable": "500ms", "crashing": "1s", "deaf": "1m0s"} {
+	for name, after := range map[string]string{"missing": "1s", "unpullable": "500ms", "crashing": "1s", "late-crashing": "1.5s", "deaf": "1m0s"} {
 		f := holderAndFollower()
 		_, err := f.upgrade(background, options{image: name, skipImageCheck: true})
 		assertError(t, err, "shop/a-2 did not recover", "Its old sidecar runs again", "has stopped")

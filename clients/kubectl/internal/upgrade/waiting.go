@@ -14,6 +14,9 @@ const pause = 500 * time.Millisecond
 // final marks an error after which more waiting cannot help.
 type final struct{ error }
 
+// errSettling means that nothing is missing, but not for long enough. That wait does not count against the timeout.
+var errSettling = errors.New("the sidecar has only just started")
+
 // until repeats look until it returns nil or a final error, ctx ends, or the timeout is over. Other errors say what is
 // still missing, so a short outage of the API server ends nothing.
 func (u *upgrade) until(ctx context.Context, look func() error) error {
@@ -28,7 +31,7 @@ func (u *upgrade) until(ctx context.Context, look func() error) error {
 			return ctx.Err()
 		case errors.As(err, &end):
 			return end.error
-		case !u.clock.Now().Before(deadline):
+		case !u.clock.Now().Before(deadline) && !errors.Is(err, errSettling):
 			return fmt.Errorf("after %v, %w", u.timeout, err)
 		}
 		u.clock.Sleep(ctx, pause)

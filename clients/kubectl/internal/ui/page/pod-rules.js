@@ -151,7 +151,7 @@ function withoutShard(judged) {
 /** @param {Pod} pod @returns {Finding} */
 function campaigns(pod) {
   const startsWhenHeld = sidecar(pod)?.env?.find(({ name }) => name === "HOLDFAST_START")?.value === "WhenHeld";
-  return startsWhenHeld && !applicationStatuses(pod).some((container) => container.containerID)
+  return startsWhenHeld && !applicationStatuses(pod).some(({ name, containerID }) => containerID && name !== "holdfast-wait")
     ? { state: "waits", why: "its containers start when it holds the lock", canTakeOver: true }
     : { state: "ready", why: "can take over", canTakeOver: true };
 }
@@ -210,6 +210,8 @@ function unlessStuck(pod, finding) {
 /** Describes the first container of the application that fails. @param {Pod} pod @returns {Reason | undefined} */
 function stuck(pod) {
   for (const container of applicationStatuses(pod)) {
+    // The sidecar blocks it until the pod holds its locks. The kubelet names the empty variable.
+    if (container.state?.waiting?.message?.includes("HOLDFAST_MAY_START")) continue;
     const subject = `its container ${container.name}`;
     const fault = failure(pod, container, subject);
     const code = container.state?.terminated?.exitCode;
