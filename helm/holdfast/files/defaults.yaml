@@ -41,6 +41,7 @@ sidecar:
     pullPolicy: IfNotPresent
   logLevel: INFO
   resume: true
+  waitContainer: auto
   resources:
     requests:
       cpu: ""

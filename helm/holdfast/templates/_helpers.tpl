@@ -24,6 +24,19 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- end -}}
 {{- end -}}
 
+{{/* Resolves sidecar.waitContainer to true or false. A sidecar's image that is pinned apart may be an older one. */}}
+{{- define "holdfast.waitContainer" -}}
+{{- $sidecar := .Values.sidecar.image -}}
+{{- $operator := .Values.operator.image -}}
+{{- if kindIs "bool" .Values.sidecar.waitContainer -}}
+{{ .Values.sidecar.waitContainer }}
+{{- else if or $sidecar.digest $operator.digest -}}
+{{ eq (empty $sidecar.digest) (empty $operator.digest) }}
+{{- else -}}
+{{ eq ($sidecar.tag | default .Chart.AppVersion | toString) ($operator.tag | default .Chart.AppVersion | toString) }}
+{{- end -}}
+{{- end -}}
+
 {{/* The spec of the node set for a namespace that asks for its own nodes, as JSON. It leaves out pods and resources, which
 are sized for the whole cluster, and imagePullSecrets, which are in the release's namespace. */}}
 {{- define "holdfast.ownNodeSet" -}}

@@ -84,6 +84,8 @@ spec:
               value: {{ .Values.sidecar.logLevel | quote }}
             - name: HOLDFAST_SIDECAR_RESUME
               value: {{ .Values.sidecar.resume | quote }}
+            - name: HOLDFAST_WAIT_CONTAINER
+              value: {{ include "holdfast.waitContainer" . | quote }}
             - name: HOLDFAST_SIDECAR_RESOURCES
               value: {{ .Values.sidecar.resources | default dict | toJson | quote }}
             - name: HOLDFAST_SIDECAR_AUTO_CPU

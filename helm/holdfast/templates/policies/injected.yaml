@@ -12,6 +12,8 @@ metadata:
 spec:
   failurePolicy: Fail
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
     resourceRules:
       - apiGroups: [""]
         apiVersions: [v1]
@@ -28,7 +30,7 @@ spec:
         this pod has the label holdfast.dev/inject but no Holdfast sidecar;
         check that the operator runs (kubectl -n {{ .Release.Namespace }} get deployment holdfast-operator)
         and that the API server reaches its pods on port 9443.
-        Pods {{ if .Values.watchNamespaces }}outside the namespaces {{ join ", " .Values.watchNamespaces }}{{ else }}in kube-system and {{ .Release.Namespace }}{{ end }} never get a sidecar
+        Pods {{ if .Values.watchNamespaces }}outside the namespaces {{ join ", " .Values.watchNamespaces }}{{ else }}in kube-system, kube-node-lease and {{ .Release.Namespace }}{{ end }} never get a sidecar
       reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1

@@ -20,6 +20,9 @@ spec:
   # The policy reads the keys of every pod. If a pod has too many for CEL's cost limit, Holdfast must not stop it.
   failurePolicy: Ignore
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
     resourceRules:
       {{- if $isWorkload }}
       - apiGroups: [apps]

@@ -16,11 +16,15 @@ spec:
   # The policy reads the keys of every namespace. If one has too many for CEL's cost limit, Holdfast must not stop it.
   failurePolicy: Ignore
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
     resourceRules:
       - apiGroups: [""]
         apiVersions: [v1]
         operations: [CREATE, UPDATE]
         resources: [namespaces]
+        scope: "*"
   matchConditions:
     # A key with a prefix that is nearly right may belong to another product, so it counts only with the value own.
     - name: is-meant-for-holdfast
@@ -71,9 +75,9 @@ spec:
     - name: isServed
       expression: >-
         {{- if $.Values.watchNamespaces }}
-        object.metadata.name in {{ without $.Values.watchNamespaces "kube-system" | toJson }}
+        object.metadata.name in {{ without $.Values.watchNamespaces "kube-system" "kube-node-lease" | toJson }}
         {{- else }}
-        !(object.metadata.name in ['kube-system', '{{ $.Release.Namespace }}'])
+        !(object.metadata.name in ['kube-system', 'kube-node-lease', '{{ $.Release.Namespace }}'])
         {{- end }}
   validations:
     - expression: size(variables.ignored) == 0

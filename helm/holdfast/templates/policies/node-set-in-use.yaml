@@ -14,6 +14,9 @@ spec:
     apiVersion: holdfast.dev/v1alpha1
     kind: DistributedLock
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
     resourceRules:
       - apiGroups: [holdfast.dev]
         apiVersions: [v1alpha1]

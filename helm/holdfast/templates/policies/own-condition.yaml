@@ -11,6 +11,9 @@ metadata:
 spec:
   failurePolicy: Fail
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
     resourceRules:
       - apiGroups: [""]
         apiVersions: [v1]
@@ -40,9 +43,10 @@ spec:
     - name: locks
       expression: >-
         object.metadata.?annotations[?'holdfast.dev/locks'].orValue('').split(',').map(lock, 'holdfast.dev/' + lock.trim())
-    # The annotations with the fencing tokens and the shards of these locks.
+    # The annotations that a sidecar writes.
     - name: tokens
-      expression: variables.locks.map(lock, 'fencing-token.' + lock) + variables.locks.map(lock, 'shards.' + lock)
+      expression: >-
+        variables.locks.map(lock, 'fencing-token.' + lock) + variables.locks.map(lock, 'shards.' + lock) + ['holdfast.dev/may-start']
     - name: newAnnotations
       expression: object.metadata.?annotations.orValue({})
     - name: oldAnnotations
@@ -90,6 +94,11 @@ spec:
         variables.newAnnotations.all(k, !k.startsWith('shards.holdfast.dev/') || size(variables.newAnnotations[k]) <= 2048 ||
           (k in variables.oldAnnotations && variables.newAnnotations[k] == variables.oldAnnotations[k]))
       message: the annotation with a pod's shards has at most 2048 characters
+      reason: Forbidden
+    - expression: >-
+        variables.newAnnotations[?'holdfast.dev/may-start'].orValue('') in
+          ['', 'true', variables.oldAnnotations[?'holdfast.dev/may-start'].orValue('')]
+      message: the annotation holdfast.dev/may-start is "true" or empty
       reason: Forbidden
     - expression: >-
         variables.newStatus.all(k, k == 'conditions' ||

@@ -19,11 +19,14 @@ spec:
   # During an upgrade, a replica of an older version may answer the webhook. It admits the lock without a change.
   failurePolicy: Fail
   matchConstraints:
+    matchPolicy: Equivalent
+    objectSelector: {}
     resourceRules:
       - apiGroups: [holdfast.dev]
         apiVersions: [v1alpha1]
         operations: [CREATE]
         resources: [distributedlocks]
+        scope: "*"
     namespaceSelector:
       matchLabels:
         holdfast.dev/nodes: own
@@ -38,11 +41,14 @@ spec:
   # The operator creates a node set for a lock with this label. The right to write locks must not be enough for that.
   failurePolicy: Fail
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
     resourceRules:
       - apiGroups: [holdfast.dev]
         apiVersions: [v1alpha1]
         operations: [CREATE, UPDATE]
         resources: [distributedlocks]
+        scope: "*"
     objectSelector:
       matchLabels:
         holdfast.dev/nodes: own
@@ -59,11 +65,14 @@ spec:
   # The policy only warns.
   failurePolicy: Ignore
   matchConstraints:
+    matchPolicy: Equivalent
+    objectSelector: {}
     resourceRules:
       - apiGroups: [holdfast.dev]
         apiVersions: [v1alpha1]
         operations: [CREATE, UPDATE]
         resources: [distributedlocks]
+        scope: "*"
     namespaceSelector:
       matchLabels:
         holdfast.dev/nodes: own
@@ -84,11 +93,15 @@ spec:
     apiVersion: holdfast.dev/v1alpha1
     kind: DistributedLock
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
     resourceRules:
       - apiGroups: [holdfast.dev]
         apiVersions: [v1alpha1]
         operations: [DELETE]
         resources: [redisnodesets]
+        scope: "*"
   matchConditions:
     - name: is-the-set-own
       expression: oldObject.metadata.name == 'own'

@@ -15,17 +15,22 @@ spec:
     apiVersion: v1
     kind: Secret
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
     resourceRules:
       - apiGroups: [apps]
         apiVersions: [v1]
         operations: [UPDATE]
         resources: [deployments]
         resourceNames: [holdfast-operator]
+        scope: "*"
       - apiGroups: [apiextensions.k8s.io]
         apiVersions: [v1]
         operations: [UPDATE]
         resources: [customresourcedefinitions]
         resourceNames: [distributedlocks.holdfast.dev, redisnodesets.holdfast.dev]
+        scope: "*"
   matchConditions:
     - name: is-of-this-release
       expression: request.kind.kind != 'Deployment' || request.namespace == '{{ .Release.Namespace }}'

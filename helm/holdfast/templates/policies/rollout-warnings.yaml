@@ -20,6 +20,9 @@ spec:
     apiVersion: holdfast.dev/v1alpha1
     kind: DistributedLock
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
     resourceRules:
       - apiGroups: [apps]
         apiVersions: [v1]

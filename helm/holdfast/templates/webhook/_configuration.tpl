@@ -14,13 +14,15 @@ clientConfig:
     port: 443
 {{- end -}}
 
-{{/* The part of a namespaceSelector that selects the namespaces which the webhook serves. */}}
+{{/* The part of a namespaceSelector that selects the namespaces which the webhook serves. GKE warns of a webhook
+that includes kube-node-lease. */}}
 {{- define "holdfast.webhook.namespaces" -}}
 matchExpressions:
   - key: kubernetes.io/metadata.name
     operator: NotIn
     values:
       - kube-system
+      - kube-node-lease
       - {{ .Release.Namespace }}
   {{- with .Values.watchNamespaces }}
   - key: kubernetes.io/metadata.name

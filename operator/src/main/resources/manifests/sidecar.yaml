@@ -1,5 +1,5 @@
-# The container that the webhook adds to pods. It meets Pod Security "restricted" and OpenShift's "restricted-v2". The operator adds
-# the image, the resources and the chart's other settings, and replaces the ports if the pod needs others.
+# The container that the webhook adds to pods. It meets Pod Security "restricted". The operator adds the image, the resources and
+# the chart's other settings, replaces the ports if the pod needs others, and removes the seccomp profile on OpenShift.
 name: holdfast
 restartPolicy: Always # in an init container, this makes a native sidecar
 env:

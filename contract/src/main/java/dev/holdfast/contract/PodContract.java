@@ -53,6 +53,15 @@ public final class PodContract {
     /** The name of the added container and of its volume. */
     public static final String SIDECAR = "holdfast";
 
+    /** The init container of a {@code WhenHeld} pod that exits when the pod holds its locks. */
+    public static final String WAIT_CONTAINER = "holdfast-wait";
+
+    /** The argument that makes the sidecar's image the {@link #WAIT_CONTAINER}. */
+    public static final String WAIT_ARGUMENT = "--wait-for-locks";
+
+    /** In a pod with a {@link #WAIT_CONTAINER}: {@code true}, or empty while the kubelet must create no container. */
+    public static final String MAY_START_ANNOTATION = "holdfast.dev/may-start";
+
     /** The exit code of a sidecar whose configuration is invalid, or too new for it. */
     public static final int EXIT_BAD_CONFIGURATION = 2;
 

@@ -48,6 +48,9 @@ public final class SidecarVariables {
     /** A {@link Start}. */
     public static final String START = "HOLDFAST_START";
 
+    /** The value of {@link PodContract#MAY_START_ANNOTATION} when the kubelet created the container. */
+    public static final String MAY_START = "HOLDFAST_MAY_START";
+
     /** From the last successful liveness probe until the kubelet has ended the containers, such as {@code 15s}. */
     public static final String STOP_WITHIN = "HOLDFAST_STOP_WITHIN";
 

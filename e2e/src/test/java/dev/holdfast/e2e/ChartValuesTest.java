@@ -113,6 +113,22 @@ class ChartValuesTest {
                 .isEqualTo("2160h0m0s");
     }
 
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+            {}                                                             | true
+            {operator: {image: {tag: 2}}, sidecar: {image: {tag: "2"}}}    | true
+            {sidecar: {image: {tag: 0.0.4}}}                               | false
+            {sidecar: {image: {tag: other}, waitContainer: true}}          | true
+            {sidecar: {waitContainer: false}}                              | false
+            {sidecar: {image: {digest: SUM}}}                              | false
+            {operator: {image: {digest: SUM}}, sidecar: {image: {digest: SUM}}} | true
+            """)
+    void aSidecarThatIsPinnedApartGetsNoWaitContainer(String values, String expected) throws IOException {
+        Rendered chart = chart(values.replace("SUM", "\"sha256:" + "a".repeat(64) + '"'));
+
+        assertThat(variable(chart, "HOLDFAST_WAIT_CONTAINER")).isEqualTo(expected);
+    }
+
     @Test
     void aFractionLosesNoMillisecond() throws IOException {
         Random random = new Random(32);

@@ -116,7 +116,7 @@ class StopOnLossE2eTest extends EachInItsNamespace {
                 .pollInterval(Duration.ofSeconds(3))
                 .until(() -> step(shell, "first", "tail").isAfter(afterTheLease));
         assertThat(pod("first").getStatus().getInitContainerStatuses())
-                .singleElement()
+                .first()
                 .returns(1, ContainerStatus::getRestartCount);
         assertThat(pod("first").getStatus().getPhase()).isEqualTo("Running");
         assertThat(pod("second").getStatus().getPhase()).as(Leaders.BROKEN).isEqualTo("Pending");
@@ -183,7 +183,7 @@ class StopOnLossE2eTest extends EachInItsNamespace {
         assertThat(last).as(Leaders.BROKEN).isBefore(next);
         assertThat(last).as("the first Job worked until then").isAfter(at);
         assertThat(pod("first").getStatus().getInitContainerStatuses())
-                .singleElement()
+                .first()
                 .extracting(sidecar -> sidecar.getState().getTerminated())
                 .extracting(ContainerStateTerminated::getMessage)
                 .asString()

@@ -73,7 +73,7 @@ final class OperatorApp implements AutoCloseable {
                 config.webhookPort(),
                 new AdmissionHandler(
                         config.injection(),
-                        new ApiLookup(client, this::hasPodsOnClusterRedis, installation::isUpgraded),
+                        new ApiLookup(client, this::hasPodsOnClusterRedis, installation::isUpgraded, this::isOpenShift),
                         metrics::countAdmission));
         this.certificate = certificate(served -> webhook.present(served.chain(), served.key()));
         this.leadership =
@@ -86,6 +86,12 @@ final class OperatorApp implements AutoCloseable {
     private boolean hasPodsOnClusterRedis(String namespace, String lock) {
         Reconciliation loops = newestLoops;
         return loops != null && loops.hasPodsOnClusterRedis(namespace, lock);
+    }
+
+    /** The webhook gets no requests before the first loops exist. */
+    private boolean isOpenShift() {
+        Reconciliation loops = newestLoops;
+        return loops != null && loops.setReconciler.isOpenShift();
     }
 
     private ServingCertificate certificate(Consumer<ChainAndKey> server) {

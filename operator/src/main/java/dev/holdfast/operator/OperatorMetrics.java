@@ -66,6 +66,16 @@ final class OperatorMetrics {
                 "Locks with a holder whose workers have all ended or are silent",
                 newest,
                 loops -> loops.lockReconciler.locksWithoutWorker());
+        count(
+                "holdfast.locks.with.unguarded.pods",
+                "Locks with a WhenHeld pod that runs without holding them",
+                newest,
+                loops -> loops.lockReconciler.locksWithUnguardedPods());
+        count(
+                "holdfast.pods.without.sidecar",
+                "Pods that name locks, and run while their sidecar is missing or down",
+                newest,
+                loops -> loops.lockReconciler.podsWithoutSidecar());
     }
 
     private void count(

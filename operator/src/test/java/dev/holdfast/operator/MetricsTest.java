@@ -8,6 +8,8 @@ import dev.holdfast.contract.HoldReport;
 import dev.holdfast.contract.NoWorkerMark;
 import dev.holdfast.contract.SupervisorMark;
 import dev.holdfast.operator.webhook.HttpsClient;
+import io.fabric8.kubernetes.client.dsl.base.PatchContext;
+import io.fabric8.kubernetes.client.dsl.base.PatchType;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -202,6 +204,32 @@ class MetricsTest {
                 .until(() ->
                         namespace.lockCondition(lock, "Degraded").getStatus().isEmpty());
         assertThat(get("/metrics").body()).contains("\nholdfast_locks_without_worker 0.0\n");
+    }
+
+    @Test
+    void podsThatRunWithoutTheirLockOrTheirSidecarCount() {
+        TestPods pods = new TestPods(server.client(), namespace.name());
+        namespace.createLock("books", "{}");
+        pods.create("books-1", "10.1.1.2", "books");
+        var pod = server.client().pods().inNamespace(namespace.name()).withName("books-1");
+        pod.patch(PatchContext.of(PatchType.JSON_MERGE), """
+                {"metadata":{"annotations":{"holdfast.dev/start":"WhenHeld"}}}""");
+
+        pod.subresource("status").patch(PatchContext.of(PatchType.JSON_MERGE), """
+                {"status":{"phase":"Running","initContainerStatuses":[],"containerStatuses":[
+                {"name":"app","image":"app","imageID":"","ready":true,"restartCount":0,"state":{"running":{}}}]}}""");
+
+        awaitUnguarded("1.0");
+        pod.withGracePeriod(0).delete();
+        awaitUnguarded("0.0");
+    }
+
+    private void awaitUnguarded(String count) {
+        await().atMost(SOON)
+                .untilAsserted(() -> assertThat(get("/metrics").body().lines())
+                        .contains(
+                                "holdfast_locks_with_unguarded_pods " + count,
+                                "holdfast_pods_without_sidecar " + count));
     }
 
     /** Series for each retry or resource would overload Prometheus. */

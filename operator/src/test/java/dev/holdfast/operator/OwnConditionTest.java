@@ -153,6 +153,15 @@ class OwnConditionTest {
         }
     }
 
+    @Test
+    void aPodBlocksAndAllowsItsStart() {
+        try (PodStatusWriter workload = workload("own")) {
+            String written = "{\"metadata\":{\"annotations\":{\"holdfast.dev/may-start\":\"%s\"}}}";
+            assertThat(workload.patch("own", written.formatted("")).code()).isEqualTo(200);
+            assertThat(workload.patch("own", written.formatted("true")).code()).isEqualTo(200);
+        }
+    }
+
     @ParameterizedTest
     @CsvSource(delimiter = '|', quoteCharacter = '`', textBlock = """
                     {"status":{"conditions":[{"type":"holdfast.dev/ledger","status":"True"}]}} | the locks in its pod's annotation
@@ -164,6 +173,7 @@ class OwnConditionTest {
                     {"metadata":{"labels":{"app":"payments"}}} | may not change its pod's metadata
                     {"metadata":{"annotations":{"holdfast.dev/locks":"payments, reports, jobs, ledger"}}} | may not change its pod's metadata
                     {"metadata":{"annotations":{"fencing-token.holdfast.dev/ledger":"7"}}} | may not change its pod's metadata
+                    {"metadata":{"annotations":{"holdfast.dev/may-start":"other"}}} | is "true" or empty
                     {"metadata":{"annotations":{"shards.holdfast.dev/ledger":"2 0:7:1"}}} | may not change its pod's metadata
                     {"metadata":{"annotations":{"team":null}}} | may not change its pod's metadata
                     {"metadata":{"finalizers":["example.com/never"]}} | may not change its pod's metadata

@@ -119,7 +119,12 @@ public final class SidecarMain {
         this.end = new PodEnd(environment, pod, this::onEndKnown);
         this.unstarted = state.unstartedNote()
                 .filter(_ -> startsWhenHeld() && conditions.isPresent())
-                .map(note -> new UnstartedHolder(environment, pod, new UnstartedHolder.Elections(elections), note));
+                .map(note -> new UnstartedHolder(
+                        environment,
+                        pod,
+                        new UnstartedHolder.Elections(elections),
+                        note,
+                        "".equals(System.getenv(SidecarVariables.MAY_START))));
         // With WhenHeld, Kubernetes restarts containers without asking again, so the pod keeps its locks.
         this.onSignOfLife =
                 startsWhenHeld() || elections.isEmpty() ? () -> {} : candidacy(pod, elections)::onSignOfLife;
@@ -135,6 +140,10 @@ public final class SidecarMain {
         Thread.setDefaultUncaughtExceptionHandler(SidecarMain::onBug);
         cacheNamesBriefly();
         try {
+            if (List.of(arguments).contains(PodContract.WAIT_ARGUMENT)) {
+                LockWait.await(SidecarConfig.healthPort(System.getenv()));
+                return;
+            }
             Optional<Transport> transport = EarlySocket.open(SidecarConfig.apiAddress(System.getenv()));
             SidecarConfig config = SidecarConfig.read(System.getenv());
             log.atInfo().addKeyValue("version", version).log("the sidecar starts");

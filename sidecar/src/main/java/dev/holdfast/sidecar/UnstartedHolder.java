@@ -8,6 +8,7 @@ import dev.holdfast.redlock.election.Leadership;
 import dev.holdfast.sidecar.kubernetes.Containers;
 import dev.holdfast.sidecar.kubernetes.OwnPod;
 import dev.holdfast.sidecar.kubernetes.PodView;
+import dev.holdfast.sidecar.kubernetes.PodView.Creation;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -23,14 +24,19 @@ import org.slf4j.LoggerFactory;
 /**
  * Gives back the locks of a {@code WhenHeld} pod whose containers cannot be created. Thread-safe.
  *
- * <p>After the startup probe has passed, the kubelet may start a container at any time, so the pod must keep its locks.
- * Only a restart of the sidecar makes the kubelet wait for that probe again.
+ * <p>Once the pod has held its locks, the kubelet may start a container at any time. So the pod must keep them until the
+ * kubelet has certainly stopped trying. A restart of the sidecar shows that, because the kubelet does one thing at a time.
  *
  * <ol>
- *   <li>The first process leaves a note, and lets its liveness probe fail. It exits at SIGTERM, and keeps its leases.
- *   <li>The next process resumes them, and holds back the startup probe until the pod's status shows the restart.
+ *   <li>The first process leaves a note, empties {@code holdfast.dev/may-start}, and lets its liveness probe fail. It exits
+ *       at SIGTERM, and keeps its leases.
+ *   <li>The next process resumes them, and holds back the startup probe until the pod's status shows the restart. Its own
+ *       environment shows whether the kubelet knew the empty annotation.
  *   <li>If that status shows no container, none can start any more, and it hands over. Otherwise it goes on.
+ *   <li>When the pod holds its locks again, the process sets the annotation again.
  * </ol>
+ *
+ * <p>Pods without the init container {@code holdfast-wait} lack the annotation. There, the startup probe must do.
  */
 final class UnstartedHolder {
 
@@ -50,6 +56,7 @@ final class UnstartedHolder {
     private final PodLocks locks;
     private final Path note;
     private final Tick startedAt;
+    private final boolean startedBlocked;
 
     /** The count of restarts when the last process asked for one. Empty after this process has decided. */
     private OptionalInt askedAt;
@@ -65,6 +72,9 @@ final class UnstartedHolder {
     interface PodLocks {
         boolean isAnyHeld();
 
+        /** False during a hand-over. */
+        boolean areAllHeld();
+
         /** Whether a pod waits that has not failed in this way. */
         CompletableFuture<Boolean> isBetterWaiting();
 
@@ -78,6 +88,13 @@ final class UnstartedHolder {
         @Override
         public boolean isAnyHeld() {
             return all.stream().anyMatch(election -> election.leadership() instanceof Leadership.Leading);
+        }
+
+        @Override
+        public boolean areAllHeld() {
+            return all.stream()
+                    .allMatch(election ->
+                            election.leadership() instanceof Leadership.Leading leading && !leading.handingOver());
         }
 
         @Override
@@ -96,8 +113,12 @@ final class UnstartedHolder {
         }
     }
 
-    /** @param note a file that outlives this process */
-    UnstartedHolder(Environment environment, OwnPod pod, PodLocks locks, Path note) {
+    /**
+     * @param note a file that outlives this process
+     * @param startedBlocked whether {@code holdfast.dev/may-start} was empty when the kubelet created this container
+     */
+    UnstartedHolder(Environment environment, OwnPod pod, PodLocks locks, Path note, boolean startedBlocked) {
+        this.startedBlocked = startedBlocked;
         this.environment = environment;
         this.pod = pod;
         this.locks = locks;
@@ -135,15 +156,19 @@ final class UnstartedHolder {
         nextRead.cancel();
         isCreated |= view.isCreated();
         if (askedAt.isPresent() && (isCreated || view.sidecarRestarts() > askedAt.getAsInt())) {
-            decide();
+            decide(view.creation());
         } else if (isCreated) {
             // A later process sees the container too, so the note may stay.
             if (wantsRestart) {
                 wantsRestart = false;
                 environment.after(LAST_PROBE.toNanos(), () -> hasAsked = false);
             }
-        } else if (askedAt.isEmpty()) {
+        } else if (askedAt.isEmpty() && view.creation() != Creation.UNSTOPPABLE) {
             watch(view);
+        }
+        if (view.creation() == Creation.BLOCKED
+                && (isCreated || (!wantsRestart && !holdsBackStart && locks.areAllHeld()))) {
+            pod.allowStart(true);
         }
         if (!isCreated && (askedAt.isPresent() || locks.isAnyHeld())) {
             nextRead = environment.after(READ_EVERY.toNanos(), pod::read);
@@ -151,9 +176,10 @@ final class UnstartedHolder {
     }
 
     /** Gives back only if the note is gone. With the old count, a later process would trust an outdated status. */
-    private void decide() {
+    private void decide(Creation creation) {
         askedAt = OptionalInt.empty();
-        if (!note.toFile().delete() || isCreated) {
+        boolean isStopped = creation == Creation.FOLLOWS_PROBE || (creation == Creation.BLOCKED && startedBlocked);
+        if (!note.toFile().delete() || isCreated || !isStopped) {
             holdsBackStart = false;
         } else {
             log.warn("{}; handing over", WHY);
@@ -172,15 +198,18 @@ final class UnstartedHolder {
         if (!wantsRestart && restartsAtOnce && now.leastSince(failingSince) >= Containers.PROOF.toNanos()) {
             locks.isBetterWaiting().thenAccept(isWaiting -> {
                 if (isWaiting) {
-                    environment.after(0, () -> askForRestart(view.sidecarRestarts()));
+                    environment.after(0, () -> askForRestart(view));
                 }
             });
         }
     }
 
-    private synchronized void askForRestart(int restarts) {
+    private synchronized void askForRestart(PodView view) {
         try {
-            Files.writeString(note, Integer.toString(restarts));
+            Files.writeString(note, Integer.toString(view.sidecarRestarts()));
+            if (!isCreated && view.creation() != Creation.FOLLOWS_PROBE) {
+                pod.allowStart(false);
+            }
             hasAsked |= !isCreated;
             wantsRestart = !isCreated;
             log.warn("{}; failing the liveness probe, so that the kubelet restarts this sidecar", WHY);

@@ -5,10 +5,13 @@ import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.sidecar.kubernetes.Containers;
+import dev.holdfast.sidecar.kubernetes.PodView.Creation;
 import java.nio.file.Path;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** A {@code WhenHeld} pod without an image gives its locks back only when no container can start any more. */
 class UnstartedHolderTest {
@@ -21,11 +24,17 @@ class UnstartedHolderTest {
         final FakeTime time = new FakeTime();
         final FakePod pod = new FakePod(time);
         final CompletableFuture<Void> handOverBegun = new CompletableFuture<>();
-        final UnstartedHolder holder = new UnstartedHolder(time, pod, this, state.resolve("unstarted"));
+        final UnstartedHolder holder;
         boolean isBetterWaiting = true;
         boolean isHeld = true;
 
         Sidecar(int restarts) {
+            this(restarts, Creation.FOLLOWS_PROBE, false);
+        }
+
+        Sidecar(int restarts, Creation creation, boolean startedBlocked) {
+            holder = new UnstartedHolder(time, pod, this, state.resolve("unstarted"), startedBlocked);
+            pod.creation = creation;
             pod.containers = Containers.FAILING;
             pod.isCreated = false;
             pod.sidecarRestarts = restarts;
@@ -34,6 +43,11 @@ class UnstartedHolderTest {
 
         @Override
         public boolean isAnyHeld() {
+            return isHeld;
+        }
+
+        @Override
+        public boolean areAllHeld() {
             return isHeld;
         }
 
@@ -104,6 +118,65 @@ class UnstartedHolderTest {
         first.time.pass(ofSeconds(10));
 
         assertThat(first.holder.hasAskedForRestart()).isFalse();
+    }
+
+    private Sidecar blockedAndAskedForRestart() {
+        Sidecar first = new Sidecar(0, Creation.ALLOWED, false);
+        first.time.pass(ofMinutes(1));
+        assertThat(first.holder.whyRestart()).isPresent();
+        assertThat(first.pod.creation).isEqualTo(Creation.BLOCKED);
+        return first;
+    }
+
+    @Test
+    void startStaysBlockedUntilThePodHoldsItsLocksAgain() {
+        blockedAndAskedForRestart();
+        Sidecar next = new Sidecar(1, Creation.BLOCKED, true);
+        next.time.pass(ofSeconds(1));
+        next.handOverBegun.complete(null);
+        next.pod.show();
+        next.time.pass(ofMinutes(1));
+        assertThat(next.isHeld).isFalse();
+        assertThat(next.pod.creation).isEqualTo(Creation.BLOCKED);
+
+        next.isHeld = true;
+        next.pod.show();
+        next.time.pass(ofSeconds(1));
+
+        assertThat(next.pod.creation).isEqualTo(Creation.ALLOWED);
+    }
+
+    /** The API server may have an annotation that the kubelet has not received. */
+    @ParameterizedTest
+    @CsvSource({"BLOCKED, false", "ALLOWED, true", "ALLOWED, false"})
+    void nextProcessKeepsTheLocksUnlessTheKubeletKnowsTheBlock(Creation creation, boolean startedBlocked) {
+        blockedAndAskedForRestart();
+        Sidecar next = new Sidecar(1, creation, startedBlocked);
+
+        next.time.pass(ofMinutes(1));
+
+        assertThat(next.isHeld).isTrue();
+        assertThat(next.holder.whyNotStart()).isEmpty();
+        assertThat(next.pod.creation).isEqualTo(Creation.ALLOWED);
+    }
+
+    @Test
+    void containerThatWasCreatedBeforeTheBlockMayRestart() {
+        Sidecar first = blockedAndAskedForRestart();
+
+        first.pod.isCreated = true;
+        first.time.pass(ofSeconds(5));
+
+        assertThat(first.pod.creation).isEqualTo(Creation.ALLOWED);
+    }
+
+    @Test
+    void holderKeepsItsLocksIfNothingCanStopTheKubelet() {
+        Sidecar first = new Sidecar(0, Creation.UNSTOPPABLE, false);
+
+        first.time.pass(ofMinutes(20));
+
+        assertThat(first.holder.whyRestart()).isEmpty();
     }
 
     @Test

@@ -21,6 +21,7 @@ final class FakePod implements OwnPod {
     String image = "sidecar:1";
     boolean isCreated = true;
     int sidecarRestarts;
+    PodView.Creation creation = PodView.Creation.FOLLOWS_PROBE;
     boolean answers = true;
     int reads;
 
@@ -46,9 +47,14 @@ final class FakePod implements OwnPod {
         return view;
     }
 
+    @Override
+    public void allowStart(boolean isAllowed) {
+        creation = isAllowed ? PodView.Creation.ALLOWED : PodView.Creation.BLOCKED;
+    }
+
     /** Answers a patch of the conditions. */
     PodView show() {
-        PodView view = new PodView(containers, isCreated, fate, image, true, sidecarRestarts, Restarts.NONE);
+        PodView view = new PodView(containers, isCreated, fate, image, true, sidecarRestarts, Restarts.NONE, creation);
         observers.forEach(observer -> observer.accept(view));
         return view;
     }

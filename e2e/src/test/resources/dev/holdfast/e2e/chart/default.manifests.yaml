@@ -455,6 +455,8 @@ spec:
               value: "INFO"
             - name: HOLDFAST_SIDECAR_RESUME
               value: "true"
+            - name: HOLDFAST_WAIT_CONTAINER
+              value: "true"
             - name: HOLDFAST_SIDECAR_RESOURCES
               value: "{\"limits\":{\"memory\":\"160Mi\"},\"requests\":{\"cpu\":\"10m\",\"memory\":\"48Mi\"}}"
             - name: HOLDFAST_SIDECAR_AUTO_CPU
@@ -547,6 +549,7 @@ webhooks:
           operator: NotIn
           values:
             - kube-system
+            - kube-node-lease
             - holdfast-system
     failurePolicy: Ignore
     matchPolicy: Equivalent
@@ -577,6 +580,7 @@ webhooks:
           operator: NotIn
           values:
             - kube-system
+            - kube-node-lease
             - holdfast-system
     matchConditions:
       - name: names-no-node-set
@@ -612,6 +616,7 @@ webhooks:
           operator: NotIn
           values:
             - kube-system
+            - kube-node-lease
             - holdfast-system
     matchConditions:
       - name: leaves-out-the-node-set
@@ -635,6 +640,8 @@ metadata:
 spec:
   failurePolicy: Fail
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
     resourceRules:
       - apiGroups: [""]
         apiVersions: [v1]
@@ -651,7 +658,7 @@ spec:
         this pod has the label holdfast.dev/inject but no Holdfast sidecar;
         check that the operator runs (kubectl -n holdfast-system get deployment holdfast-operator)
         and that the API server reaches its pods on port 9443.
-        Pods in kube-system and holdfast-system never get a sidecar
+        Pods in kube-system, kube-node-lease and holdfast-system never get a sidecar
       reason: Forbidden
 ---
 # Source: holdfast/templates/policies/misplaced.yaml
@@ -668,6 +675,9 @@ metadata:
 spec:
   failurePolicy: Ignore
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
     resourceRules:
       - apiGroups: [apps]
         apiVersions: [v1]
@@ -721,6 +731,9 @@ spec:
   # The policy reads the keys of every pod. If a pod has too many for CEL's cost limit, Holdfast must not stop it.
   failurePolicy: Ignore
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
     resourceRules:
       - apiGroups: [""]
         apiVersions: [v1]
@@ -770,7 +783,7 @@ spec:
     - name: known
       expression: >-
         '^label (holdfast[.]dev/inject|holder[.]holdfast[.]dev/.+)$|' +
-        '^annotation (holdfast[.]dev/(locks|start|on-lost|node-sets|shard-counts|cannot-resume)|(fencing-token|shards|resign|rollout|named|nudge)[.]holdfast[.]dev/.+)$|' +
+        '^annotation (holdfast[.]dev/(locks|start|on-lost|node-sets|shard-counts|cannot-resume|may-start)|(fencing-token|shards|resign|rollout|named|nudge)[.]holdfast[.]dev/.+)$|' +
         '^annotation holdfast[.]dev/sidecar-(port|health-port|(cpu|memory)-(request|limit))$'
     # `meant` is set if the key asks for something that the pod does not get by the right key. Any other key may be one of a
     # newer version, so it must not stop a pod after a rollback.
@@ -862,6 +875,9 @@ spec:
   # The policy reads the keys of every pod. If a pod has too many for CEL's cost limit, Holdfast must not stop it.
   failurePolicy: Ignore
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
     resourceRules:
       - apiGroups: [""]
         apiVersions: [v1]
@@ -911,7 +927,7 @@ spec:
     - name: known
       expression: >-
         '^label (holdfast[.]dev/inject|holder[.]holdfast[.]dev/.+)$|' +
-        '^annotation (holdfast[.]dev/(locks|start|on-lost|node-sets|shard-counts|cannot-resume)|(fencing-token|shards|resign|rollout|named|nudge)[.]holdfast[.]dev/.+)$|' +
+        '^annotation (holdfast[.]dev/(locks|start|on-lost|node-sets|shard-counts|cannot-resume|may-start)|(fencing-token|shards|resign|rollout|named|nudge)[.]holdfast[.]dev/.+)$|' +
         '^annotation holdfast[.]dev/sidecar-(port|health-port|(cpu|memory)-(request|limit))$'
     # `meant` is set if the key asks for something that the pod does not get by the right key. Any other key may be one of a
     # newer version, so it must not stop a pod after a rollback.
@@ -1018,6 +1034,9 @@ spec:
   # The policy reads the keys of every pod. If a pod has too many for CEL's cost limit, Holdfast must not stop it.
   failurePolicy: Ignore
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
     resourceRules:
       - apiGroups: [apps]
         apiVersions: [v1]
@@ -1072,7 +1091,7 @@ spec:
     - name: known
       expression: >-
         '^label (holdfast[.]dev/inject|holder[.]holdfast[.]dev/.+)$|' +
-        '^annotation (holdfast[.]dev/(locks|start|on-lost|node-sets|shard-counts|cannot-resume)|(fencing-token|shards|resign|rollout|named|nudge)[.]holdfast[.]dev/.+)$|' +
+        '^annotation (holdfast[.]dev/(locks|start|on-lost|node-sets|shard-counts|cannot-resume|may-start)|(fencing-token|shards|resign|rollout|named|nudge)[.]holdfast[.]dev/.+)$|' +
         '^annotation holdfast[.]dev/sidecar-(port|health-port|(cpu|memory)-(request|limit))$'
     # `meant` is set if the key asks for something that the pod does not get by the right key. Any other key may be one of a
     # newer version, so it must not stop a pod after a rollback.
@@ -1219,11 +1238,15 @@ spec:
   # The policy reads the keys of every namespace. If one has too many for CEL's cost limit, Holdfast must not stop it.
   failurePolicy: Ignore
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
     resourceRules:
       - apiGroups: [""]
         apiVersions: [v1]
         operations: [CREATE, UPDATE]
         resources: [namespaces]
+        scope: "*"
   matchConditions:
     # A key with a prefix that is nearly right may belong to another product, so it counts only with the value own.
     - name: is-meant-for-holdfast
@@ -1279,11 +1302,15 @@ spec:
   # The policy reads the keys of every namespace. If one has too many for CEL's cost limit, Holdfast must not stop it.
   failurePolicy: Ignore
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
     resourceRules:
       - apiGroups: [""]
         apiVersions: [v1]
         operations: [CREATE, UPDATE]
         resources: [namespaces]
+        scope: "*"
   matchConditions:
     # A key with a prefix that is nearly right may belong to another product, so it counts only with the value own.
     - name: is-meant-for-holdfast
@@ -1314,7 +1341,7 @@ spec:
       expression: variables.oldLabels[?'holdfast.dev/nodes'].orValue('') == 'own'
     - name: isServed
       expression: >-
-        !(object.metadata.name in ['kube-system', 'holdfast-system'])
+        !(object.metadata.name in ['kube-system', 'kube-node-lease', 'holdfast-system'])
   validations:
     - expression: size(variables.ignored) == 0
       messageExpression: >-
@@ -1346,6 +1373,9 @@ metadata:
 spec:
   failurePolicy: Fail
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
     resourceRules:
       - apiGroups: [""]
         apiVersions: [v1]
@@ -1375,9 +1405,10 @@ spec:
     - name: locks
       expression: >-
         object.metadata.?annotations[?'holdfast.dev/locks'].orValue('').split(',').map(lock, 'holdfast.dev/' + lock.trim())
-    # The annotations with the fencing tokens and the shards of these locks.
+    # The annotations that a sidecar writes.
     - name: tokens
-      expression: variables.locks.map(lock, 'fencing-token.' + lock) + variables.locks.map(lock, 'shards.' + lock)
+      expression: >-
+        variables.locks.map(lock, 'fencing-token.' + lock) + variables.locks.map(lock, 'shards.' + lock) + ['holdfast.dev/may-start']
     - name: newAnnotations
       expression: object.metadata.?annotations.orValue({})
     - name: oldAnnotations
@@ -1427,6 +1458,11 @@ spec:
       message: the annotation with a pod's shards has at most 2048 characters
       reason: Forbidden
     - expression: >-
+        variables.newAnnotations[?'holdfast.dev/may-start'].orValue('') in
+          ['', 'true', variables.oldAnnotations[?'holdfast.dev/may-start'].orValue('')]
+      message: the annotation holdfast.dev/may-start is "true" or empty
+      reason: Forbidden
+    - expression: >-
         variables.newStatus.all(k, k == 'conditions' ||
           (k in variables.oldStatus && variables.newStatus[k] == variables.oldStatus[k])) &&
         variables.oldStatus.all(k, k == 'conditions' || k in variables.newStatus)
@@ -1457,11 +1493,14 @@ spec:
   # During an upgrade, a replica of an older version may answer the webhook. It admits the lock without a change.
   failurePolicy: Fail
   matchConstraints:
+    matchPolicy: Equivalent
+    objectSelector: {}
     resourceRules:
       - apiGroups: [holdfast.dev]
         apiVersions: [v1alpha1]
         operations: [CREATE]
         resources: [distributedlocks]
+        scope: "*"
     namespaceSelector:
       matchLabels:
         holdfast.dev/nodes: own
@@ -1470,6 +1509,7 @@ spec:
           operator: NotIn
           values:
             - kube-system
+            - kube-node-lease
             - holdfast-system
   validations:
     - expression: object.?spec.?nodeSet.hasValue() || object.metadata.?labels[?'holdfast.dev/nodes'].orValue('') == 'cluster'
@@ -1493,11 +1533,14 @@ spec:
   # The operator creates a node set for a lock with this label. The right to write locks must not be enough for that.
   failurePolicy: Fail
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
     resourceRules:
       - apiGroups: [holdfast.dev]
         apiVersions: [v1alpha1]
         operations: [CREATE, UPDATE]
         resources: [distributedlocks]
+        scope: "*"
     objectSelector:
       matchLabels:
         holdfast.dev/nodes: own
@@ -1526,11 +1569,14 @@ spec:
   # The policy only warns.
   failurePolicy: Ignore
   matchConstraints:
+    matchPolicy: Equivalent
+    objectSelector: {}
     resourceRules:
       - apiGroups: [holdfast.dev]
         apiVersions: [v1alpha1]
         operations: [CREATE, UPDATE]
         resources: [distributedlocks]
+        scope: "*"
     namespaceSelector:
       matchLabels:
         holdfast.dev/nodes: own
@@ -1539,6 +1585,7 @@ spec:
           operator: NotIn
           values:
             - kube-system
+            - kube-node-lease
             - holdfast-system
   validations:
     - expression: >-
@@ -1568,11 +1615,15 @@ spec:
     apiVersion: holdfast.dev/v1alpha1
     kind: DistributedLock
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
     resourceRules:
       - apiGroups: [holdfast.dev]
         apiVersions: [v1alpha1]
         operations: [DELETE]
         resources: [redisnodesets]
+        scope: "*"
   matchConditions:
     - name: is-the-set-own
       expression: oldObject.metadata.name == 'own'
@@ -1599,6 +1650,9 @@ metadata:
 spec:
   failurePolicy: Fail
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
     resourceRules:
       - apiGroups: [holdfast.dev]
         apiVersions: [v1alpha1]
@@ -1651,17 +1705,22 @@ spec:
     apiVersion: v1
     kind: Secret
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
     resourceRules:
       - apiGroups: [apps]
         apiVersions: [v1]
         operations: [UPDATE]
         resources: [deployments]
         resourceNames: [holdfast-operator]
+        scope: "*"
       - apiGroups: [apiextensions.k8s.io]
         apiVersions: [v1]
         operations: [UPDATE]
         resources: [customresourcedefinitions]
         resourceNames: [distributedlocks.holdfast.dev, redisnodesets.holdfast.dev]
+        scope: "*"
   matchConditions:
     - name: is-of-this-release
       expression: request.kind.kind != 'Deployment' || request.namespace == 'holdfast-system'
@@ -1713,6 +1772,9 @@ spec:
     apiVersion: holdfast.dev/v1alpha1
     kind: DistributedLock
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
     resourceRules:
       - apiGroups: [apps]
         apiVersions: [v1]
@@ -1806,6 +1868,9 @@ spec:
     apiVersion: holdfast.dev/v1alpha1
     kind: DistributedLock
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
     resourceRules:
       - apiGroups: [apps]
         apiVersions: [v1]
@@ -1887,6 +1952,9 @@ spec:
   # The policy only warns.
   failurePolicy: Ignore
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
     resourceRules:
       - apiGroups: [apps]
         apiVersions: [v1]
@@ -2316,6 +2384,7 @@ webhooks:
           operator: NotIn
           values:
             - kube-system
+            - kube-node-lease
             - holdfast-system
     matchConditions:
       - name: has-no-sidecar

@@ -412,6 +412,8 @@ spec:
               value: "INFO"
             - name: HOLDFAST_SIDECAR_RESUME
               value: "true"
+            - name: HOLDFAST_WAIT_CONTAINER
+              value: "true"
             - name: HOLDFAST_SIDECAR_RESOURCES
               value: "{\"limits\":{\"memory\":\"160Mi\"},\"requests\":{\"cpu\":\"10m\",\"memory\":\"48Mi\"}}"
             - name: HOLDFAST_SIDECAR_AUTO_CPU
@@ -521,6 +523,7 @@ webhooks:
           operator: NotIn
           values:
             - kube-system
+            - kube-node-lease
             - holdfast-system
         - key: kubernetes.io/metadata.name
           operator: In
@@ -555,6 +558,7 @@ webhooks:
           operator: NotIn
           values:
             - kube-system
+            - kube-node-lease
             - holdfast-system
         - key: kubernetes.io/metadata.name
           operator: In
@@ -594,6 +598,7 @@ webhooks:
           operator: NotIn
           values:
             - kube-system
+            - kube-node-lease
             - holdfast-system
         - key: kubernetes.io/metadata.name
           operator: In

@@ -3620,6 +3620,8 @@ spec:
               value: "WARN"
             - name: HOLDFAST_SIDECAR_RESUME
               value: "true"
+            - name: HOLDFAST_WAIT_CONTAINER
+              value: "false"
             - name: HOLDFAST_SIDECAR_RESOURCES
               value: "{\"limits\":{\"cpu\":\"200m\",\"memory\":\"160Mi\"},\"requests\":{\"cpu\":\"10m\",\"memory\":\"48Mi\"}}"
             - name: HOLDFAST_SIDECAR_AUTO_CPU
@@ -3762,6 +3764,7 @@ webhooks:
           operator: NotIn
           values:
             - kube-system
+            - kube-node-lease
             - holdfast-system
         - key: kubernetes.io/metadata.name
           operator: In
@@ -3796,6 +3799,7 @@ webhooks:
           operator: NotIn
           values:
             - kube-system
+            - kube-node-lease
             - holdfast-system
         - key: kubernetes.io/metadata.name
           operator: In
@@ -3835,6 +3839,7 @@ webhooks:
           operator: NotIn
           values:
             - kube-system
+            - kube-node-lease
             - holdfast-system
         - key: kubernetes.io/metadata.name
           operator: In
@@ -3963,6 +3968,32 @@ spec:
           for: 2m
           labels:
             severity: critical
+            team: platform
+        - alert: HoldfastPodRunsWithoutLock
+          annotations:
+            description: 'Pods with holdfast.dev/start: WhenHeld run without their lock, so
+              they may work beside the holder. The condition Degraded of each lock names the
+              pods, and so does kubectl holdfast why -A. Delete them, unless their application
+              asks its sidecar.'
+            runbook_url: https://wiki.example/holdfast/alerts#holdfastpodrunswithoutlock
+            summary: '{{ $value }} locks have a pod that runs without holding them'
+          expr: max(holdfast_locks_with_unguarded_pods) > 0
+          for: 1m
+          labels:
+            severity: critical
+            team: platform
+        - alert: HoldfastPodWithoutSidecar
+          annotations:
+            description: '{{ $value }} pods name locks, but their sidecar is missing or does
+              not run. They can hold no lock, and an application that does not ask works without
+              one. kubectl holdfast check names them. Read the log of the sidecar, or recreate
+              the pod.'
+            runbook_url: https://wiki.example/holdfast/alerts#holdfastpodwithoutsidecar
+            summary: '{{ $value }} pods run without their sidecar'
+          expr: max(holdfast_pods_without_sidecar) > 0
+          for: 2m
+          labels:
+            severity: warning
             team: platform
         - alert: HoldfastTooManyHolders
           annotations:
@@ -4381,6 +4412,8 @@ metadata:
 spec:
   failurePolicy: Fail
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
     resourceRules:
       - apiGroups: [""]
         apiVersions: [v1]
@@ -4414,6 +4447,9 @@ metadata:
 spec:
   failurePolicy: Ignore
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
     resourceRules:
       - apiGroups: [apps]
         apiVersions: [v1]
@@ -4467,6 +4503,9 @@ spec:
   # The policy reads the keys of every pod. If a pod has too many for CEL's cost limit, Holdfast must not stop it.
   failurePolicy: Ignore
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
     resourceRules:
       - apiGroups: [""]
         apiVersions: [v1]
@@ -4516,7 +4555,7 @@ spec:
     - name: known
       expression: >-
         '^label (holdfast[.]dev/inject|holder[.]holdfast[.]dev/.+)$|' +
-        '^annotation (holdfast[.]dev/(locks|start|on-lost|node-sets|shard-counts|cannot-resume)|(fencing-token|shards|resign|rollout|named|nudge)[.]holdfast[.]dev/.+)$|' +
+        '^annotation (holdfast[.]dev/(locks|start|on-lost|node-sets|shard-counts|cannot-resume|may-start)|(fencing-token|shards|resign|rollout|named|nudge)[.]holdfast[.]dev/.+)$|' +
         '^annotation holdfast[.]dev/sidecar-(port|health-port|(cpu|memory)-(request|limit))$'
     # `meant` is set if the key asks for something that the pod does not get by the right key. Any other key may be one of a
     # newer version, so it must not stop a pod after a rollback.
@@ -4608,6 +4647,9 @@ spec:
   # The policy reads the keys of every pod. If a pod has too many for CEL's cost limit, Holdfast must not stop it.
   failurePolicy: Ignore
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
     resourceRules:
       - apiGroups: [""]
         apiVersions: [v1]
@@ -4657,7 +4699,7 @@ spec:
     - name: known
       expression: >-
         '^label (holdfast[.]dev/inject|holder[.]holdfast[.]dev/.+)$|' +
-        '^annotation (holdfast[.]dev/(locks|start|on-lost|node-sets|shard-counts|cannot-resume)|(fencing-token|shards|resign|rollout|named|nudge)[.]holdfast[.]dev/.+)$|' +
+        '^annotation (holdfast[.]dev/(locks|start|on-lost|node-sets|shard-counts|cannot-resume|may-start)|(fencing-token|shards|resign|rollout|named|nudge)[.]holdfast[.]dev/.+)$|' +
         '^annotation holdfast[.]dev/sidecar-(port|health-port|(cpu|memory)-(request|limit))$'
     # `meant` is set if the key asks for something that the pod does not get by the right key. Any other key may be one of a
     # newer version, so it must not stop a pod after a rollback.
@@ -4764,6 +4806,9 @@ spec:
   # The policy reads the keys of every pod. If a pod has too many for CEL's cost limit, Holdfast must not stop it.
   failurePolicy: Ignore
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
     resourceRules:
       - apiGroups: [apps]
         apiVersions: [v1]
@@ -4818,7 +4863,7 @@ spec:
     - name: known
       expression: >-
         '^label (holdfast[.]dev/inject|holder[.]holdfast[.]dev/.+)$|' +
-        '^annotation (holdfast[.]dev/(locks|start|on-lost|node-sets|shard-counts|cannot-resume)|(fencing-token|shards|resign|rollout|named|nudge)[.]holdfast[.]dev/.+)$|' +
+        '^annotation (holdfast[.]dev/(locks|start|on-lost|node-sets|shard-counts|cannot-resume|may-start)|(fencing-token|shards|resign|rollout|named|nudge)[.]holdfast[.]dev/.+)$|' +
         '^annotation holdfast[.]dev/sidecar-(port|health-port|(cpu|memory)-(request|limit))$'
     # `meant` is set if the key asks for something that the pod does not get by the right key. Any other key may be one of a
     # newer version, so it must not stop a pod after a rollback.
@@ -4965,11 +5010,15 @@ spec:
   # The policy reads the keys of every namespace. If one has too many for CEL's cost limit, Holdfast must not stop it.
   failurePolicy: Ignore
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
     resourceRules:
       - apiGroups: [""]
         apiVersions: [v1]
         operations: [CREATE, UPDATE]
         resources: [namespaces]
+        scope: "*"
   matchConditions:
     # A key with a prefix that is nearly right may belong to another product, so it counts only with the value own.
     - name: is-meant-for-holdfast
@@ -5025,11 +5074,15 @@ spec:
   # The policy reads the keys of every namespace. If one has too many for CEL's cost limit, Holdfast must not stop it.
   failurePolicy: Ignore
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
     resourceRules:
       - apiGroups: [""]
         apiVersions: [v1]
         operations: [CREATE, UPDATE]
         resources: [namespaces]
+        scope: "*"
   matchConditions:
     # A key with a prefix that is nearly right may belong to another product, so it counts only with the value own.
     - name: is-meant-for-holdfast
@@ -5092,6 +5145,9 @@ metadata:
 spec:
   failurePolicy: Fail
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
     resourceRules:
       - apiGroups: [""]
         apiVersions: [v1]
@@ -5121,9 +5177,10 @@ spec:
     - name: locks
       expression: >-
         object.metadata.?annotations[?'holdfast.dev/locks'].orValue('').split(',').map(lock, 'holdfast.dev/' + lock.trim())
-    # The annotations with the fencing tokens and the shards of these locks.
+    # The annotations that a sidecar writes.
     - name: tokens
-      expression: variables.locks.map(lock, 'fencing-token.' + lock) + variables.locks.map(lock, 'shards.' + lock)
+      expression: >-
+        variables.locks.map(lock, 'fencing-token.' + lock) + variables.locks.map(lock, 'shards.' + lock) + ['holdfast.dev/may-start']
     - name: newAnnotations
       expression: object.metadata.?annotations.orValue({})
     - name: oldAnnotations
@@ -5173,6 +5230,11 @@ spec:
       message: the annotation with a pod's shards has at most 2048 characters
       reason: Forbidden
     - expression: >-
+        variables.newAnnotations[?'holdfast.dev/may-start'].orValue('') in
+          ['', 'true', variables.oldAnnotations[?'holdfast.dev/may-start'].orValue('')]
+      message: the annotation holdfast.dev/may-start is "true" or empty
+      reason: Forbidden
+    - expression: >-
         variables.newStatus.all(k, k == 'conditions' ||
           (k in variables.oldStatus && variables.newStatus[k] == variables.oldStatus[k])) &&
         variables.oldStatus.all(k, k == 'conditions' || k in variables.newStatus)
@@ -5203,11 +5265,14 @@ spec:
   # During an upgrade, a replica of an older version may answer the webhook. It admits the lock without a change.
   failurePolicy: Fail
   matchConstraints:
+    matchPolicy: Equivalent
+    objectSelector: {}
     resourceRules:
       - apiGroups: [holdfast.dev]
         apiVersions: [v1alpha1]
         operations: [CREATE]
         resources: [distributedlocks]
+        scope: "*"
     namespaceSelector:
       matchLabels:
         holdfast.dev/nodes: own
@@ -5216,6 +5281,7 @@ spec:
           operator: NotIn
           values:
             - kube-system
+            - kube-node-lease
             - holdfast-system
         - key: kubernetes.io/metadata.name
           operator: In
@@ -5244,11 +5310,14 @@ spec:
   # The operator creates a node set for a lock with this label. The right to write locks must not be enough for that.
   failurePolicy: Fail
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
     resourceRules:
       - apiGroups: [holdfast.dev]
         apiVersions: [v1alpha1]
         operations: [CREATE, UPDATE]
         resources: [distributedlocks]
+        scope: "*"
     objectSelector:
       matchLabels:
         holdfast.dev/nodes: own
@@ -5277,11 +5346,14 @@ spec:
   # The policy only warns.
   failurePolicy: Ignore
   matchConstraints:
+    matchPolicy: Equivalent
+    objectSelector: {}
     resourceRules:
       - apiGroups: [holdfast.dev]
         apiVersions: [v1alpha1]
         operations: [CREATE, UPDATE]
         resources: [distributedlocks]
+        scope: "*"
     namespaceSelector:
       matchLabels:
         holdfast.dev/nodes: own
@@ -5290,6 +5362,7 @@ spec:
           operator: NotIn
           values:
             - kube-system
+            - kube-node-lease
             - holdfast-system
         - key: kubernetes.io/metadata.name
           operator: In
@@ -5324,11 +5397,15 @@ spec:
     apiVersion: holdfast.dev/v1alpha1
     kind: DistributedLock
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
     resourceRules:
       - apiGroups: [holdfast.dev]
         apiVersions: [v1alpha1]
         operations: [DELETE]
         resources: [redisnodesets]
+        scope: "*"
   matchConditions:
     - name: is-the-set-own
       expression: oldObject.metadata.name == 'own'
@@ -5355,6 +5432,9 @@ metadata:
 spec:
   failurePolicy: Fail
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
     resourceRules:
       - apiGroups: [holdfast.dev]
         apiVersions: [v1alpha1]
@@ -5407,17 +5487,22 @@ spec:
     apiVersion: v1
     kind: Secret
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
     resourceRules:
       - apiGroups: [apps]
         apiVersions: [v1]
         operations: [UPDATE]
         resources: [deployments]
         resourceNames: [holdfast-operator]
+        scope: "*"
       - apiGroups: [apiextensions.k8s.io]
         apiVersions: [v1]
         operations: [UPDATE]
         resources: [customresourcedefinitions]
         resourceNames: [distributedlocks.holdfast.dev, redisnodesets.holdfast.dev]
+        scope: "*"
   matchConditions:
     - name: is-of-this-release
       expression: request.kind.kind != 'Deployment' || request.namespace == 'holdfast-system'
@@ -5469,6 +5554,9 @@ spec:
     apiVersion: holdfast.dev/v1alpha1
     kind: DistributedLock
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
     resourceRules:
       - apiGroups: [apps]
         apiVersions: [v1]
@@ -5562,6 +5650,9 @@ spec:
     apiVersion: holdfast.dev/v1alpha1
     kind: DistributedLock
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
     resourceRules:
       - apiGroups: [apps]
         apiVersions: [v1]
@@ -5643,6 +5734,9 @@ spec:
   # The policy only warns.
   failurePolicy: Ignore
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
     resourceRules:
       - apiGroups: [apps]
         apiVersions: [v1]

@@ -7,7 +7,6 @@ import io.javaoperatorsdk.operator.processing.event.ResourceID;
 import io.javaoperatorsdk.operator.processing.event.source.informer.InformerEventSource;
 import java.util.HashMap;
 import java.util.Map;
-import java.util.Set;
 
 /**
  * A cache that notifies the former owners of a deleted object. Trimming reports an object that loses its owner as deleted,

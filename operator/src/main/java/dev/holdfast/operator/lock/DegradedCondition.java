@@ -1,5 +1,6 @@
 package dev.holdfast.operator.lock;
 
+import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.operator.api.Conditions;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import io.fabric8.kubernetes.api.model.ContainerState;
@@ -18,6 +19,7 @@ import java.util.stream.Stream;
  * reports a holder of any kind that keeps the lock without a worker.
  */
 record DegradedCondition(String reason, String message) {
+    private static final String RUNS_WITHOUT_LOCK = "RunsWithoutLock";
     private static final Set<String> STARTING = Set.of("ContainerCreating", "PodInitializing");
 
     static Optional<DegradedCondition> of(LockHolders pods) {
@@ -31,7 +33,7 @@ record DegradedCondition(String reason, String message) {
                 .toList();
         if (!withoutLock.isEmpty()) {
             return Optional.of(new DegradedCondition(
-                    "RunsWithoutLock",
+                    RUNS_WITHOUT_LOCK,
                     "these pods have holdfast.dev/start: WhenHeld, and run without the lock: "
                             + ShardStatus.some(withoutLock)
                             + "; delete them, unless their application asks its sidecar before it works"));
@@ -45,6 +47,13 @@ record DegradedCondition(String reason, String message) {
                                         + "; repair or delete the pod")))
                 .findFirst()
                 .or(() -> withoutWorker(pods));
+    }
+
+    static boolean showsPodsWithoutLock(DistributedLock lock) {
+        return Stream.ofNullable(lock.getStatus())
+                .flatMap(status -> Stream.ofNullable(status.conditions()))
+                .flatMap(List::stream)
+                .anyMatch(condition -> RUNS_WITHOUT_LOCK.equals(condition.getReason()));
     }
 
     private static Optional<DegradedCondition> withoutWorker(LockHolders pods) {

@@ -1,10 +1,10 @@
 package dev.holdfast.operator.lock;
 
-import dev.holdfast.operator.api.TidyEventSource;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.api.NodeSetNames;
+import dev.holdfast.operator.api.TidyEventSource;
 import dev.holdfast.operator.lock.clusters.LockNotes;
 import dev.holdfast.operator.lock.handover.CordonedMachines;
 import dev.holdfast.operator.lock.pods.EndedPods;

@@ -49,6 +49,8 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
 
     private final LockEventSources sources;
     private final MatchingResources<DistributedLock> withoutWorker;
+    private final MatchingResources<DistributedLock> runWithoutLock =
+            new MatchingResources<>(DegradedCondition::showsPodsWithoutLock);
     private final LockReconciliation.Tools tools;
 
     /**
@@ -101,10 +103,23 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
         return withoutWorker.count();
     }
 
+    /** How many locks have a {@code WhenHeld} pod that runs without them. 0 on a standby. */
+    public int locksWithUnguardedPods() {
+        return runWithoutLock.count();
+    }
+
+    /** How many pods name locks, and run without their sidecar. */
+    public int podsWithoutSidecar() {
+        return Math.toIntExact(sources.pods()
+                .filter(pod -> !LockHolders.locksOf(pod).isEmpty() && LockHolders.lacksSidecar(pod))
+                .count());
+    }
+
     @Override
     public UpdateControl<DistributedLock> reconcile(DistributedLock lock, Context<DistributedLock> context) {
         // Only here, because the cache cannot be read before it has started.
         withoutWorker.follow(context.getPrimaryCache()::list);
+        runWithoutLock.follow(context.getPrimaryCache()::list);
         UpdateControl<DistributedLock> done = UpdateControl.noUpdate();
         return new LockReconciliation(tools, lock, context)
                 .run(sources.nodeSets())

@@ -1,6 +1,5 @@
 package dev.holdfast.operator.nodeset;
 
-import dev.holdfast.operator.api.TidyEventSource;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.RedisNodeSet;
@@ -16,6 +15,7 @@ import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.operator.api.SpecChanged;
 import dev.holdfast.operator.api.StatusPatch;
+import dev.holdfast.operator.api.TidyEventSource;
 import dev.holdfast.operator.api.UnknownValues;
 import dev.holdfast.operator.nodeset.NodeBootstrap.Progress;
 import dev.holdfast.operator.nodeset.NodeReplacement.ReplacementPlan;
@@ -241,6 +241,10 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
                         isShared
                                 ? settings.operatorNamespace()
                                 : secret.getMetadata().getNamespace()));
+    }
+
+    public boolean isOpenShift() {
+        return assignsUsers;
     }
 
     /** How many sets have a majority on one Kubernetes node. 0 on a standby. */

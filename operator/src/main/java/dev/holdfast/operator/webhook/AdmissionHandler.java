@@ -227,6 +227,11 @@ public final class AdmissionHandler {
             return false;
         }
 
+        /** Does not block. */
+        default boolean isOpenShift() {
+            return false;
+        }
+
         /** The LimitRanges of a namespace. May block. */
         default List<LimitRange> limitRanges(String namespace) {
             return List.of();

@@ -29,10 +29,15 @@ public final class ApiLookup implements AdmissionHandler.Lookup {
     private final KubernetesClient client;
     private final BiPredicate<String, String> podsOnClusterRedis;
     private final BooleanSupplier upgraded;
+    private final BooleanSupplier openShift;
 
-    /** The last two arguments answer {@link #hasPodsOnClusterRedis} and {@link #isUpgraded}. */
+    /** The last arguments answer {@link #hasPodsOnClusterRedis}, {@link #isUpgraded} and {@link #isOpenShift}. */
     public ApiLookup(
-            KubernetesClient client, BiPredicate<String, String> podsOnClusterRedis, BooleanSupplier upgraded) {
+            KubernetesClient client,
+            BiPredicate<String, String> podsOnClusterRedis,
+            BooleanSupplier upgraded,
+            BooleanSupplier openShift) {
+        this.openShift = openShift;
         this.upgraded = upgraded;
         this.client = client;
         this.podsOnClusterRedis = podsOnClusterRedis;
@@ -52,6 +57,11 @@ public final class ApiLookup implements AdmissionHandler.Lookup {
     @Override
     public boolean isUpgraded() {
         return upgraded.getAsBoolean();
+    }
+
+    @Override
+    public boolean isOpenShift() {
+        return openShift.getAsBoolean();
     }
 
     @Override

@@ -27,7 +27,7 @@ record Environments(SidecarPorts ports, ProxyBypass bypass) {
 
     private void add(String list, List<Container> containers, List<Addition> patch) {
         for (int i = 0; i < containers.size(); i++) {
-            if (!PodContract.SIDECAR.equals(containers.get(i).getName())) {
+            if (!PodContract.SIDECAR.equals(containers.get(i).getName()) && !WaitContainer.isOurs(containers.get(i))) {
                 add("/spec/" + list + '/' + i + "/env", containers.get(i), patch);
             }
         }

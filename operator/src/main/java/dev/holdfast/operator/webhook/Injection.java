@@ -72,14 +72,19 @@ sealed interface Injection {
     }
 
     /**
-     * One operation of a JSON patch (RFC 6902). It is always {@code add}, so a pod keeps everything that it has. The only
-     * values that may be replaced are those that the webhook would write.
+     * One operation of a JSON patch (RFC 6902). A pod keeps everything that it has. The only values that may be
+     * replaced are those that the webhook would write.
      *
      * @param value a Kubernetes object, a list of objects, or a string
      */
     record Addition(String op, String path, Object value) {
         Addition(String path, Object value) {
             this("add", path, value);
+        }
+
+        /** For a pod that has annotations. */
+        static Addition ofAnnotation(String name, String value) {
+            return new Addition("/metadata/annotations/" + name.replace("/", "~1"), value);
         }
     }
 }

@@ -14,6 +14,7 @@ import java.util.Set;
  * @param hasClusterRedis whether there are nodes for locks that name no node set
  * @param sidecarsResume whether sidecars save their leases, to resume them after a restart
  * @param autoCpu whether the CPU request depends on the pod. That in {@code resources} is then the least one
+ * @param addsWaitContainer whether {@code WhenHeld} pods get {@code holdfast-wait}, which older images cannot run
  */
 public record InjectionSettings(
         String sidecarImage,
@@ -23,7 +24,8 @@ public record InjectionSettings(
         Set<String> namespaces,
         boolean hasClusterRedis,
         boolean sidecarsResume,
-        AutoCpu autoCpu) {
+        AutoCpu autoCpu,
+        boolean addsWaitContainer) {
 
     /** Higher requests affect quotas, scheduling and autoscalers, so an upgrade alone does not bring them. */
     public enum AutoCpu {

@@ -17,6 +17,7 @@ import dev.holdfast.operator.webhook.Injection.Inject;
 import dev.holdfast.operator.webhook.Injection.Skip;
 import dev.holdfast.operator.webhook.SidecarVolumes.WantedCredentials;
 import io.fabric8.kubernetes.api.model.Container;
+import io.fabric8.kubernetes.api.model.LimitRange;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.PodReadinessGate;
 import io.fabric8.kubernetes.api.model.PodSpec;
@@ -135,12 +136,29 @@ final class PodInjector {
         if (wanted.stream().noneMatch(WantedLock::isMutex)) {
             sidecar = SidecarContainer.forElections(sidecar, locksAndShards);
         }
-        // A sidecar that is there keeps its resources, because an autoscaler's webhook may have chosen them.
-        if (SidecarContainer.in(pod.getSpec()).isEmpty()) {
-            sidecar.setResources(
-                    SidecarResources.of(pod, configuredResources(pod, locksAndShards), lookup.limitRanges(namespace)));
+        if (lookup.isOpenShift()) {
+            sidecar = SidecarContainer.forOpenShift(sidecar);
         }
+        Optional<Container> wait = Optional.empty();
+        // A sidecar that is there keeps its resources, because an autoscaler's webhook may have chosen them. It may
+        // also
+        // be too old for a wait container.
+        boolean isNew = SidecarContainer.in(pod.getSpec()).isEmpty();
+        if (isNew) {
+            List<LimitRange> ranges = lookup.limitRanges(namespace);
+            ResourceRequirements resources = SidecarResources.of(pod, configuredResources(pod, locksAndShards), ranges);
+            sidecar.setResources(resources);
+            if (start == Start.WhenHeld && settings.addsWaitContainer()) {
+                sidecar = WaitContainer.tell(sidecar);
+                wait = Optional.of(
+                        WaitContainer.of(sidecar, ports, SidecarResources.forWait(pod.getSpec(), resources, ranges)));
+            }
+        }
+        boolean waits = wait.isPresent() || WaitContainer.in(pod.getSpec()).isPresent();
         List<Volume> volumes = new ArrayList<>(SidecarVolumes.of(wanted, credentials, start));
+        if (waits) {
+            volumes.add(WaitContainer.volume());
+        }
         SidecarContainer.in(pod.getSpec()).flatMap(SidecarVolumes::stateOf).ifPresent(volumes::add);
         List<Addition> patch = new ArrayList<>();
         Optional<StopOnLoss> stop = StopOnLoss.of(pod, ports);
@@ -150,7 +168,13 @@ final class PodInjector {
         }
         patch.addAll(new Environments(ports, new ProxyBypass(lookup, namespace)).additions(pod.getSpec()));
         patch.addAll(Patch.to(pod, sidecar, volumes, wanted));
+        wait.ifPresent(container -> patch.add(WaitContainer.insertion(pod.getSpec(), container)));
+        if (waits) {
+            patch.addAll(WaitContainer.additions(pod));
+        }
+        Istio.nativeProxy(pod, sidecar).filter(_ -> isNew).ifPresent(patch::add);
         List<String> warnings = new ArrayList<>(ports.warnings(declared));
+        Istio.warning(pod, sidecar).ifPresent(warnings::add);
         SidecarResources.warningFor(
                         sidecar, wanted.stream().mapToInt(WantedLock::shards).sum())
                 .ifPresent(warnings::add);
@@ -247,14 +271,14 @@ final class PodInjector {
                     .map(lock -> lock.name() + '=' + lock.nodeSet())
                     .collect(Collectors.joining(","));
             if (!sets.equals(annotations.get(PodContract.NODE_SETS_ANNOTATION))) {
-                patch.add(new Addition("/metadata/annotations/holdfast.dev~1node-sets", sets));
+                patch.add(Addition.ofAnnotation(PodContract.NODE_SETS_ANNOTATION, sets));
             }
             String counts = locks.stream()
                     .filter(WantedLock::isSharded)
                     .map(lock -> lock.name() + '=' + lock.shards())
                     .collect(Collectors.joining(","));
             if (!counts.equals(annotations.getOrDefault(PodContract.SHARD_COUNTS_ANNOTATION, ""))) {
-                patch.add(new Addition("/metadata/annotations/holdfast.dev~1shard-counts", counts));
+                patch.add(Addition.ofAnnotation(PodContract.SHARD_COUNTS_ANNOTATION, counts));
             }
         }
 

@@ -89,6 +89,15 @@ final class SidecarContainer {
                 .build();
     }
 
+    /** Constraints such as anyuid refuse a container that names a seccomp profile, and restricted-v2 fills it in. */
+    static Container forOpenShift(Container sidecar) {
+        return new ContainerBuilder(sidecar)
+                .editSecurityContext()
+                .withSeccompProfile(null)
+                .endSecurityContext()
+                .build();
+    }
+
     /** The sidecar of a pod that has one already, as a copy or in a second review. */
     static Optional<Container> in(PodSpec pod) {
         return pod.getInitContainers().stream()

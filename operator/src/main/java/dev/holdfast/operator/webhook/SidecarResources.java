@@ -67,6 +67,31 @@ final class SidecarResources {
                         .build();
     }
 
+    /**
+     * The resources of the {@link WaitContainer}, which runs beside the sidecar and before the application. It requests no
+     * more than the application, so that the pod needs no more room.
+     */
+    static ResourceRequirements forWait(PodSpec pod, ResourceRequirements sidecar, List<LimitRange> ranges) {
+        ResourceRequirementsBuilder chosen = new ResourceRequirementsBuilder(sidecar);
+        for (ComputeResource resource : ComputeResource.values()) {
+            Optional<Long> limit = resource.limitIn(sidecar);
+            long request = resource.requestIn(sidecar).orElse(0L);
+            long ofApplication = pod.getContainers().stream()
+                    .mapToLong(container ->
+                            resource.requestIn(container.getResources()).orElse(0L))
+                    .sum();
+            // The class Guaranteed needs equal requests and limits in all containers.
+            boolean mayBeGuaranteed = limit.equals(Optional.of(request)) && ofApplication > 0;
+            if (ofApplication < request && !mayBeGuaranteed) {
+                Bounds bounds = Bounds.of(resource, ranges);
+                long least =
+                        Math.max(bounds.min(), limit.map(bounds::leastRequest).orElse(0L));
+                chosen.addToRequests(resource.key, new Quantity(resource.format(Math.max(least, ofApplication))));
+            }
+        }
+        return chosen.build();
+    }
+
     private static boolean runsAlways(Container init) {
         return "Always".equals(init.getRestartPolicy());
     }

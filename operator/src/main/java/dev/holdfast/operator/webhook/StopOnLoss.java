@@ -110,7 +110,7 @@ final class StopOnLoss {
         return pod.getInitContainers().stream()
                 // Other webhooks may put theirs before the sidecar, where they do not run under the lock.
                 .skip(sidecarIndex().orElse(0))
-                .filter(container -> !"Always".equals(container.getRestartPolicy()))
+                .filter(container -> !"Always".equals(container.getRestartPolicy()) && !WaitContainer.isOurs(container))
                 .findFirst()
                 .map(container -> "no probe can end the init container \"" + container.getName()
                         + "\"; do its work in a regular container")
@@ -124,7 +124,9 @@ final class StopOnLoss {
     }
 
     private Optional<String> obstacleIn(Container container) {
-        if (container.getLivenessProbe() != null && !probe.equals(container.getLivenessProbe())) {
+        if (container.getLivenessProbe() != null
+                && !probe.equals(container.getLivenessProbe())
+                && !(variableIndex().isPresent() && Istio.isRedirected(probe, container))) {
             return Optional.of(
                     "a livenessProbe, and Holdfast needs that place for its own; use appHealth of the lock instead");
         }

@@ -56,7 +56,8 @@ class InjectionOnApiServerTest {
             Set.of(),
             true,
             true,
-            InjectionSettings.AutoCpu.NEVER);
+            InjectionSettings.AutoCpu.NEVER,
+            true);
 
     private final Vertx vertx = Vertx.vertx();
     private final List<String> counted = Collections.synchronizedList(new ArrayList<>());
@@ -71,7 +72,7 @@ class InjectionOnApiServerTest {
                 0,
                 new AdmissionHandler(
                         SETTINGS,
-                        new ApiLookup(client, (_, _) -> false, () -> false),
+                        new ApiLookup(client, (_, _) -> false, () -> false, () -> false),
                         (decision, reason) -> counted.add(decision + ' ' + reason)));
         this.certificates = certificates();
     }

@@ -34,7 +34,8 @@ class LockBindingTest {
                 Set.of(),
                 hasClusterRedis,
                 true,
-                InjectionSettings.AutoCpu.NEVER);
+                InjectionSettings.AutoCpu.NEVER,
+                true);
 
         assertThat(LockBinding.decide(request, settings, new WithOldPods())).contains(binding);
     }

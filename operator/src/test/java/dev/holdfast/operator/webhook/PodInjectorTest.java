@@ -140,7 +140,7 @@ class PodInjectorTest {
     void withoutTheClustersRedisALockMustNameANodeSet() {
         GivenLocks locks = GivenLocks.parse("kind: DistributedLock\nmetadata: {name: payments}\nspec: {}");
         InjectionSettings without =
-                new InjectionSettings("sidecar", "Always", "", RESOURCES, Set.of(), false, true, AutoCpu.NEVER);
+                new InjectionSettings("sidecar", "Always", "", RESOURCES, Set.of(), false, true, AutoCpu.NEVER, true);
 
         assertThat(new PodInjector(settings(Set.of()), locks).decide(pod, "shop"))
                 .isInstanceOf(Inject.class);
@@ -156,7 +156,15 @@ class PodInjectorTest {
         // When
         var container = SidecarContainer.of(
                 new InjectionSettings(
-                        "example.com/sidecar:7", "Always", "DEBUG", RESOURCES, Set.of(), true, true, AutoCpu.NEVER),
+                        "example.com/sidecar:7",
+                        "Always",
+                        "DEBUG",
+                        RESOURCES,
+                        Set.of(),
+                        true,
+                        true,
+                        AutoCpu.NEVER,
+                        true),
                 Start.Always,
                 pod.getSpec());
 
@@ -171,7 +179,7 @@ class PodInjectorTest {
     @Test
     void aSidecarResumesFromSharedMemoryUnlessThatIsDisabled() {
         InjectionSettings without =
-                new InjectionSettings("sidecar", "Always", "", RESOURCES, Set.of(), true, false, AutoCpu.NEVER);
+                new InjectionSettings("sidecar", "Always", "", RESOURCES, Set.of(), true, false, AutoCpu.NEVER, true);
 
         assertThat(new PodInjector(settings(Set.of()), LOCKS).decide(pod, "shop"))
                 .asString()
@@ -187,7 +195,7 @@ class PodInjectorTest {
     @CsvSource({"NEVER, false, 10m", "UNLESS_UPGRADED, false, 85m", "UNLESS_UPGRADED, true, 10m", "ALWAYS, true, 85m"})
     void upgradedInstallationKeepsItsCpuRequestUntilItAsks(AutoCpu autoCpu, boolean isUpgraded, String request) {
         var settings = new InjectionSettings(
-                "sidecar", "Always", "", SidecarResourcesTest.OF_CHART, Set.of(), true, true, autoCpu);
+                "sidecar", "Always", "", SidecarResourcesTest.OF_CHART, Set.of(), true, true, autoCpu, true);
         var lookup = new AdmissionHandler.Lookup() {
             @Override
             public <T extends HasMetadata> Optional<T> find(Class<T> kind, String namespace, String name) {
@@ -237,6 +245,7 @@ class PodInjectorTest {
     }
 
     private static InjectionSettings settings(Set<String> namespaces) {
-        return new InjectionSettings("sidecar", "IfNotPresent", "", RESOURCES, namespaces, true, true, AutoCpu.NEVER);
+        return new InjectionSettings(
+                "sidecar", "IfNotPresent", "", RESOURCES, namespaces, true, true, AutoCpu.NEVER, true);
     }
 }

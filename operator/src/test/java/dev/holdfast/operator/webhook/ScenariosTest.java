@@ -7,6 +7,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import dev.holdfast.operator.RestrictedV2;
 import dev.holdfast.sidecar.config.LockConfig;
 import dev.holdfast.sidecar.config.SidecarConfig;
+import io.fabric8.kubernetes.api.model.HasMetadata;
 import io.fabric8.kubernetes.api.model.Pod;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -87,8 +88,8 @@ class ScenariosTest {
                     .satisfiesAnyOf(
                             _ -> assertThat(path).endsWith("/-"),
                             // An addition at an index of a list inserts.
-                            _ -> assertThat(path).matches(".*/env/\\d+"),
-                            _ -> assertThat(path).isEqualTo("/spec/initContainers/0"),
+                            _ -> assertThat(path).matches(".*/(env|volumeMounts)/\\d+"),
+                            _ -> assertThat(path).isIn("/spec/initContainers/0", "/spec/initContainers/1"),
                             _ -> assertThat(pod.at(path).isMissingNode()).isTrue());
         });
     }
@@ -98,6 +99,36 @@ class ScenariosTest {
     @MethodSource("dev.holdfast.operator.webhook.Scenario#injected")
     void openShiftAcceptsTheAddedPart(Scenario scenario) {
         assertThat(refusals(scenario.outcome())).isEqualTo(refusals(scenario.pod()));
+    }
+
+    /** The constraints anyuid, nonroot and hostmount-anyuid list no seccomp profile, and so refuse each one. */
+    @Test
+    void onOpenShiftNoAddedContainerNamesASeccompProfile() {
+        // Given
+        Scenario scenario = new Scenario(Scenario.FOLDERS.resolve("start-when-held"));
+        var openShift = new AdmissionHandler.Lookup() {
+            @Override
+            public <T extends HasMetadata> Optional<T> find(Class<T> kind, String namespace, String name) {
+                return scenario.locks().find(kind, namespace, name);
+            }
+
+            @Override
+            public boolean isOpenShift() {
+                return true;
+            }
+        };
+
+        // When
+        String body = new AdmissionHandler(Scenario.SETTINGS, openShift, (_, _) -> {})
+                .handle(Review.bytes(Review.of(scenario.pod(), Scenario.NAMESPACE)))
+                .body();
+
+        // Then
+        JsonNode pod = Review.patched(scenario.pod(), Review.response(body));
+        assertThat(scenario.outcome().findValues("seccompProfile")).hasSize(2);
+        assertThat(pod.findValues("seccompProfile")).isEmpty();
+        assertThat(pod.findValues("runAsNonRoot")).hasSize(2);
+        assertThat(refusals(pod)).isEmpty();
     }
 
     private static Set<String> refusals(JsonNode pod) {

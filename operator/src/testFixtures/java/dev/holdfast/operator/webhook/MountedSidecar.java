@@ -50,6 +50,9 @@ record MountedSidecar(Map<String, String> environment) {
                         case "spec.nodeName" -> "machine-1";
                         case "metadata.labels['holdfast.dev/inject']" ->
                             pod.at("/metadata/labels/holdfast.dev~1inject").asText();
+                        case "metadata.annotations['holdfast.dev/may-start']" ->
+                            pod.at("/metadata/annotations/holdfast.dev~1may-start")
+                                    .asText();
                         default -> throw new IllegalStateException("no field of a pod: " + field);
                     });
         }

@@ -32,7 +32,8 @@ record Scenario(Path folder) {
             Set.of(),
             true,
             true,
-            InjectionSettings.AutoCpu.NEVER);
+            InjectionSettings.AutoCpu.NEVER,
+            true);
     /** With {@code -Dgolden.update}, the results replace the expected files. Check the diff. */
     private static final boolean UPDATE = System.getProperty("golden.update") != null;
 

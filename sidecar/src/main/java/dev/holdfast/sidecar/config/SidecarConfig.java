@@ -61,7 +61,7 @@ public record SidecarConfig(
             throw new IllegalArgumentException("HOLDFAST_POD is not set; set it to the pod's name");
         }
         int port = apiAddress(environment).getPort();
-        int healthPort = port(environment, SidecarVariables.HEALTH_PORT, port + 1);
+        int healthPort = healthPort(environment);
         Path directory = Path.of(environment.getOrDefault(SidecarVariables.CONFIG, SidecarFiles.DIRECTORY));
         Path lockFolder = Path.of(environment.getOrDefault(SidecarVariables.LOCKS, directory + "/locks"));
         // Older webhooks do not set the variable, and there is no label outside Kubernetes.
@@ -96,6 +96,18 @@ public record SidecarConfig(
     public static InetSocketAddress apiAddress(Map<String, String> environment) {
         int port = port(environment, SidecarVariables.PORT, SidecarVariables.USUAL_PORT);
         return new InetSocketAddress(forContainers(environment).orElse(InetAddress.ofLiteral("127.0.0.1")), port);
+    }
+
+    /**
+     * Reads only the port of probes and metrics.
+     *
+     * @throws IllegalArgumentException if a variable is invalid; the message says what to set
+     */
+    public static int healthPort(Map<String, String> environment) {
+        return port(
+                environment,
+                SidecarVariables.HEALTH_PORT,
+                apiAddress(environment).getPort() + 1);
     }
 
     /** The API has no login, so a pod must not open it to others. */

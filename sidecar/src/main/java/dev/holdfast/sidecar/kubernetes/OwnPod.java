@@ -3,7 +3,7 @@ package dev.holdfast.sidecar.kubernetes;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
-/** Reads the pod that this process runs in. Thread-safe, and never blocks. */
+/** Reads and annotates the pod that this process runs in. Thread-safe, and never blocks. */
 public interface OwnPod {
 
     /** Adds an observer of each answer of the API server. It runs on any thread, and must neither block nor {@link #read}. */
@@ -17,10 +17,16 @@ public interface OwnPod {
      */
     CompletableFuture<PodView> read();
 
+    /** Sets the annotation {@code holdfast.dev/may-start}. A later {@link PodView#creation} shows the result. */
+    void allowStart(boolean isAllowed);
+
     /** The pod of a process that runs in none, or cannot read it. It never answers. */
     final class None implements OwnPod {
         @Override
         public void observe(Consumer<PodView> observer) {}
+
+        @Override
+        public void allowStart(boolean isAllowed) {}
 
         @Override
         public CompletableFuture<PodView> read() {

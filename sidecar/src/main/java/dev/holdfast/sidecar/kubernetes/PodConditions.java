@@ -1,5 +1,6 @@
 package dev.holdfast.sidecar.kubernetes;
 
+import dev.holdfast.contract.PodContract;
 import dev.holdfast.redlock.Environment;
 import dev.holdfast.redlock.Tick;
 import dev.holdfast.redlock.election.Election;
@@ -111,6 +112,9 @@ public final class PodConditions implements OwnPod {
 
     private boolean needsRecheck;
 
+    /** The value of {@code holdfast.dev/may-start} that the API server has not applied yet. */
+    private @Nullable String mayStart;
+
     // In nanoseconds since this object was created.
 
     private long retryAt;
@@ -205,6 +209,16 @@ public final class PodConditions implements OwnPod {
         retryAt = 0;
         next();
         return view;
+    }
+
+    @Override
+    public synchronized void allowStart(boolean isAllowed) {
+        String value = isAllowed ? "true" : "";
+        if (!value.equals(mayStart)) {
+            mayStart = value;
+            mustSend = true;
+            next();
+        }
     }
 
     /** Sends all conditions, because an earlier process may have left outdated ones. Then sends each change. */
@@ -349,6 +363,9 @@ public final class PodConditions implements OwnPod {
             json.add(condition.json(since.getOrDefault(condition.lock(), Instant.EPOCH)));
             annotations.put(condition.annotation(), condition.annotated());
         }
+        if (mayStart != null) {
+            annotations.put(PodContract.MAY_START_ANNOTATION, mayStart);
+        }
         mustSend = false;
         messagesAt = NEVER;
         readers.onSent();
@@ -364,6 +381,9 @@ public final class PodConditions implements OwnPod {
         request.conditions.forEach(condition -> patched.remove(condition.lock()));
         switch (answer) {
             case Answer.Patched(var application, var pod) -> {
+                if (Objects.equals(mayStart, request.annotations.getString(PodContract.MAY_START_ANNOTATION))) {
+                    mayStart = null;
+                }
                 readers.onAnswer(pod);
                 request.conditions.forEach(condition -> patched.put(condition.lock(), condition));
                 pause = FIRST_PAUSE;

@@ -1,5 +1,6 @@
 package dev.holdfast.sidecar.kubernetes;
 
+import dev.holdfast.contract.PodContract;
 import io.vertx.core.json.JsonObject;
 import java.time.Duration;
 import java.util.List;
@@ -20,11 +21,12 @@ public record PodView(
         String sidecarImage,
         boolean canResume,
         int sidecarRestarts,
-        Restarts restarts) {
+        Restarts restarts,
+        Creation creation) {
 
     /** The view of a pod that does not exist any more. */
     public static final PodView GONE =
-            new PodView(Containers.WAITING, true, new Fate.Gone(), "", true, 0, Restarts.NONE);
+            new PodView(Containers.WAITING, true, new Fate.Gone(), "", true, 0, Restarts.NONE, Creation.UNSTOPPABLE);
 
     private static final String SIDECAR = "holdfast";
 
@@ -33,6 +35,18 @@ public record PodView(
 
     /** A kubelet waits at least this long between SIGTERM and SIGKILL, even if a hook has used up the grace period. */
     private static final long LEAST_SECONDS = 2;
+
+    /** What can keep the kubelet from creating the application's containers, after it has begun to try. */
+    public enum Creation {
+        /** The sidecar is the last init container, so after its restart the kubelet waits for its startup probe. */
+        FOLLOWS_PROBE,
+        /** The annotation {@code holdfast.dev/may-start} can, and does not. */
+        ALLOWED,
+        /** That annotation does. */
+        BLOCKED,
+        /** Nothing can, because the kubelet looks only at the last init container. */
+        UNSTOPPABLE
+    }
 
     /** Whether and how the pod ends. */
     public sealed interface Fate {
@@ -65,7 +79,20 @@ public record PodView(
                 image,
                 !image.equals(JsonFields.at(pod, "metadata", "annotations").getString(CANNOT_RESUME)),
                 sidecar(JsonFields.list(pod, "status", "initContainerStatuses")).getInteger("restartCount", 0),
-                Restarts.of(pod));
+                Restarts.of(pod),
+                creation(pod));
+    }
+
+    private static Creation creation(JsonObject pod) {
+        List<String> names = JsonFields.list(pod, "spec", "initContainers").stream()
+                .map(container -> container.getString("name", ""))
+                .toList();
+        if (names.contains(PodContract.WAIT_CONTAINER)) {
+            String mayStart =
+                    JsonFields.at(pod, "metadata", "annotations").getString(PodContract.MAY_START_ANNOTATION, "");
+            return mayStart.isEmpty() ? Creation.BLOCKED : Creation.ALLOWED;
+        }
+        return !names.isEmpty() && names.getLast().equals(SIDECAR) ? Creation.FOLLOWS_PROBE : Creation.UNSTOPPABLE;
     }
 
     private static boolean wasCreated(JsonObject status) {

@@ -101,6 +101,23 @@ class PodViewTest {
         assertThat(view.containers() == Containers.FINISHED).isEqualTo(haveFinished);
     }
 
+    @ParameterizedTest
+    @CsvSource({
+        "istio-proxy holdfast, '', FOLLOWS_PROBE",
+        "holdfast migrate, true, UNSTOPPABLE",
+        "holdfast holdfast-wait migrate, true, ALLOWED",
+        "holdfast holdfast-wait, '', BLOCKED"
+    })
+    void creationDependsOnTheInitContainers(String names, String mayStart, PodView.Creation expected) {
+        String containers =
+                Stream.of(names.split(" ")).map("{'name':'%s'}"::formatted).collect(Collectors.joining(","));
+
+        PodView view = view("{'metadata':{'annotations':{'holdfast.dev/may-start':'" + mayStart + "'}},"
+                + "'spec':{'initContainers':[" + containers + "]}}");
+
+        assertThat(view.creation()).isEqualTo(expected);
+    }
+
     @Test
     void otherFates() {
         String disrupted = "{'status':{'conditions':[{'type':'DisruptionTarget','status':'True'}]}}";

@@ -117,6 +117,14 @@ public record LockHolders(String lock, List<Hold> holds, List<Pod> claims, List<
                 .orElse("label pods holdfast.dev/inject=true and name the lock in the annotation holdfast.dev/locks");
     }
 
+    /** Whether the pod's application runs, and its sidecar is missing or does not run. */
+    public static boolean lacksSidecar(Pod pod) {
+        return pod.getStatus() != null
+                && "Running".equals(pod.getStatus().getPhase())
+                && pod.getMetadata().getDeletionTimestamp() == null
+                && !sidecarRuns(pod);
+    }
+
     private static boolean runsWithoutSidecar(Pod pod) {
         return pod.getStatus() != null
                 && "Running".equals(pod.getStatus().getPhase())

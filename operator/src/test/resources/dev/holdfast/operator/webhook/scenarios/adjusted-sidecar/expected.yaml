@@ -15,6 +15,8 @@ metadata:
     holdfast.dev/sidecar-memory-request: "160Mi"
     holdfast.dev/sidecar-memory-limit: "160Mi"
     holdfast.dev/node-sets: "nightly=cluster"
+    holdfast.dev/may-start: "true"
+    sidecar.istio.io/nativeSidecar: "true"
 spec:
   restartPolicy: "Never"
   terminationGracePeriodSeconds: 5
@@ -22,6 +24,11 @@ spec:
   - name: "driver"
     image: "shop/spark:1"
     env:
+    - name: "HOLDFAST_MAY_START"
+      valueFrom:
+        fieldRef:
+          apiVersion: "v1"
+          fieldPath: "metadata.annotations['holdfast.dev/may-start']"
     - name: "HOLDFAST_URL"
       value: "http://127.0.0.1:7070"
     - name: "http_proxy"
@@ -41,6 +48,11 @@ spec:
       periodSeconds: 1
       successThreshold: 1
       timeoutSeconds: 1
+    volumeMounts:
+    - mountPath: "/dev/holdfast-start"
+      name: "holdfast-start"
+      readOnly: true
+      subPathExpr: "$(HOLDFAST_MAY_START)"
   initContainers:
   - env:
     - name: "HOLDFAST_POD"
@@ -73,6 +85,11 @@ spec:
       value: "WhenHeld"
     - name: "HOLDFAST_SHARED_MEMORY"
       value: "/dev/shm"
+    - name: "HOLDFAST_MAY_START"
+      valueFrom:
+        fieldRef:
+          apiVersion: "v1"
+          fieldPath: "metadata.annotations['holdfast.dev/may-start']"
     - name: "HOLDFAST_STOP_WITHIN"
       value: "15s"
     image: "ghcr.io/holdfast-dev/sidecar:test"
@@ -127,6 +144,32 @@ spec:
       name: "holdfast-locks"
       readOnly: true
     workingDir: "/app/profiles/elections"
+  - args:
+    - "--wait-for-locks"
+    env:
+    - name: "HOLDFAST_HEALTH_PORT"
+      value: "7071"
+    image: "ghcr.io/holdfast-dev/sidecar:test"
+    imagePullPolicy: "IfNotPresent"
+    name: "holdfast-wait"
+    resources:
+      limits:
+        cpu: "200m"
+        memory: "160Mi"
+      requests:
+        memory: "0"
+        cpu: "0"
+    securityContext:
+      allowPrivilegeEscalation: false
+      capabilities:
+        drop:
+        - "ALL"
+      readOnlyRootFilesystem: true
+      runAsNonRoot: true
+      seccompProfile:
+        type: "RuntimeDefault"
+    terminationMessagePolicy: "FallbackToLogsOnError"
+    workingDir: "/app/profiles/elections"
   volumes:
   - name: "holdfast"
     projected:
@@ -180,3 +223,5 @@ spec:
           - key: "nightly.json"
             path: "nightly.json"
           name: "holdfast-nightly-lock"
+  - downwardAPI: {}
+    name: "holdfast-start"

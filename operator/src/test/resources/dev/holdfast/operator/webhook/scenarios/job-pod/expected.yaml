@@ -9,6 +9,7 @@ metadata:
   annotations:
     holdfast.dev/locks: "nightly"
     holdfast.dev/node-sets: "nightly=cluster"
+    sidecar.istio.io/nativeSidecar: "true"
   ownerReferences:
   - apiVersion: "batch/v1"
     kind: "Job"

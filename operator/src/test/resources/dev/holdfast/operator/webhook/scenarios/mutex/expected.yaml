@@ -9,6 +9,7 @@ metadata:
   annotations:
     holdfast.dev/locks: "jobs"
     holdfast.dev/node-sets: "jobs=cluster"
+    sidecar.istio.io/nativeSidecar: "true"
   ownerReferences:
   - apiVersion: "apps/v1"
     kind: "ReplicaSet"

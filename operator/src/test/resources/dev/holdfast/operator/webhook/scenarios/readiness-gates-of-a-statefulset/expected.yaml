@@ -9,6 +9,7 @@ metadata:
   annotations:
     holdfast.dev/locks: "payments,reports"
     holdfast.dev/node-sets: "payments=cluster,reports=cluster"
+    sidecar.istio.io/nativeSidecar: "true"
   ownerReferences:
   - apiVersion: "apps/v1"
     kind: "StatefulSet"

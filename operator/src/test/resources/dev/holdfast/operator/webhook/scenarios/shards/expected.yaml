@@ -10,6 +10,7 @@ metadata:
     holdfast.dev/locks: "orders,jobs"
     holdfast.dev/node-sets: "orders=cluster,jobs=cluster"
     holdfast.dev/shard-counts: "orders=16"
+    sidecar.istio.io/nativeSidecar: "true"
   ownerReferences:
   - apiVersion: "apps/v1"
     kind: "ReplicaSet"

@@ -10,6 +10,8 @@ metadata:
     holdfast.dev/locks: "nightly"
     holdfast.dev/start: "WhenHeld"
     holdfast.dev/node-sets: "nightly=cluster"
+    holdfast.dev/may-start: "true"
+    sidecar.istio.io/nativeSidecar: "true"
   ownerReferences:
   - apiVersion: "batch/v1"
     kind: "Job"
@@ -27,8 +29,18 @@ spec:
     - "/bin/report"
     - "--all"
     env:
+    - name: "HOLDFAST_MAY_START"
+      valueFrom:
+        fieldRef:
+          apiVersion: "v1"
+          fieldPath: "metadata.annotations['holdfast.dev/may-start']"
     - name: "HOLDFAST_URL"
       value: "http://127.0.0.1:4040"
+    volumeMounts:
+    - mountPath: "/dev/holdfast-start"
+      name: "holdfast-start"
+      readOnly: true
+      subPathExpr: "$(HOLDFAST_MAY_START)"
   initContainers:
   - env:
     - name: "HOLDFAST_POD"
@@ -61,6 +73,11 @@ spec:
       value: "WhenHeld"
     - name: "HOLDFAST_SHARED_MEMORY"
       value: "/dev/shm"
+    - name: "HOLDFAST_MAY_START"
+      valueFrom:
+        fieldRef:
+          apiVersion: "v1"
+          fieldPath: "metadata.annotations['holdfast.dev/may-start']"
     image: "ghcr.io/holdfast-dev/sidecar:test"
     imagePullPolicy: "IfNotPresent"
     lifecycle:
@@ -108,6 +125,28 @@ spec:
     - mountPath: "/etc/holdfast-locks"
       name: "holdfast-locks"
       readOnly: true
+    workingDir: "/app/profiles/elections"
+  - args:
+    - "--wait-for-locks"
+    env:
+    - name: "HOLDFAST_HEALTH_PORT"
+      value: "4041"
+    image: "ghcr.io/holdfast-dev/sidecar:test"
+    imagePullPolicy: "IfNotPresent"
+    name: "holdfast-wait"
+    resources:
+      requests:
+        memory: "0"
+    securityContext:
+      allowPrivilegeEscalation: false
+      capabilities:
+        drop:
+        - "ALL"
+      readOnlyRootFilesystem: true
+      runAsNonRoot: true
+      seccompProfile:
+        type: "RuntimeDefault"
+    terminationMessagePolicy: "FallbackToLogsOnError"
     workingDir: "/app/profiles/elections"
   volumes:
   - name: "holdfast"
@@ -162,3 +201,5 @@ spec:
           - key: "nightly.json"
             path: "nightly.json"
           name: "holdfast-nightly-lock"
+  - downwardAPI: {}
+    name: "holdfast-start"

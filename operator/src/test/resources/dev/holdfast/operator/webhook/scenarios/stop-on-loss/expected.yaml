@@ -10,6 +10,8 @@ metadata:
     holdfast.dev/start: "WhenHeld"
     holdfast.dev/on-lost: "Stop"
     holdfast.dev/node-sets: "nightly=cluster"
+    holdfast.dev/may-start: "true"
+    sidecar.istio.io/nativeSidecar: "true"
 spec:
   restartPolicy: "Never"
   terminationGracePeriodSeconds: 5
@@ -26,8 +28,18 @@ spec:
       successThreshold: 1
       timeoutSeconds: 1
     env:
+    - name: "HOLDFAST_MAY_START"
+      valueFrom:
+        fieldRef:
+          apiVersion: "v1"
+          fieldPath: "metadata.annotations['holdfast.dev/may-start']"
     - name: "HOLDFAST_URL"
       value: "http://127.0.0.1:4040"
+    volumeMounts:
+    - mountPath: "/dev/holdfast-start"
+      name: "holdfast-start"
+      readOnly: true
+      subPathExpr: "$(HOLDFAST_MAY_START)"
   initContainers:
   - env:
     - name: "HOLDFAST_POD"
@@ -60,6 +72,11 @@ spec:
       value: "WhenHeld"
     - name: "HOLDFAST_SHARED_MEMORY"
       value: "/dev/shm"
+    - name: "HOLDFAST_MAY_START"
+      valueFrom:
+        fieldRef:
+          apiVersion: "v1"
+          fieldPath: "metadata.annotations['holdfast.dev/may-start']"
     - name: "HOLDFAST_STOP_WITHIN"
       value: "15s"
     image: "ghcr.io/holdfast-dev/sidecar:test"
@@ -109,6 +126,28 @@ spec:
     - mountPath: "/etc/holdfast-locks"
       name: "holdfast-locks"
       readOnly: true
+    workingDir: "/app/profiles/elections"
+  - args:
+    - "--wait-for-locks"
+    env:
+    - name: "HOLDFAST_HEALTH_PORT"
+      value: "4041"
+    image: "ghcr.io/holdfast-dev/sidecar:test"
+    imagePullPolicy: "IfNotPresent"
+    name: "holdfast-wait"
+    resources:
+      requests:
+        memory: "0"
+    securityContext:
+      allowPrivilegeEscalation: false
+      capabilities:
+        drop:
+        - "ALL"
+      readOnlyRootFilesystem: true
+      runAsNonRoot: true
+      seccompProfile:
+        type: "RuntimeDefault"
+    terminationMessagePolicy: "FallbackToLogsOnError"
     workingDir: "/app/profiles/elections"
   volumes:
   - name: "holdfast"
@@ -163,3 +202,5 @@ spec:
           - key: "nightly.json"
             path: "nightly.json"
           name: "holdfast-nightly-lock"
+  - downwardAPI: {}
+    name: "holdfast-start"

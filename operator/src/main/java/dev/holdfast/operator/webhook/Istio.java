@@ -1,0 +1,53 @@
+package dev.holdfast.operator.webhook;
+
+import dev.holdfast.operator.webhook.Injection.Addition;
+import io.fabric8.kubernetes.api.model.Container;
+import io.fabric8.kubernetes.api.model.Pod;
+import io.fabric8.kubernetes.api.model.Probe;
+import io.fabric8.kubernetes.api.model.ProbeBuilder;
+import java.util.Map;
+import java.util.Optional;
+
+/**
+ * Makes a pod work with Istio, whose webhook runs after this one. Istio redirects all HTTP probes to its proxy. A classic
+ * proxy starts only after the sidecar's startup probe has passed, so the pod would never start.
+ */
+final class Istio {
+    private static final String NATIVE_SIDECAR = "sidecar.istio.io/nativeSidecar";
+    private static final String REWRITE_PROBES = "sidecar.istio.io/rewriteAppHTTPProbers";
+
+    private Istio() {}
+
+    /** Asks for a proxy that starts before the sidecar, unless the pod has made its own choice. */
+    static Optional<Addition> nativeProxy(Pod pod, Container sidecar) {
+        return needsProxyFirst(pod, sidecar) && !annotations(pod).containsKey(NATIVE_SIDECAR)
+                ? Optional.of(Addition.ofAnnotation(NATIVE_SIDECAR, "true"))
+                : Optional.empty();
+    }
+
+    static Optional<String> warning(Pod pod, Container sidecar) {
+        return needsProxyFirst(pod, sidecar) && "false".equals(annotations(pod).get(NATIVE_SIDECAR))
+                ? Optional.of("with Istio's classic proxy, this pod never starts; remove " + NATIVE_SIDECAR
+                        + ", or set " + REWRITE_PROBES + " to \"false\"")
+                : Optional.empty();
+    }
+
+    private static boolean needsProxyFirst(Pod pod, Container sidecar) {
+        return sidecar.getStartupProbe() != null
+                && !"false".equals(annotations(pod).get(REWRITE_PROBES));
+    }
+
+    /** Whether the container's liveness probe is this one, as Istio redirects it. */
+    static boolean isRedirected(Probe probe, Container container) {
+        Probe found = container.getLivenessProbe();
+        return found.getHttpGet() != null
+                && ("/app-health/" + container.getName() + "/livez")
+                        .equals(found.getHttpGet().getPath())
+                && probe.equals(
+                        new ProbeBuilder(found).withHttpGet(probe.getHttpGet()).build());
+    }
+
+    private static Map<String, String> annotations(Pod pod) {
+        return pod.getMetadata().getAnnotations();
+    }
+}

@@ -1,0 +1,49 @@
+package dev.holdfast.sidecar;
+
+import dev.holdfast.contract.ProbePaths;
+import java.io.IOException;
+import java.net.HttpURLConnection;
+import java.net.Proxy;
+import java.net.URI;
+import java.time.Duration;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The program of the init container {@code holdfast-wait}. It repeats the request of the sidecar's startup probe,
+ * because a restarted kubelet may count that probe as passed. It never fails, because that would fail a Job.
+ */
+final class LockWait {
+
+    /** Longer than the sidecar delays its response. */
+    private static final int TIMEOUT_MILLIS = 30_000;
+
+    private static final Duration RETRY = Duration.ofMillis(250);
+
+    private LockWait() {}
+
+    /** Blocks until the sidecar on this port responds that the pod holds all its Leader locks. */
+    static void await(int healthPort) throws InterruptedException {
+        String startup = "http://127.0.0.1:" + healthPort + ProbePaths.STARTUP;
+        if (!succeeds(startup)) {
+            LoggerFactory.getLogger("holdfast").info("waiting until this pod holds its locks");
+            while (!succeeds(startup + "?wait")) {
+                Thread.sleep(RETRY);
+            }
+        }
+    }
+
+    private static boolean succeeds(String url) {
+        try {
+            var connection = (HttpURLConnection) URI.create(url).toURL().openConnection(Proxy.NO_PROXY);
+            connection.setConnectTimeout(TIMEOUT_MILLIS);
+            connection.setReadTimeout(TIMEOUT_MILLIS);
+            try {
+                return connection.getResponseCode() == HttpURLConnection.HTTP_OK;
+            } finally {
+                connection.disconnect();
+            }
+        } catch (IOException _) {
+            return false; // The sidecar starts or restarts.
+        }
+    }
+}
