@@ -99,7 +99,7 @@ var causes = map[string]cause{
 	"Pods or locks are refused.": {true, refusedPods},
 	"check the webhook":          fromResponse("create*", failure(`failed calling webhook "inject.holdfast.dev"`), "does not give a new pod"),
 	"A pod stays in `Init`.":     sidecarWaits("no quorum", "PodInitializing", "1 of 3 nodes vote"),
-	"A Job's pod stays in `Init` after a crash of its sidecar.": sidecarWaits("no pods", "CrashLoopBackOff", "its sidecar"),
+	"A Job's pod stays in `Init` after a crash of its sidecar.": sidecarWaits("no pods", "CrashLoopBackOff", "a port of its sidecar is in use"),
 	"`holdfast-wait` exits with code 2.":                        fromExample(true, "an init container keeps ending", "keeps ending"),
 	"`Init:ImagePullBackOff`":                                   sidecarWaits("no pods", "ImagePullBackOff", "cannot be pulled"),
 	"`HOLDFAST_URL` is missing.":                                fromExample(true, "no sidecar", "lacks the label"),

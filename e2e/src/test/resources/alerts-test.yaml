@@ -1363,31 +1363,46 @@ tests:
           - labels: 'ALERTS{alertname="HoldfastHolderWithoutWorker", alertstate="firing", severity="critical"}'
             value: 1
 
-  - name: pods run without their lock and without their sidecar
+  - name: a pod runs without its lock
     interval: 15s
     input_series:
       - series: 'holdfast_locks_with_unguarded_pods{pod="leading"}'
         values: '0x7 1x8'
-      - series: 'holdfast_pods_without_sidecar{pod="leading"}'
-        values: '0x3 2x12'
     promql_expr_test:
-      - expr: 'ALERTS{alertname=~"HoldfastPod(RunsWithoutLock|WithoutSidecar)", alertstate="firing"}'
+      - expr: 'ALERTS{alertname="HoldfastPodRunsWithoutLock", alertstate="firing"}'
         eval_time: 3m
         exp_samples:
           - labels: 'ALERTS{alertname="HoldfastPodRunsWithoutLock", alertstate="firing", severity="critical"}'
             value: 1
-          - labels: 'ALERTS{alertname="HoldfastPodWithoutSidecar", alertstate="firing", severity="warning"}'
-            value: 1
 
-  - name: the sidecar of a WhenHeld holder restarts
+  - name: the status of a WhenHeld pod lags behind its sidecar
     interval: 15s
     input_series:
       - series: 'holdfast_locks_with_unguarded_pods{pod="leading"}'
         values: '0x10 1x1 0x4'
+    promql_expr_test:
+      - expr: 'ALERTS{alertname="HoldfastPodRunsWithoutLock", alertstate="firing"}'
+        eval_time: 3m
+
+  - name: a pod runs without its sidecar
+    interval: 15s
+    input_series:
+      - series: 'holdfast_pods_without_sidecar{pod="leading"}'
+        values: '0x3 2x12'
+    promql_expr_test:
+      - expr: 'ALERTS{alertname="HoldfastPodWithoutSidecar", alertstate="firing"}'
+        eval_time: 3m
+        exp_samples:
+          - labels: 'ALERTS{alertname="HoldfastPodWithoutSidecar", alertstate="firing", severity="warning"}'
+            value: 1
+
+  - name: a sidecar restarts
+    interval: 15s
+    input_series:
       - series: 'holdfast_pods_without_sidecar{pod="leading"}'
         values: '0x10 1x1 0x4'
     promql_expr_test:
-      - expr: 'ALERTS{alertname=~"HoldfastPod(RunsWithoutLock|WithoutSidecar)", alertstate="firing"}'
+      - expr: 'ALERTS{alertname="HoldfastPodWithoutSidecar", alertstate="firing"}'
         eval_time: 3m
 
   - name: the only worker restarts

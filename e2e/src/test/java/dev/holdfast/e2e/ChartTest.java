@@ -160,7 +160,7 @@ class ChartTest {
                 Rendered.chart().the("MutatingWebhookConfiguration", "holdfast").at("/webhooks/0");
 
         assertThat(webhook.at("/namespaceSelector/matchExpressions/0/values").toString())
-                .isEqualTo("[\"kube-system\",\"" + OWN + "\"]");
+                .isEqualTo("[\"kube-system\",\"kube-node-lease\",\"" + OWN + "\"]");
         assertThat(webhook.at("/failurePolicy").asText()).isEqualTo("Ignore");
         assertThat(webhook.at("/objectSelector/matchLabels/holdfast.dev~1inject")
                         .asText())

@@ -116,7 +116,7 @@ class ChartValuesTest {
     @ParameterizedTest
     @CsvSource(delimiter = '|', textBlock = """
             {}                                                             | true
-            {operator: {image: {tag: 2}}, sidecar: {image: {tag: "2"}}}    | true
+            {operator: {image: {tag: "2"}}, sidecar: {image: {tag: "2"}}}  | true
             {sidecar: {image: {tag: 0.0.4}}}                               | false
             {sidecar: {image: {tag: other}, waitContainer: true}}          | true
             {sidecar: {waitContainer: false}}                              | false

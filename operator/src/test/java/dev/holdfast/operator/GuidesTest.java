@@ -82,7 +82,7 @@ class GuidesTest {
     @Test
     void theGuideNamesNoRemovedReason() throws IOException {
         String code = reconcilers();
-        Set<String> elsewhere = Set.of("Unreachable", "Quarantined", "Recreate", "WhenHeld");
+        Set<String> elsewhere = Set.of("Unreachable", "Quarantined", "Recreate", "WhenHeld", "Init");
 
         assertThat(named())
                 .filteredOn(name -> !elsewhere.contains(name))

@@ -2857,6 +2857,81 @@ data:
           }
         },
         {
+          "id": 53,
+          "type": "stat",
+          "title": "Unguarded pods",
+          "description": "Locks with a WhenHeld pod that runs without holding them, and pods whose application runs without its sidecar. kubectl holdfast check names them.",
+          "datasource": {
+            "type": "prometheus",
+            "uid": "${datasource}"
+          },
+          "fieldConfig": {
+            "defaults": {
+              "unit": "none",
+              "thresholds": {
+                "mode": "absolute",
+                "steps": [
+                  {
+                    "color": "green",
+                    "value": null
+                  },
+                  {
+                    "color": "red",
+                    "value": 1
+                  }
+                ]
+              },
+              "color": {
+                "mode": "thresholds"
+              },
+              "decimals": 0
+            },
+            "overrides": []
+          },
+          "options": {
+            "reduceOptions": {
+              "calcs": [
+                "lastNotNull"
+              ],
+              "fields": "",
+              "values": false
+            },
+            "colorMode": "value",
+            "graphMode": "none",
+            "textMode": "value_and_name"
+          },
+          "targets": [
+            {
+              "refId": "A",
+              "datasource": {
+                "type": "prometheus",
+                "uid": "${datasource}"
+              },
+              "expr": "max(holdfast_locks_with_unguarded_pods)",
+              "legendFormat": "without lock",
+              "format": "time_series",
+              "instant": true
+            },
+            {
+              "refId": "B",
+              "datasource": {
+                "type": "prometheus",
+                "uid": "${datasource}"
+              },
+              "expr": "max(holdfast_pods_without_sidecar)",
+              "legendFormat": "without sidecar",
+              "format": "time_series",
+              "instant": true
+            }
+          ],
+          "gridPos": {
+            "h": 7,
+            "w": 3,
+            "x": 12,
+            "y": 81
+          }
+        },
+        {
           "id": 36,
           "type": "timeseries",
           "title": "Reconciliations",
@@ -2920,8 +2995,8 @@ data:
           ],
           "gridPos": {
             "h": 7,
-            "w": 6,
-            "x": 12,
+            "w": 5,
+            "x": 15,
             "y": 81
           }
         },
@@ -2978,8 +3053,8 @@ data:
           ],
           "gridPos": {
             "h": 7,
-            "w": 6,
-            "x": 18,
+            "w": 4,
+            "x": 20,
             "y": 81
           }
         },

@@ -9,7 +9,6 @@ metadata:
   annotations:
     holdfast.dev/locks: "payments"
     holdfast.dev/node-sets: "payments=cluster"
-    sidecar.istio.io/nativeSidecar: "true"
 spec:
   containers:
   - name: "till"
