@@ -30,7 +30,7 @@ final class PortConnection extends LimitedConnection {
     /** In bytes; the size of a TLS record. */
     private static final int READ = 16 << 10;
 
-    private static final Decoding DECODING = new Decoding(READ, 4 << 10, 8 << 10, MOST_HEADERS, false);
+    private static final DecoderLimits DECODER_LIMITS = new DecoderLimits(READ, 4 << 10, 8 << 10, MOST_HEADERS, false);
 
     /** In bytes. The kernel's buffers count for the container's memory, and would otherwise grow to megabytes. */
     private static final int KERNEL_RECEIVES = 64 << 10;
@@ -46,7 +46,7 @@ final class PortConnection extends LimitedConnection {
     private @Nullable Exchange unanswered;
 
     private PortConnection(HttpConnection http) {
-        super(http, DECODING);
+        super(http, DECODER_LIMITS);
         this.peer = channel().remoteAddress() instanceof InetSocketAddress address
                 ? address.getAddress()
                 : InetAddress.getLoopbackAddress();

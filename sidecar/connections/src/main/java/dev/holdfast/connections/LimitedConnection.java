@@ -34,7 +34,7 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
 
     private final HttpConnection http;
     private final Channel channel;
-    private final Decoding decoding;
+    private final DecoderLimits decoding;
     private Runnable onChange = () -> {};
     private @Nullable Parser parser;
     private long stepStart = System.nanoTime();
@@ -55,9 +55,9 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
      * @param pipelining whether a request that comes before the last response waits in the kernel. Otherwise the
      *     connection ends after that response
      */
-    public record Decoding(int readSize, int lineSize, int headersSize, int headers, boolean pipelining) {}
+    public record DecoderLimits(int readSize, int lineSize, int headersSize, int headers, boolean pipelining) {}
 
-    protected LimitedConnection(HttpConnection http, Decoding decoding) {
+    protected LimitedConnection(HttpConnection http, DecoderLimits decoding) {
         this.http = http;
         this.channel = NettyChannels.of(http);
         this.decoding = decoding;

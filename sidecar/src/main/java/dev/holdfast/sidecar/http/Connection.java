@@ -22,12 +22,13 @@ final class Connection extends LimitedConnection {
     /** The bytes in memory of the objects for one header, however short it is. */
     private static final int PER_HEADER = 128;
 
-    private static final Decoding DECODING = new Decoding(READ, LARGEST_HEAD, LARGEST_HEAD, Integer.MAX_VALUE, true);
+    private static final DecoderLimits DECODER_LIMITS =
+            new DecoderLimits(READ, LARGEST_HEAD, LARGEST_HEAD, Integer.MAX_VALUE, true);
 
     private @Nullable Call call;
 
     Connection(HttpConnection http) {
-        super(http, DECODING);
+        super(http, DECODER_LIMITS);
     }
 
     void begin(Call begun) {
