@@ -32,6 +32,20 @@ final class Scripts {
     private static final String ZEROS = "0000000000000000";
     private static final long LARGEST = 9_999_999_999_999_999L;
 
+    // The kinds of requests, by their names in lock.lua.
+    private static final String ACQUIRE = "A";
+    private static final String ACQUIRE_AFTER_WAIT = "B";
+    private static final String RENEW = "R";
+    private static final String COMMIT = "C";
+    private static final String RELEASE_IN_ORDER = "X";
+    private static final String RELEASE = "Y";
+    private static final String RELEASE_TO_SUCCESSOR = "Z";
+    private static final String RELEASE_AND_REFUSE = "K";
+    private static final String READ = "O";
+    private static final String READ_AND_QUEUE = "P";
+    private static final String LEAVE_QUEUE = "W";
+    private static final String JOIN_ROSTER = "M";
+
     private final NodeSet set;
     private final byte[] id;
     private final byte[] node;
@@ -208,14 +222,16 @@ final class Scripts {
         switch (request) {
             case Request.Acquire acquire -> {
                 boolean plain = !isOfWaiterOrWitness(acquire);
-                command.add(plain ? "A" : "B").add(entry(acquire)).add(acquire.keepMillis());
+                command.add(plain ? ACQUIRE : ACQUIRE_AFTER_WAIT)
+                        .add(entry(acquire))
+                        .add(acquire.keepMillis());
                 if (!plain) {
                     witness(command, acquire.witness()).add(acquire.waiter());
                 }
             }
             case Request.Renew renew ->
                 witness(
-                        command.add("R")
+                        command.add(RENEW)
                                 .add(renew.attempt())
                                 .add(renew.operation())
                                 .add(renew.leaseMillis())
@@ -223,7 +239,7 @@ final class Scripts {
                                 .add(digits(renew.token())),
                         renew.witness());
             case Request.Commit commit ->
-                command.add("C")
+                command.add(COMMIT)
                         .add(commit.attempt())
                         .add(commit.operation())
                         .add(commit.leaseMillis())
@@ -232,12 +248,12 @@ final class Scripts {
             case Request.Release release -> {
                 boolean named = !release.successor().isEmpty();
                 if (release.departure() == Departure.IN_ORDER && !named) {
-                    command.add("X")
+                    command.add(RELEASE_IN_ORDER)
                             .add(release.attempt() + ' ')
                             .add(release.keepMillis())
                             .add(digits(release.token()));
                 } else {
-                    command.add(named ? "Z" : "Y")
+                    command.add(named ? RELEASE_TO_SUCCESSOR : RELEASE)
                             .add(release.attempt())
                             .add(release.keepMillis())
                             .add(digits(release.token()))
@@ -248,20 +264,21 @@ final class Scripts {
                 }
             }
             case Request.Keep keep ->
-                command.add("K")
+                command.add(RELEASE_AND_REFUSE)
                         .add(keep.attempt())
                         .add(keep.until())
                         .add(keep.millis())
                         .add(digits(keep.token()));
             case Request.Observe observe -> {
                 if (observe.waiter().isEmpty()) {
-                    command.add("O").add("-");
+                    command.add(READ).add("-");
                 } else {
-                    command.add("P").add(observe.waiter()).add(observe.waiterMillis());
+                    command.add(READ_AND_QUEUE).add(observe.waiter()).add(observe.waiterMillis());
                 }
             }
-            case Request.Enlist enlist -> command.add("M").add(enlist.entry()).add(enlist.millis());
-            case Request.Withdraw withdraw -> command.add("W").add(withdraw.waiter());
+            case Request.Enlist enlist ->
+                command.add(JOIN_ROSTER).add(enlist.entry()).add(enlist.millis());
+            case Request.Withdraw withdraw -> command.add(LEAVE_QUEUE).add(withdraw.waiter());
         }
     }
 
@@ -342,12 +359,18 @@ final class Scripts {
         static final byte[] SHA = sha(TEXT);
     }
 
+    /**
+     * A script without its indentation and its lines of comment, because one Secret keeps the scripts of all versions.
+     * The lines keep their numbers, which Redis reports with an error.
+     */
     static byte[] resource(String name) {
         try (InputStream in = Scripts.class.getResourceAsStream("lua/" + name)) {
             if (in == null) {
                 throw new IllegalStateException("missing from the jar: " + name);
             }
-            return in.readAllBytes();
+            return new String(in.readAllBytes(), UTF_8)
+                    .replaceAll("(?m)^ *(--.*)?", "")
+                    .getBytes(UTF_8);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

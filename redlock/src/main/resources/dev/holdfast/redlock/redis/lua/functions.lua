@@ -1,8 +1,9 @@
 -- Registers the scripts lock, status, readmit and admit. They come before this text, as local functions with these names.
 -- With the flag allow-oom, a function also runs on a full node, and Redis checks no memory. So these functions limit what they write.
 
--- The kinds of requests on locks that a full node carries out, and how many numbers to store follow the attempt.
-local numbers={O=0,R=4,C=4,X=2,Y=3,K=3}
+-- The kinds of requests that a full node carries out, by their names in lock.lua, and how many numbers to store follow the attempt.
+local READ,RENEW,COMMIT,RELEASE_IN_ORDER,RELEASE,RELEASE_AND_REFUSE='O','R','C','X','Y','K'
+local numbers={[READ]=0,[RENEW]=4,[COMMIT]=4,[RELEASE_IN_ORDER]=2,[RELEASE]=3,[RELEASE_AND_REFUSE]=3}
 
 -- Like lock, but writes only over short entries of the request's own attempt, and no long text or new key.
 local function full(KEYS,ARGV)
@@ -13,19 +14,19 @@ local function full(KEYS,ARGV)
   while ARGV[a] do
     local kind,me=ARGV[a],ARGV[a+1]
     local last=a+1+numbers[kind]
-    if kind=='X' then me=string.sub(me,1,-2) end
+    if kind==RELEASE_IN_ORDER then me=string.sub(me,1,-2) end
     local entry=found[k] or ''
-    local may=kind=='O' or (#entry<=1000 and string.match(entry,'^%d+ (%S+) ')==me)
+    local may=kind==READ or (#entry<=1000 and string.match(entry,'^%d+ (%S+) ')==me)
     for i=a+2,last do may=may and #ARGV[i]<=16 end
     -- A new number would also write its owner, and nearly double an entry that has none.
     if numbers[kind]==4 then may=may and (#entry>2*#me or ARGV[a+5]<=string.sub(entry,1,16)) end
-    if kind=='R' then last=last+3 end   -- What the holder witnessed is only read.
+    if kind==RENEW then last=last+3 end   -- What the holder witnessed is only read.
     if may then
       keys[#keys+1]=KEYS[k]
       places[#places+1]=k-2
       for i=a,last do args[#args+1]=ARGV[i] end
     else
-      answers[k-2]=kind=='R' and {'REFUSED','it is out of memory, and the lease is not on it'} or {'GONE'}
+      answers[k-2]=kind==RENEW and {'REFUSED','it is out of memory, and the lease is not on it'} or {'GONE'}
     end
     k,a=k+1,last+1
   end
