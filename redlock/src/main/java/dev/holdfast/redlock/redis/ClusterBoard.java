@@ -4,7 +4,6 @@ import static dev.holdfast.redlock.redis.NodeCalls.command;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.holdfast.redlock.redis.LockCensus.Stored;
-import dev.holdfast.redlock.redis.SharedNodes.Outcome;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -108,12 +107,10 @@ public final class ClusterBoard {
         }
         ClusterReport report = new ClusterReport(identity, set.maxLease(), servers, notes, Duration.ZERO);
         NameClaim before = claim;
-        List<Optional<Answer>> outcomes =
-                NodeCalls.onEach(set, (_, connection) -> exchange(set, connection, report, before, locks)).stream()
-                        .map(outcome -> outcome instanceof Outcome.Done<Answer>(var answer)
-                                ? Optional.of(answer)
-                                : Optional.<Answer>empty())
-                        .toList();
+        List<Optional<Answer>> outcomes = NodeCalls.onEach(
+                set,
+                (_, connection) -> Optional.of(exchange(set, connection, report, before, locks)),
+                (_, _) -> Optional.empty());
         List<Answer> answers = outcomes.stream().flatMap(Optional::stream).toList();
         int quorum = NodeCalls.quorum(set);
         servers = outcomes.stream()

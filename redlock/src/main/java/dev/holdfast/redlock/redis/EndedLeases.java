@@ -21,13 +21,17 @@ public final class EndedLeases {
      */
     public static void release(
             NodeSet set, String lock, String holder, Map<Integer, Long> tokens, boolean hasVanished) {
-        NodeCalls.onEach(set, (_, connection) -> {
-            CommandArguments command =
-                    new CommandArguments(Command.EVAL).add(SCRIPT).add(tokens.size());
-            tokens.keySet().forEach(slot -> command.add(set.keys().entry(NodeKeys.slot(lock, slot))));
-            command.add('@' + holder).add(hasVanished ? 1 : 0);
-            tokens.values().forEach(token -> command.add(Scripts.digits(token)));
-            return connection.call(command);
-        });
+        NodeCalls.onEach(
+                set,
+                (_, connection) -> {
+                    CommandArguments command =
+                            new CommandArguments(Command.EVAL).add(SCRIPT).add(tokens.size());
+                    tokens.keySet().forEach(slot -> command.add(set.keys().entry(NodeKeys.slot(lock, slot))));
+                    command.add('@' + holder).add(hasVanished ? 1 : 0);
+                    tokens.values().forEach(token -> command.add(Scripts.digits(token)));
+                    connection.call(command);
+                    return true;
+                },
+                (_, _) -> false);
     }
 }

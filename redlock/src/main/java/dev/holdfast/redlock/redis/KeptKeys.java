@@ -31,9 +31,9 @@ public final class KeptKeys {
         return NodeCalls.fanOut(
                 set,
                 NodeCalls.TIMEOUT,
-                node -> states.get(node) == NodeStatus.State.UNREACHABLE
-                        ? new Outcome.Done<>(false)
-                        : NodeCalls.on(set, node, (_, target) -> copyTo(set, states, pattern, node, target)));
+                node -> new Outcome.Done<>(states.get(node) != NodeStatus.State.UNREACHABLE
+                        && NodeCalls.on(set, node, (_, target) -> copyTo(set, states, pattern, node, target))),
+                (_, reason) -> new Outcome.Failed<>(reason));
     }
 
     private static boolean copyTo(
@@ -46,8 +46,11 @@ public final class KeptKeys {
         boolean isComplete = true;
         for (int other = 0; other < set.nodes().size(); other++) {
             if (other != node && states.get(other) != NodeStatus.State.UNREACHABLE) {
-                isComplete &= NodeCalls.on(set, other, (_, source) -> copy(pattern, source, target))
-                        instanceof Outcome.Done<Boolean>;
+                try {
+                    NodeCalls.on(set, other, (_, source) -> copy(pattern, source, target));
+                } catch (RuntimeException _) {
+                    isComplete = false;
+                }
             }
         }
         // An external user may lack the right to scan, and must not fill its log of refusals.

@@ -105,7 +105,7 @@ public final class LockBar {
         List<Map<Integer, Watched>> before = watched;
         Set<Integer> spared = heldSlots;
         Tick began = environment.now();
-        List<Outcome<Seen>> outcomes = NodeCalls.onEach(set, (node, connection) -> {
+        List<Outcome<Seen>> outcomes = SharedNodes.outcomes(set, (node, connection) -> {
             BarScript script = new BarScript(set, node, connection, lock);
             Map<Integer, Watched> known = node < before.size() ? before.get(node) : Map.of();
             Seen seen = step(script, successor, known, spared, mayDisplace);
@@ -223,7 +223,7 @@ public final class LockBar {
      * @return whether all nodes have confirmed it
      */
     public static boolean lift(NodeSet set, String lock) {
-        return NodeCalls.onEach(
+        return SharedNodes.outcomes(
                         set,
                         (node, connection) ->
                                 new BarScript(set, node, connection, lock).call(MOST_SHARDS, "", _ -> BarScript.LIFT))

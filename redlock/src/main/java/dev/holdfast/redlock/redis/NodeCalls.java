@@ -1,11 +1,11 @@
 package dev.holdfast.redlock.redis;
 
-import dev.holdfast.redlock.redis.SharedNodes.Outcome;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
@@ -25,6 +25,12 @@ final class NodeCalls {
         T on(int node, NodeConnection connection);
     }
 
+    /** Gives the result for a node that cannot be used now. The reason is for people. */
+    @FunctionalInterface
+    interface OnFailure<T> {
+        T on(int node, String reason);
+    }
+
     /** How many of so many nodes are a majority. */
     static int quorum(int nodes) {
         return nodes / 2 + 1;
@@ -35,39 +41,34 @@ final class NodeCalls {
     }
 
     /** Does the work on a new connection to each node, for {@link #TIMEOUT} at most. */
-    static <T> List<Outcome<T>> onEach(NodeSet set, OnNode<T> work) {
-        return fanOut(set, TIMEOUT, node -> on(set, node, work));
+    static <T> List<T> onEach(NodeSet set, OnNode<T> work, OnFailure<T> failed) {
+        return fanOut(set, TIMEOUT, node -> on(set, node, work), failed);
     }
 
-    /** Does the work on a new connection to one node. */
-    static <T> Outcome<T> on(NodeSet set, int node, OnNode<T> work) {
-        NodeConnection connection;
+    /** Does the work on a new connection to one node. Throws what the connection or the work throws. */
+    static <T> T on(NodeSet set, int node, OnNode<T> work) {
+        NodeConnection connection = NodeConnection.open(set.nodes().get(node), set.security());
         try {
-            connection = NodeConnection.open(set.nodes().get(node), set.security());
-        } catch (RuntimeException e) {
-            return new Outcome.Failed<>(Failures.describe(e));
-        }
-        try {
-            return new Outcome.Done<>(work.on(node, connection));
-        } catch (RuntimeException e) {
-            return new Outcome.Failed<>(Failures.describe(e));
+            return work.on(node, connection);
         } finally {
             connection.abort();
         }
     }
 
     /** The timeout is for the whole call, because a response that arrives byte by byte never makes a read time out. */
-    static <T> List<Outcome<T>> fanOut(NodeSet set, Duration timeout, IntFunction<Outcome<T>> call) {
-        List<Callable<Outcome<T>>> calls = IntStream.range(0, set.nodes().size())
-                .<Callable<Outcome<T>>>mapToObj(node -> () -> call.apply(node))
+    static <T> List<T> fanOut(NodeSet set, Duration timeout, IntFunction<T> call, OnFailure<T> failed) {
+        List<Callable<T>> calls = IntStream.range(0, set.nodes().size())
+                .<Callable<T>>mapToObj(node -> () -> call.apply(node))
                 .toList();
         try (ExecutorService threads = Executors.newThreadPerTaskExecutor(
                 Thread.ofVirtual().name("holdfast-admin").factory())) {
-            return threads.invokeAll(calls, timeout.toNanos(), TimeUnit.NANOSECONDS).stream()
-                    .map(done -> switch (done.state()) {
-                        case SUCCESS -> done.resultNow();
-                        case FAILED -> new Outcome.Failed<T>(Failures.describe(done.exceptionNow()));
-                        case CANCELLED, RUNNING -> new Outcome.Failed<T>("no answer in time");
+            List<Future<T>> done = threads.invokeAll(calls, timeout.toNanos(), TimeUnit.NANOSECONDS);
+            return IntStream.range(0, done.size())
+                    .mapToObj(node -> switch (done.get(node).state()) {
+                        case SUCCESS -> done.get(node).resultNow();
+                        case FAILED ->
+                            failed.on(node, Failures.describe(done.get(node).exceptionNow()));
+                        case CANCELLED, RUNNING -> failed.on(node, "no answer in time");
                     })
                     .toList();
         } catch (InterruptedException e) {

@@ -2,7 +2,6 @@ package dev.holdfast.redlock.redis;
 
 import static dev.holdfast.redlock.redis.NodeCalls.command;
 
-import dev.holdfast.redlock.redis.SharedNodes.Outcome;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -12,7 +11,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.ToLongFunction;
-import java.util.stream.Stream;
 import redis.clients.jedis.CommandArguments;
 import redis.clients.jedis.Protocol.Command;
 
@@ -58,8 +56,10 @@ public final class NodeLoad implements AutoCloseable {
 
     /** Returns the load of each node that answers. Blocks for a round trip, and for 20 seconds at most. */
     public List<Load> check(NodeSet nodes) {
-        return NodeCalls.<Load>fanOut(nodes, NodeCalls.TIMEOUT, node -> new Outcome.Done<>(check(nodes, node))).stream()
-                .flatMap(outcome -> outcome instanceof Outcome.Done<Load>(var load) ? Stream.of(load) : Stream.empty())
+        return NodeCalls.<Optional<Load>>fanOut(
+                        nodes, NodeCalls.TIMEOUT, node -> Optional.of(check(nodes, node)), (_, _) -> Optional.empty())
+                .stream()
+                .flatMap(Optional::stream)
                 .toList();
     }
 

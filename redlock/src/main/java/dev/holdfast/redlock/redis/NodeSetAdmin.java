@@ -9,7 +9,6 @@ import dev.holdfast.redlock.Request;
 import dev.holdfast.redlock.Sights;
 import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.redlock.Tick;
-import dev.holdfast.redlock.redis.SharedNodes.Outcome;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -81,14 +80,16 @@ public final class NodeSetAdmin {
      * @throws UnusableNodeException if a server is unreachable, or does not support functions
      */
     public static void loadFunctions(NodeSet set) throws UnusableNodeException {
-        List<Outcome<Boolean>> outcomes = NodeCalls.onEach(set, (_, connection) -> {
-            Functions.load(connection, List.of(Functions.CURRENT));
-            return true;
-        });
-        for (int node = 0; node < outcomes.size(); node++) {
-            if (outcomes.get(node) instanceof Outcome.Failed<Boolean>(var reason)) {
-                throw new UnusableNodeException(
-                        "node " + set.nodes().get(node) + " of set " + set.name() + ": " + reason);
+        List<String> faults = NodeCalls.onEach(
+                set,
+                (_, connection) -> {
+                    Functions.load(connection, List.of(Functions.CURRENT));
+                    return "";
+                },
+                (node, reason) -> "node " + set.nodes().get(node) + " of set " + set.name() + ": " + reason);
+        for (String fault : faults) {
+            if (!fault.isEmpty()) {
+                throw new UnusableNodeException(fault);
             }
         }
     }
@@ -98,23 +99,19 @@ public final class NodeSetAdmin {
         if (set.external()) {
             return inspectExternal(set);
         }
-        List<Outcome<NodeStatus>> seen = NodeCalls.fanOut(set, INSPECTION_TIMEOUT, node -> inspect(set, node));
-        return IntStream.range(0, seen.size())
-                .mapToObj(node -> switch (seen.get(node)) {
-                    case Outcome.Done(var status) -> status;
-                    case Outcome.Failed(var reason) -> status(set, node, State.UNREACHABLE, reason);
-                })
-                .toList();
+        return NodeCalls.fanOut(
+                set,
+                INSPECTION_TIMEOUT,
+                node -> inspect(set, node),
+                (node, reason) -> status(set, node, State.UNREACHABLE, reason));
     }
 
     private static List<NodeStatus> inspectExternal(NodeSet set) {
-        List<Sight> seen =
-                NodeCalls.fanOut(set, INSPECTION_TIMEOUT, node -> new Outcome.Done<>(probe(set, node))).stream()
-                        .map(outcome -> switch (outcome) {
-                            case Outcome.Done(var sight) -> sight;
-                            case Outcome.Failed(var reason) -> Sight.without(new Reply.Unreachable(reason));
-                        })
-                        .toList();
+        List<Sight> seen = NodeCalls.fanOut(
+                set,
+                INSPECTION_TIMEOUT,
+                node -> probe(set, node),
+                (_, reason) -> Sight.without(new Reply.Unreachable(reason)));
         Sights sights = new Sights(seen);
         return IntStream.range(0, seen.size())
                 .mapToObj(node -> {
@@ -148,7 +145,7 @@ public final class NodeSetAdmin {
         }
     }
 
-    private static Outcome<NodeStatus> inspect(NodeSet set, int node) {
+    private static NodeStatus inspect(NodeSet set, int node) {
         Handshake handshake = new Handshake(set, node);
         return NodeCalls.on(
                 set,

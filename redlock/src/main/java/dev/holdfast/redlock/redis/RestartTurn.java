@@ -2,7 +2,6 @@ package dev.holdfast.redlock.redis;
 
 import static dev.holdfast.redlock.redis.NodeCalls.command;
 
-import dev.holdfast.redlock.redis.SharedNodes.Outcome;
 import java.time.Duration;
 import redis.clients.jedis.Protocol.Command;
 
@@ -57,9 +56,10 @@ public final class RestartTurn {
                                 "1",
                                 set.keys().restarting(),
                                 cluster,
-                                Long.toString(LENGTH.toMillis()))))
+                                Long.toString(LENGTH.toMillis()))),
+                        (_, _) -> 0L)
                 .stream()
-                .filter(new Outcome.Done<Object>(1L)::equals)
+                .filter(Long.valueOf(1)::equals)
                 .count();
     }
 }

@@ -71,6 +71,13 @@ public final class SharedNodes {
         record Failed<T>(String reason) implements Outcome<T> {}
     }
 
+    static <T> List<Outcome<T>> outcomes(NodeSet set, NodeCalls.OnNode<T> work) {
+        return NodeCalls.onEach(
+                set,
+                (node, connection) -> new Outcome.Done<>(work.on(node, connection)),
+                (_, reason) -> new Outcome.Failed<>(reason));
+    }
+
     /**
      * Creates new node sets, and lets nodes vote on them at once, without a quarantine. The uids must be new and
      * random, and no other process may know them yet. The nodes must already have the functions. A node that is
@@ -82,7 +89,7 @@ public final class SharedNodes {
         long floor = new SystemEnvironment().wallMicros();
         Map<String, Integer> votes = new HashMap<>();
         for (Outcome<Set<String>> outcome :
-                NodeCalls.onEach(nodes, (node, connection) -> admit(uids, node, connection, floor))) {
+                outcomes(nodes, (node, connection) -> admit(uids, node, connection, floor))) {
             if (outcome instanceof Outcome.Done(var admitted)) {
                 admitted.forEach(uid -> votes.merge(uid, 1, Integer::sum));
             }
@@ -123,7 +130,7 @@ public final class SharedNodes {
                 throw new IllegalArgumentException("the users lack " + own.user() + ", which configures the nodes");
             }
         });
-        return NodeCalls.onEach(nodes, (node, connection) -> {
+        return outcomes(nodes, (node, connection) -> {
             connection.call(command(Command.CONFIG, "SET", "maxclients", Integer.toString(maxClients)));
             int removed = configure(users, node, connection);
             Functions.load(connection, libraries); // Last, because a full node loads no new ones.
@@ -186,7 +193,7 @@ public final class SharedNodes {
     /** On which of these node sets each node votes now. It may have forgotten the others, or never voted on them. */
     public List<Outcome<Set<String>>> voting(Collection<String> uids) {
         List<String> all = List.copyOf(uids);
-        return NodeCalls.onEach(nodes, (node, connection) -> {
+        return outcomes(nodes, (node, connection) -> {
             String runId = Handshake.parse(connection.info()).getOrDefault("run_id", "");
             Set<String> voting = new HashSet<>();
             for (int from = 0; from < all.size(); from += BATCH) {
@@ -217,7 +224,7 @@ public final class SharedNodes {
 
     /** Each node's wall clock minus the given one. It is off by half a round trip at most. */
     public List<Outcome<Duration>> clockOffsets(Supplier<Instant> wallClock) {
-        return NodeCalls.onEach(nodes, (_, connection) -> {
+        return outcomes(nodes, (_, connection) -> {
             Instant sent = wallClock.get();
             List<?> time = (List<?>) connection.call(new CommandArguments(Command.TIME));
             Instant own = sent.plus(Duration.between(sent, wallClock.get()).dividedBy(2));
@@ -229,7 +236,7 @@ public final class SharedNodes {
     /** Stores a version number, which never falls, and returns the stored one. The operator notices a restored API server by it. */
     public List<Outcome<Long>> raiseVersion(long version) {
         String key = nodes.keys().version();
-        return NodeCalls.onEach(nodes, (_, connection) -> {
+        return outcomes(nodes, (_, connection) -> {
             connection.call(NodeCalls.command(Command.ZADD, key, "GT", Long.toString(version), "greatest"));
             return ((Double) connection.call(NodeCalls.command(Command.ZSCORE, key, "greatest"))).longValue();
         });
@@ -237,7 +244,7 @@ public final class SharedNodes {
 
     /** How many connections each node has. */
     public List<Outcome<Integer>> connections() {
-        return NodeCalls.onEach(
+        return outcomes(
                 nodes,
                 (_, connection) ->
                         Integer.parseInt(Handshake.parse(connection.info()).getOrDefault("connected_clients", "0")));
@@ -249,7 +256,7 @@ public final class SharedNodes {
      * @return how many keys there were
      */
     public List<Outcome<Long>> delete(String uid) {
-        return NodeCalls.onEach(nodes, (_, connection) -> {
+        return outcomes(nodes, (_, connection) -> {
             long deleted = 0;
             String cursor = "0";
             do {
