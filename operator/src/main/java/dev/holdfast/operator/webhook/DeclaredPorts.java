@@ -3,7 +3,6 @@ package dev.holdfast.operator.webhook;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.contract.ProbePaths;
 import dev.holdfast.crds.DistributedLockSpec.AppHealth;
-import dev.holdfast.operator.webhook.PodInjector.WantedLock;
 import io.fabric8.kubernetes.api.model.Container;
 import io.fabric8.kubernetes.api.model.ContainerPort;
 import io.fabric8.kubernetes.api.model.GRPCAction;

@@ -3,10 +3,7 @@ package dev.holdfast.operator.webhook;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.contract.Start;
 import dev.holdfast.crds.DistributedLock;
-import dev.holdfast.crds.DistributedLockSpec;
-import dev.holdfast.crds.DistributedLockSpec.Mode;
 import dev.holdfast.crds.DistributedLockSpec.ReadinessGate;
-import dev.holdfast.crds.DistributedLockStatus;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.api.UnknownValues;
@@ -212,34 +209,6 @@ final class PodInjector {
 
     private static Map<String, String> orEmpty(Map<String, String> texts) {
         return Objects.requireNonNullElse(texts, Map.of());
-    }
-
-    /**
-     * A lock that the pod names.
-     *
-     * @param shards the number in force, if the lock has mode Shards
-     */
-    record WantedLock(String name, DistributedLockSpec spec, int shards) {
-
-        static WantedLock of(String name, DistributedLock lock) {
-            int shards = Optional.ofNullable(lock.getStatus())
-                    .map(DistributedLockStatus::shards)
-                    .orElse(Objects.requireNonNullElse(lock.getSpec().shards(), 0));
-            return new WantedLock(name, lock.getSpec(), shards);
-        }
-
-        /** {@code cluster} if the lock names none. */
-        String nodeSet() {
-            return Objects.requireNonNullElse(spec.nodeSet(), PodContract.CLUSTER_NODE_SET);
-        }
-
-        boolean isMutex() {
-            return spec.mode() == Mode.Mutex;
-        }
-
-        boolean isSharded() {
-            return spec.mode() == Mode.Shards;
-        }
     }
 
     /**

@@ -5,7 +5,6 @@ import dev.holdfast.contract.ProbePaths;
 import dev.holdfast.contract.SidecarVariables;
 import dev.holdfast.contract.Start;
 import dev.holdfast.operator.webhook.Injection.Addition;
-import dev.holdfast.operator.webhook.PodInjector.WantedLock;
 import io.fabric8.kubernetes.api.model.Container;
 import io.fabric8.kubernetes.api.model.ContainerBuilder;
 import io.fabric8.kubernetes.api.model.EnvVar;
