@@ -6,7 +6,7 @@ import dev.holdfast.crds.DistributedLockSpec.Exposure;
 import dev.holdfast.crds.DistributedLockSpec.Mode;
 import dev.holdfast.local.LocalFailure.Usage;
 
-/** Which fields of a lock go with which mode. In a cluster, the rules of {@link DistributedLockSpec} refuse the same. */
+/** Which fields of a lock go with which mode. The table {@code lock-specs.csv} tests these rules and those of {@link DistributedLockSpec}. */
 final class ModeRules {
     private ModeRules() {}
 
@@ -18,6 +18,11 @@ final class ModeRules {
             requireShards(document, spec);
         } else if (spec.shards() != null) {
             throw document.wrong("spec.shards", "is only for locks of mode Shards; set mode: Shards, or remove it");
+        }
+        if (spec.mode() == Mode.Mutex && spec.suspends()) {
+            throw document.wrong(
+                    "spec.suspend",
+                    "is only for locks of mode Leader or Shards; remove it, and stop the callers of this lock instead");
         }
         requirePreference(document, spec);
         requireLeaseLimit(document, spec);
@@ -38,11 +43,6 @@ final class ModeRules {
         }
         if (spec.appHealth() != null) {
             throw document.wrong("spec.appHealth", "is only for locks of mode Leader; remove it");
-        }
-        if (spec.suspends()) {
-            throw document.wrong(
-                    "spec.suspend",
-                    "is only for locks of mode Leader; remove it, and stop the callers of this lock instead");
         }
     }
 

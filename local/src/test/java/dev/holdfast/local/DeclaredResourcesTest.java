@@ -17,6 +17,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvFileSource;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.yaml.snakeyaml.Yaml;
 
@@ -151,6 +152,18 @@ class DeclaredResourcesTest {
                 .containsExactly("payments");
     }
 
+    @ParameterizedTest
+    @CsvFileSource(files = "../crds/src/test/resources/lock-specs.csv", delimiter = '|', quoteCharacter = '`')
+    void acceptsEachLockThatAClusterAccepts(String spec, String cluster, String local) throws Exception {
+        var manifest = LOCK + "spec: " + (spec.startsWith("{") ? spec : '{' + spec + '}');
+
+        if (cluster.equals("accepted") || local.equals("accepted")) {
+            assertThat(read(manifest).locks()).hasSize(1);
+        } else {
+            assertThatThrownBy(() -> read(manifest)).hasMessageStartingWith("f.yaml:5: spec." + local);
+        }
+    }
+
     /** The spec starts on line 6. In these values, "\n" is a line break. */
     @ParameterizedTest
     @CsvSource(
@@ -161,43 +174,16 @@ class DeclaredResourcesTest {
                         + " nodeSet,",
                 "exposure: {gate: x} | f.yaml:6: unknown field \"gate\" in spec.exposure; known: readinessGate,"
                         + " service",
-                "leaseDuration: 3 seconds | f.yaml:6: spec.leaseDuration is \"3 seconds\", which is not a duration; write",
-                "leaseDuration: 3 | f.yaml:6: spec.leaseDuration is \"3\", which is not a duration; write",
-                "leaseDuration: 500ms | f.yaml:6: spec.leaseDuration is 500ms; write a duration from 1s to 10m",
-                "leaseDuration: 11m | f.yaml:6: spec.leaseDuration is 11m; write a duration from 1s to 10m",
                 "leaseDuration: 2m | f.yaml:6: spec.leaseDuration is 2m, above maxLeaseDuration 1m of RedisNodeSet"
                         + " \"cluster\"",
                 "leaseDuration: [3s] | f.yaml:6: spec.leaseDuration is a sequence; write a single value",
                 "mode: Leader\\n  mode: Mutex | f.yaml:7: invalid YAML: found duplicate key mode; correct the line",
-                "mode: leader | f.yaml:6: spec.mode is \"leader\"; write one of Leader, Mutex",
                 "mode: 0 | f.yaml:6: spec.mode is 0 without quotes, which YAML does not read as text; write \"0\" in quotes",
-                "maxHold: 0s | f.yaml:6: spec.maxHold is 0s; write at least 1s",
-                "lockDelay: 1h | f.yaml:6: spec.lockDelay is 1h; write a duration from 0s to 10m",
-                "mode: Mutex\\n"
-                        + "  exposure: {readinessGate: Holder} | f.yaml:7: spec.exposure is only for locks of"
-                        + " mode Leader",
-                "mode: Mutex\\n"
-                        + "  appHealth: {httpGet: {path: /, port: 1}} | f.yaml:7: spec.appHealth is only for locks of"
-                        + " mode Leader",
-                "maxLeaseDuration: 10s | f.yaml:6: spec.maxLeaseDuration is only for locks of mode Mutex",
-                "mode: Mutex\\n  maxLeaseDuration: 5s | f.yaml:7: spec.maxLeaseDuration is 5s; write a duration from 10s to 10m",
-                "mode: Shards | f.yaml:6: spec.shards is missing, and mode Shards needs it; take 4 times as many",
-                "shards: 16 | f.yaml:6: spec.shards is only for locks of mode Shards; set mode: Shards",
-                "mode: Shards\\n  shards: 1 | f.yaml:7: spec.shards is 1; write a number from 2 to 64",
-                "mode: Shards\\n  shards: 65 | f.yaml:7: spec.shards is 65; write a number from 2 to 64",
                 "mode: Shards\\n  shards: 4\\n  holders: 2 | f.yaml:8: spec.holders is 2, but each shard has one holder",
-                "mode: Shards\\n  shards: 4\\n  maxHold: 1m | f.yaml:8: spec.maxHold is not for locks of mode Shards",
-                "mode: Shards\\n  shards: 4\\n  suspend: true | f.yaml:8: spec.suspend is only for locks of mode Leader",
-                "mode: Shards\\n  shards: 4\\n  exposure: {readinessGate: Holder} | f.yaml:8: spec.exposure is only for",
-                "mode: Shards\\n  shards: 4\\n  prefer: [{a: b}] | f.yaml:8: spec.prefer is only for locks of mode Leader",
-                "holders: 2\\n  prefer: [{a: b}] | f.yaml:7: spec.prefer is only for locks of mode Leader with one holder",
                 "prefer: [{a: b}, {}] | f.yaml:6: spec.prefer[1] is empty; write a label, such as size: large",
-                "prefer: [{a: b}, {a: c}, {a: d}, {a: e}, {a: f}] | f.yaml:6: spec.prefer has 5 entries; keep the best 4",
                 "prefer: {size: large} | f.yaml:6: spec.prefer is not a list",
                 "prefer: [large] | f.yaml:6: spec.prefer[0] is not a mapping",
                 "prefer: [{gpu: true}] | f.yaml:6: spec.prefer[0].gpu is true without quotes",
-                "nodeSet: other | f.yaml:6: spec.nodeSet is \"other\", but no file given declares that RedisNodeSet;"
-                        + " add it",
                 "nodeSet: 5 | f.yaml:6: spec.nodeSet is 5 without quotes, which YAML does not read as text; write \"5\" in"
                         + " quotes",
                 "nodeSet: 2026-12-17 | f.yaml:6: spec.nodeSet is 2026-12-17 without quotes, which YAML does not read"
@@ -208,23 +194,14 @@ class DeclaredResourcesTest {
                 "exposure: web | f.yaml:6: spec.exposure is not a mapping; write fields as \"name: value\"",
                 "exposure: {service: {}} | f.yaml:6: spec.exposure.service.ports is missing; it is: The Service's"
                         + " ports.",
-                "exposure: {service: {ports: []}} | f.yaml:6: spec.exposure.service.ports is missing; it is: The"
-                        + " Service's ports.",
                 "exposure: {service: {ports: 80}} | f.yaml:6: spec.exposure.service.ports is not a list; write its"
                         + " entries as \"- ...\"",
                 "exposure: {service: {ports: [80]}} | f.yaml:6: spec.exposure.service.ports[0] is not a mapping; write"
                         + " fields as",
                 "exposure: {service: {ports: [{name: a}]}} | f.yaml:6: spec.exposure.service.ports[0].port is missing;"
                         + " it is: The S",
-                "exposure: {service: {ports: [{port: 0}]}} | f.yaml:6: spec.exposure.service.ports[0].port is 0; write"
-                        + " a number f",
                 "exposure: {service: {ports: [~]}} | f.yaml:6: spec.exposure.service.ports[0] is not a mapping; write"
                         + " fields as",
-                "appHealth: {periodSeconds: 5} | f.yaml:6: spec.appHealth.httpGet is missing; it is: The request to which"
-                        + " a healthy app",
-                "appHealth: {httpGet: {path: /, port: 0}} | f.yaml:6: spec.appHealth.httpGet.port is 0; write a number"
-                        + " from 1 to 65535",
-                "holders: 0 | f.yaml:6: spec.holders is 0; write a number from 1 to 50",
                 "appHealth: {httpGet: {path: '', port: 1}} | f.yaml:6: spec.appHealth.httpGet.path is missing; it is:"
                         + " The path, such as",
                 "appHealth: {httpGet: {path: /, port: 1}, periodSeconds: 0} | f.yaml:6: spec.appHealth.periodSeconds"

@@ -28,6 +28,7 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvFileSource;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -82,56 +83,15 @@ class CrdRulesTest {
     }
 
     @ParameterizedTest
-    @CsvSource(delimiter = '|', textBlock = """
-                    leaseDuration: 500ms                | leaseDuration must be from 1s to 10m
-                    leaseDuration: 11m                  | leaseDuration must be from 1s to 10m
-                    leaseDuration: fast                 | not a duration; write numbers with the units h, m, s or ms
-                    leaseDuration: 0.9s                 | leaseDuration must be from 1s to 10m
-                    leaseDuration: 10                   | must be of type string
-                    lockDelay: 1h                       | lockDelay must be at most 10m
-                    maxHold: 0s                         | maxHold must be at least 1s; leave it out for no limit
-                    mode: Follower                      | supported values: "Leader", "Mutex"
-                    nodeSet: ""                         | spec.nodeSet in body should be at least 1 chars long
-                    nodeSet: cluster                    | leave nodeSet out to use the cluster's Redis
-                    nodeSet: Shared                     | write the name of a RedisNodeSet
-                    nodeSet: shop/shared                | without a namespace
-                    exposure: {service: {name: Payments, ports: [{port: 1}]}} | use lower-case letters, digits and '-'; begin with a letter
-                    exposure: {service: {ports: [{port: 1, name: HTTP}]}} | use lower-case letters, digits and, between them, '-'
-                    appHealth: {httpGet: {path: healthz, port: 1}} | with its first slash, such as /healthz
-                    exposure: {readinessGate: false}    | must be of type string
-                    exposure: {service: {ports: []}}    | should have at least 1 items
-                    exposure: {service: {ports: [{port: 1}, {port: 2}]}} | each port needs a name if there are several
-                    exposure: {service: {ports: [{port: 0}]}} | should be greater than or equal to 1
-                    {mode: Mutex, exposure: {readinessGate: Holder}} | exposure is only for locks of mode Leader
-                    exposure: {service: {ports: [{port: 1, targetPort: sixteen-letters1}]}} | targetPort: Too long
-                    {mode: Mutex, suspend: true}        | suspend is only for locks of mode Leader
-                    maxLeaseDuration: 10s               | maxLeaseDuration is only for locks of mode Mutex
-                    {mode: Mutex, maxLeaseDuration: 5s} | maxLeaseDuration is below leaseDuration
-                    {mode: Mutex, maxLeaseDuration: 1h} | maxLeaseDuration must be at most 10m
-                    mode: Shards                        | mode Shards needs shards; take 4 times
-                    shards: 16                          | shards is only for locks of mode Shards
-                    {mode: Shards, shards: 1}           | should be greater than or equal to 2
-                    {mode: Shards, shards: 65}          | should be less than or equal to 64
-                    {mode: Shards, shards: 4, holders: 2} | each shard has one holder; remove holders
-                    {mode: Shards, shards: 4, maxHold: 1h} | maxHold is not for locks of mode Shards
-                    {mode: Shards, shards: 4, exposure: {readinessGate: Holder}} | exposure is only for locks of mode Leader
-                    {mode: Shards, shards: 4, exposure: {service: {ports: [{port: 1}]}}} | exposure is only for locks of mode Leader
-                    {mode: Shards, shards: 4, appHealth: {httpGet: {path: /, port: 1}}} | appHealth is only for locks of mode Leader
-                    {mode: Shards, shards: 4, prefer: [{a: b}]} | prefer is only for locks of mode Leader with one holder
-                    {mode: Mutex, prefer: [{a: b}]}     | prefer is only for locks of mode Leader with one holder
-                    {holders: 2, prefer: [{a: b}]}      | prefer is only for locks of mode Leader with one holder
-                    prefer: [{a: b}, {a: c}, {a: d}, {a: e}, {a: f}] | must have at most 4 items
-                    prefer: [{}]                        | each entry of prefer needs a label
-                    prefer: [{size=large: ""}]          | no pod can have a label of this name
-                    prefer: [{a/b/c: d}]                | no pod can have a label of this name
-                    prefer: [{zone: eu-west-*}]         | write an entry for each value, without wildcards
-                    prefer: [{a: b}, {zone: "a,b"}]     | write an entry for each value, without wildcards
-                    appHealth: {}                       | spec.appHealth.httpGet: Required value
-                    exposure: {service: {name: kubernetes, ports: [{port: 1}]}} | set exposure.service.name to another
-                    exposure: {service: {name: kubernetes-service, ports: [{port: 1}]}} | set exposure.service.name to another
-                    """)
-    void theRefusalOfABadLockSaysWhatToChange(String spec, String message, KubernetesClient client) {
-        assertThatThrownBy(() -> apply(client, "DistributedLock", "bad", spec)).hasMessageContaining(message);
+    @CsvFileSource(files = "../crds/src/test/resources/lock-specs.csv", delimiter = '|', quoteCharacter = '`')
+    void aLockIsAcceptedOrItsRefusalSaysWhatToChange(
+            String spec, String message, String local, KubernetesClient client) {
+        if (message.equals("accepted")) {
+            apply(client, "DistributedLock", "accepted-" + Integer.toHexString(spec.hashCode()), spec);
+        } else {
+            assertThatThrownBy(() -> apply(client, "DistributedLock", "bad", spec))
+                    .hasMessageContaining(message);
+        }
     }
 
     @ParameterizedTest
