@@ -58,6 +58,7 @@ type response struct {
 	KeptForMs     int64            `json:"keptForMs"`
 	Holder        json.RawMessage  `json:"holder"`
 	Detail        string           `json:"detail"`
+	Code          string           `json:"code"`
 
 	status int // 0 without a response
 	sentAt time.Duration
@@ -114,7 +115,7 @@ func (c *Client) send(ctx context.Context, r request) (response, error) {
 		return result, fmt.Errorf("%w: the response of %s is not that of a sidecar; check the URL and the lock's name", ErrRefused, c.url)
 	case status < 300 || status == http.StatusConflict || status == http.StatusGone:
 		return result, nil
-	case strings.HasPrefix(result.Detail, "no such path"):
+	case result.Code == "NoSuchPath" || strings.HasPrefix(result.Detail, "no such path"): // Sidecars up to 0.0.4 send no code.
 		return result, fmt.Errorf("%w: the sidecar is too old for it; upgrade Holdfast, and restart the pod", ErrRefused)
 	}
 	return result, fmt.Errorf("%w: %s", ErrRefused, result.Detail)

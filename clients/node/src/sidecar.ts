@@ -31,6 +31,7 @@ export interface Response extends Grant {
   status: number;
   /** The reading of `now()` before the request. */
   sentAt: number;
+  code?: string;
   leaseId?: string;
   fencingTokens?: Record<string, number>;
   holder?: unknown;
@@ -148,6 +149,7 @@ export function mayRetry({ status }: Response): boolean {
 export function errorOf(response: Response): HoldfastError {
   const detail = response.detail ?? `the status ${response.status} is not that of a sidecar; check HOLDFAST_URL`;
   if (mayRetry(response)) return new UnavailableError(detail);
-  const isOld = detail.startsWith("no such path");
+  // Sidecars up to 0.0.4 send no code.
+  const isOld = response.code === "NoSuchPath" || detail.startsWith("no such path");
   return new HoldfastError(isOld ? "the sidecar is too old for this call; upgrade Holdfast, and restart the pod" : detail);
 }

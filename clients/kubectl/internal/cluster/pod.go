@@ -4,7 +4,6 @@ package cluster
 
 import (
 	"encoding/json"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -188,11 +187,6 @@ func (p Pod) HasWaitContainer() bool {
 	return slices.ContainsFunc(p.Spec.InitContainers, func(c Container) bool { return c.Name == waitContainer })
 }
 
-// IsSupervised reports whether the pod's program runs under holdfast-run with this lock.
-func (p Pod) IsSupervised(lock string) bool {
-	return strings.HasPrefix(p.Report(lock).Message, "with holdfast-run, ")
-}
-
 // IsOver reports whether the pod ends or has ended.
 func (p Pod) IsOver() bool {
 	return p.Metadata.DeletionTimestamp != nil || p.Status.Phase == "Succeeded" || p.Status.Phase == "Failed"
@@ -252,32 +246,9 @@ func (p Pod) Campaigns(lock string) bool {
 	return p.Report(lock).Reason == "Campaigning"
 }
 
-// LacksWorker reports whether all workers of the pod have ended or fallen silent. A holder says so only if no other pod takes
-// over. The words are those of NoWorkerMark in the contract.
-func (p Pod) LacksWorker(lock string) bool {
-	return strings.Contains(p.Report(lock).Message, "without a worker, ")
-}
-
-// LacksCPU reports whether the sidecar says that it waits too long for a processor. The words are those of CpuMark in the
-// contract.
-func (p Pod) LacksCPU(lock string) bool {
-	return strings.Contains(p.Report(lock).Message, "short of CPU, ")
-}
-
 // TakesPart reports whether the pod holds a lock or shards of it, or waits for that.
 func (p Pod) TakesPart(lock string) bool {
 	return p.Campaigns(lock) || p.Report(lock).Status == "True"
-}
-
-var tokenInMessage = regexp.MustCompile(`fencing token (\d+)`)
-
-// Token returns the fencing token with which the pod holds a Leader lock, or "" if it does not hold it.
-func (p Pod) Token(lock string) string {
-	report := p.Report(lock)
-	if found := tokenInMessage.FindStringSubmatch(report.Message); found != nil && report.Status == "True" {
-		return found[1]
-	}
-	return ""
 }
 
 // HasLostItsMachine recognizes the node controller's mark. A kubelet always gives a reason.

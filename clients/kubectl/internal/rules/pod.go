@@ -3,7 +3,6 @@ package rules
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"holdfast.dev/kubectl-holdfast/internal/cluster"
@@ -139,6 +138,7 @@ func (j judged) leftOut() (Verdict, bool) {
 // reported reads the condition that a running sidecar has written.
 func (j judged) reported() Verdict {
 	report, logs := j.pod.Report(j.lock.Metadata.Name), j.logs(cluster.Sidecar)
+	cause, text := report.Cause()
 	switch {
 	case report.Type == "" && j.now.Sub(j.pod.SidecarStatus().State.Running.StartedAt) < timeToReport:
 		return Verdict{State: Starts, Why: "its sidecar has not reported yet"}
@@ -156,7 +156,7 @@ func (j judged) reported() Verdict {
 		return Verdict{State: Holds, Why: why, NeedsPerson: true, Next: "kubectl holdfast check -n " + j.pod.Metadata.Namespace}
 	case j.pod.LacksCPU(j.lock.Metadata.Name):
 		return j.unlessStuck(cannot(noCPU, logs))
-	case j.lock.IsShards() && (report.Reason == "Campaigning" || report.Reason == "NotHeld" && report.Message != "stopping"):
+	case j.lock.IsShards() && (report.Reason == "Campaigning" || report.Reason == "NotHeld" && cause != cluster.Stopping):
 		return j.withoutShard(report)
 	case (j.lock.Spec.Suspend || len(j.lock.PausedBy()) > 0) && (report.Reason == "Suspended" || report.Reason == "Campaigning"):
 		// An older sidecar campaigns during a pause, and the nodes refuse it.
@@ -173,14 +173,14 @@ func (j judged) reported() Verdict {
 		return j.unlessStuck(Verdict{State: Ready, Why: "can take over", CanTakeOver: true})
 	case report.Reason == "NoQuorum":
 		return j.notYet(report.Message, logs)
-	case report.Reason == "NotHeld" && report.Message == "stopping":
+	case cause == cluster.Stopping:
 		return Verdict{State: Ended, Why: "its sidecar stops"}
-	case report.Reason == "NotHeld" && strings.Contains(report.Message, "an earlier lock"):
+	case cause == cluster.EarlierLock:
 		return Verdict{State: Waits, Why: "it waits for an earlier lock of its list"}
-	case report.Reason == "NotHeld" && strings.Contains(report.Message, "not healthy"):
+	case cause == cluster.Unhealthy:
 		return j.unhealthy()
 	}
-	return j.notYet(with(report.Reason, report.Message), logs)
+	return j.notYet(with(report.Reason, text), logs)
 }
 
 func (j judged) holds(since time.Time) Verdict {

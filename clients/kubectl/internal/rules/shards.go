@@ -206,12 +206,13 @@ func (a assessed) unowned(free []int) Assessment {
 
 // withoutShard reads the condition of a pod that has no shard.
 func (j judged) withoutShard(report cluster.Condition) Verdict {
+	cause, text := report.Cause()
 	switch {
 	case report.Reason == "Campaigning":
 		return j.unlessStuck(Verdict{State: Ready, Why: "takes part, and has no shard"})
-	case strings.Contains(report.Message, "not ask"):
+	case cause == cluster.NotPolling:
 		return j.unlessStuck(j.notYet("its application does not ask for shards with GET /v1/locks/"+j.lock.Metadata.Name,
 			j.kubectl("logs "+j.pod.Metadata.Name)))
 	}
-	return j.notYet(report.Message, j.logs(cluster.Sidecar))
+	return j.notYet(text, j.logs(cluster.Sidecar))
 }

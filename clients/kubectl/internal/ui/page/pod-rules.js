@@ -120,7 +120,8 @@ function reported(judged) {
   }
   const shortage = lackOfCpu(lock, pod);
   if (shortage) return unlessStuck(pod, cannot(shortage));
-  if (isShards(lock) && (reason === "Campaigning" || (reason === "NotHeld" && message !== "stopping")))
+  const { cause, text } = causeOf(reason, message);
+  if (isShards(lock) && (reason === "Campaigning" || (reason === "NotHeld" && cause !== "stopping")))
     return withoutShard(judged);
   // An older sidecar campaigns during a pause, and the nodes refuse it.
   if (isSuspended(lock) && (reason === "Suspended" || reason === "Campaigning"))
@@ -131,11 +132,24 @@ function reported(judged) {
     return unlessStuck(pod, cannot({ why: NO_WORKER, next: kubectl(pod, `logs ${pod.metadata.name}`) }));
   if (reason === "Campaigning") return unlessStuck(pod, campaigns(pod));
   if (reason === "NoQuorum") return notYet(judged, message, next);
-  if (reason === "NotHeld" && message === "stopping") return { state: "ended", why: "its sidecar stops" };
-  if (reason === "NotHeld" && message.includes("an earlier lock"))
-    return { state: "waits", why: "it waits for an earlier lock of its list" };
-  if (reason === "NotHeld" && message.includes("not healthy")) return unhealthy(judged);
-  return notYet(judged, withDetail(reason, message), next);
+  if (cause === "stopping") return { state: "ended", why: "its sidecar stops" };
+  if (cause === "earlier-lock") return { state: "waits", why: "it waits for an earlier lock of its list" };
+  if (cause === "unhealthy") return unhealthy(judged);
+  return notYet(judged, withDetail(reason, text), next);
+}
+
+/** Sidecars up to 0.0.4 write these words in place of a code. */
+const RELEASED_WORDS = { unhealthy: "not healthy", "earlier-lock": "an earlier lock", "not-polling": "not ask" };
+
+/**
+ * Splits a condition's message into the code of CandidateReport in the contract, and the text for people.
+ * @param {string | undefined} reason @param {string} message @returns {{cause?: string, text: string}}
+ */
+function causeOf(reason, message) {
+  if (reason !== "NotHeld") return { text: message };
+  const code = /(?:^|[,;] )([a-z-]+)(?:: |$)/.exec(message)?.[1];
+  if (code) return { cause: code, text: message.replace(`${code}: `, "") };
+  return { cause: Object.entries(RELEASED_WORDS).find(([, words]) => message.includes(words))?.[0], text: message };
 }
 
 /** Reads the condition of a pod that has no shard. @param {Judged} judged @returns {Finding} */
@@ -143,7 +157,8 @@ function withoutShard(judged) {
   const { lock, pod } = judged;
   const { reason, message = "" } = report(pod, lock);
   if (reason === "Campaigning") return unlessStuck(pod, { state: "ready", why: "takes part, and has no shard" });
-  if (!message.includes("not ask")) return notYet(judged, message, logs(pod, SIDECAR));
+  const { cause, text } = causeOf(reason, message);
+  if (cause !== "not-polling") return notYet(judged, text, logs(pod, SIDECAR));
   const why = `its application does not ask for shards with GET /v1/locks/${lock.metadata.name}`;
   return unlessStuck(pod, notYet(judged, why, kubectl(pod, `logs ${pod.metadata.name}`)));
 }

@@ -1,55 +1,75 @@
 package dev.holdfast.contract;
 
 import java.time.Duration;
+import java.util.Objects;
 import java.util.Optional;
+import java.util.function.Predicate;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a sidecar writes into its pod's condition while it does not hold the lock. The operator, the plugin and its page
- * find the cause by some words of the message, also in other versions, so those words never change.
+ * What a sidecar writes into its pod's condition while it does not hold the lock. The reasons of released versions must stay, and one of them
+ * has several causes. So the condition's message begins with a code, after the marks such as {@link CpuMark}.
+ *
+ * @param message for people
  */
 public record CandidateReport(Cause cause, String message) {
 
     /** Why a pod does not hold a lock. */
     public enum Cause {
-        CAMPAIGNING(ConditionReasons.CAMPAIGNING, ""),
-        SUSPENDED(ConditionReasons.SUSPENDED, ""),
-        STARTING(ConditionReasons.NO_QUORUM, "^starting"),
-        NO_QUORUM(ConditionReasons.NO_QUORUM, ""),
-        STOPPING(ConditionReasons.NOT_HELD, "^stopping$"),
-        UNHEALTHY(ConditionReasons.NOT_HELD, "not healthy"),
-        LACKS_EARLIER_LOCK(ConditionReasons.NOT_HELD, "an earlier lock"),
-        NOT_ASKING(ConditionReasons.NOT_HELD, "not ask"),
-        OTHER_SHARD_COUNT(ConditionReasons.NOT_HELD, "shards and this pod has");
+        CAMPAIGNING(ConditionReasons.CAMPAIGNING, "", ""),
+        SUSPENDED(ConditionReasons.SUSPENDED, "", ""),
+        STARTING(ConditionReasons.NO_QUORUM, "starting", ""),
+        NO_QUORUM(ConditionReasons.NO_QUORUM, "", ""),
+        STOPPING(ConditionReasons.NOT_HELD, "stopping", ""),
+        UNHEALTHY(ConditionReasons.NOT_HELD, "unhealthy", "not healthy"),
+        LACKS_EARLIER_LOCK(ConditionReasons.NOT_HELD, "earlier-lock", "an earlier lock"),
+        NOT_ASKING(ConditionReasons.NOT_HELD, "not-polling", "not ask"),
+        OTHER_SHARD_COUNT(ConditionReasons.NOT_HELD, "other-shard-count", "shards and this pod has");
+
+        private static final Pattern CODE = Pattern.compile("(?:^|[,;] )([a-z-]+)(?::|$)");
 
         private final String reason;
-        private final Pattern words;
+        private final String code;
+        private final String releasedWords;
 
-        Cause(String reason, String words) {
+        /**
+         * @param code empty if the reason says it all
+         * @param releasedWords what sidecars up to 0.0.4 write in place of the code. Their operators and plugins look for these words, so
+         *     messages keep them
+         */
+        Cause(String reason, String code, String releasedWords) {
             this.reason = reason;
-            this.words = Pattern.compile(words);
+            this.code = code;
+            this.releasedWords = releasedWords;
         }
 
         /** Reads a pod's condition. Empty for a holder, and for a report that this version does not know. */
         public static Optional<Cause> of(@Nullable String reason, @Nullable String message) {
-            return Stream.of(values())
-                    .filter(cause -> cause.matches(reason, message))
-                    .findFirst();
+            String text = Objects.requireNonNullElse(message, "");
+            Matcher found = CODE.matcher(text);
+            // The message counts whatever the reason is, because sidecars of format 0 write only NotHeld.
+            Optional<Cause> byMessage = found.find()
+                    ? first(cause -> cause.code.equals(found.group(1)))
+                    : first(cause -> !cause.releasedWords.isEmpty() && text.contains(cause.releasedWords));
+            return byMessage.or(() -> first(cause -> cause.code.isEmpty() && cause.reason.equals(reason)));
         }
 
-        /** Words count whatever the reason is, because sidecars of format 0 write only {@code NotHeld}. */
-        private boolean matches(@Nullable String reported, @Nullable String message) {
-            return words.pattern().isEmpty()
-                    ? reason.equals(reported)
-                    : message != null && words.matcher(message).find();
+        private static Optional<Cause> first(Predicate<Cause> matches) {
+            return Stream.of(values()).filter(matches).findFirst();
         }
     }
 
     /** One of {@link ConditionReasons}. */
     public String reason() {
         return cause.reason;
+    }
+
+    /** The message with its code. Those of a sidecar that starts or stops begin with their codes anyway. */
+    public String conditionMessage() {
+        return message.startsWith(cause.code) ? message : cause.code + ": " + message;
     }
 
     /** A pod that waits for the lock, with the name of the pod that holds it. */

@@ -25,6 +25,8 @@ class CandidateReportTest {
                     .mapToObj(parts::get)
                     .collect(Collectors.joining());
             Optional<String> holder = Optional.of(name).filter(_ -> random.nextBoolean());
+            String marks = (random.nextBoolean() ? ShardReport.readyFor(8) : "")
+                    + (random.nextBoolean() ? CpuMark.addTo("") : "");
             List<CandidateReport> reports = List.of(
                     CandidateReport.campaigning(holder),
                     CandidateReport.withoutShard(16),
@@ -40,6 +42,9 @@ class CandidateReportTest {
                     CandidateReport.otherShardCount(name, 16, 32));
 
             assertThat(reports)
+                    .allSatisfy(report -> assertThat(Cause.of(report.reason(), marks + report.conditionMessage()))
+                            .contains(report.cause()))
+                    // Released sidecars write this, and released operators need its words.
                     .allSatisfy(report -> assertThat(Cause.of(report.reason(), report.message()))
                             .contains(report.cause()))
                     .map(CandidateReport::cause)
@@ -56,12 +61,18 @@ class CandidateReportTest {
     }
 
     @Test
+    void theCodeDecidesWhateverTheWordsAre() {
+        assertThat(Cause.of("NotHeld", "earlier-lock: it is not healthy")).contains(Cause.LACKS_EARLIER_LOCK);
+        assertThat(Cause.of("NotHeld", "a-later-code: it is not healthy")).isEmpty();
+    }
+
+    @Test
     void anUnknownReportHasNoCause() {
         assertThat(Cause.of(null, null)).isEmpty();
         assertThat(Cause.of("NotHeld", "it rests")).isEmpty();
     }
 
-    /** The rules in Go and in JavaScript are tested with those examples, which have the texts of released sidecars. */
+    /** The rules in Go and in JavaScript are tested with those examples, which have codes, and the texts of released sidecars. */
     @Test
     void eachCauseHasAnExampleForThePluginAndItsPage() throws IOException {
         Pattern condition =

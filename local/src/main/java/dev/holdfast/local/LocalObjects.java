@@ -225,7 +225,7 @@ final class LocalObjects {
             condition(conditions, type, true, ConditionReasons.HELD, hold.message(lock.name()));
         } else {
             var report = whyNotHeld(lock, answer, now);
-            condition(conditions, type, false, report.reason(), report.message());
+            condition(conditions, type, false, report.reason(), report.conditionMessage());
         }
     }
 
@@ -237,14 +237,14 @@ final class LocalObjects {
             int nodes = cluster.sizeOf(lock.nodeSet());
             return CandidateReport.noQuorum(answer.nodesReachable(), nodes, nodes / 2 + 1);
         }
+        if (lock.spec().suspends()) {
+            return CandidateReport.suspended();
+        }
         if (answer.of() > 0) {
             // The API does not say whether a pod takes part. One that does gets shards within seconds.
             return owners(lock).hasNoneToSpare()
                     ? CandidateReport.withoutShard(answer.of())
                     : CandidateReport.notAsking(lock.name());
-        }
-        if (lock.spec().suspends()) {
-            return CandidateReport.suspended();
         }
         var holder = Optional.ofNullable(answer.holder());
         return isUnhealthy(lock, now)

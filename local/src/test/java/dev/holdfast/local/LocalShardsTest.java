@@ -72,7 +72,7 @@ class LocalShardsTest {
                             .shards())
                     .hasSize(4);
             assertThat(condition(objects.pods(), "pod-1", "holdfast.dev/orders"))
-                    .startsWith("False NotHeld its application does not ask");
+                    .startsWith("False NotHeld not-polling: its application does not ask");
 
             cluster.pod("pod-0").api().resign("orders", REPLY);
             await().atMost(SOON).untilAsserted(() -> {
@@ -85,6 +85,23 @@ class LocalShardsTest {
                     .filteredOn(turn -> turn.has("ended"))
                     .extracting(turn -> turn.path("pod").asText() + " " + turn.path("slot"))
                     .contains("pod-0 0", "pod-0 1", "pod-0 2", "pod-0 3");
+        }
+    }
+
+    @Test
+    void aPausedLockGivesNoShardToAPodThatAsks(@TempDir Path directory) throws Exception {
+        var paused = LOCKS.replace("shards: 4,", "shards: 4, suspend: true,");
+        try (var cluster = ExampleCluster.of(Files.writeString(directory.resolve("locks.yaml"), paused), 1)) {
+            var objects = cluster.objects();
+            // The other lock shows that the node votes.
+            await().atMost(SOON).untilAsserted(() -> {
+                cluster.pod("pod-0").api().lock("orders", REPLY);
+                look(cluster, objects);
+                assertThat(condition(objects.locks(), "payments", "Held")).startsWith("True");
+                assertThat(condition(objects.pods(), "pod-0", "holdfast.dev/orders"))
+                        .startsWith("False Suspended");
+            });
+            assertThat(condition(objects.locks(), "orders", "Suspended")).startsWith("True");
         }
     }
 

@@ -295,10 +295,12 @@ final class HttpSidecar implements Sidecar {
     private Exception refusal(int status, Value body) {
         String detail = body.text("detail");
         String why = detail.isEmpty() ? address + " returned " + status + ", so it is not a Holdfast sidecar" : detail;
-        if (detail.contains("has mode Shards")) {
+        // Sidecars up to 0.0.4 send no code.
+        String code = body.text("code");
+        if (code.equals("LockHasShards") || detail.contains("has mode Shards")) {
             return new HoldfastException(detail + ", or in Java with holdfast.shards(lock).run", null);
         }
-        if (detail.startsWith("no such path")) {
+        if (code.equals("NoSuchPath") || detail.startsWith("no such path")) {
             return new HoldfastException(
                     "the sidecar is too old for this call; upgrade Holdfast, and restart the pod", null);
         }

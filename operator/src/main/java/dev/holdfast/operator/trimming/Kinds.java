@@ -255,7 +255,7 @@ final class Kinds {
     private static Fields podStatus() {
         Fields condition = fields().with(text(80), "type")
                 .with(start(32), "status", "reason", "lastTransitionTime")
-                // A CandidateReport may be longer, but has the causes that matter here at its start.
+                // A CandidateReport may be longer, but has its code at its start.
                 .with(start(HoldReport.LONGEST_MESSAGE), "message");
         Shape conditions = items(PodContract.MOST_LOCKS + 4, condition)
                 .where((it, _) -> isOwn(it.path("type"))

@@ -98,7 +98,7 @@ record Locks(Map<String, LeaderLock> leaders, Map<String, Mutex> mutexes, Map<St
             if (lock != null) {
                 action.accept(call, lock);
             } else if (sharded.containsKey(name)) {
-                call.refuse(Problem.notFound(ShardRoutes.advice(name)));
+                call.refuse(Problem.notFound(ShardRoutes.advice(name)).withCode(ShardRoutes.HAS_SHARDS));
             } else if (names().contains(name)) {
                 call.refuse(Problem.notFound(ofOtherMode.apply(name)));
             } else {

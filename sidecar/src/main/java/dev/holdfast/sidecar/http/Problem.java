@@ -23,6 +23,11 @@ record Problem(int status, String title, String detail, JsonObject more) {
         return new Problem(503, "Service Unavailable", detail);
     }
 
+    /** The same problem with a code of {@code openapi.yaml}, by which clients recognize it. */
+    Problem withCode(String code) {
+        return new Problem(status, title, detail, more.copy().put("code", code));
+    }
+
     void send(HttpServerResponse response) {
         response.setStatusCode(status)
                 .putHeader(HttpHeaders.CONTENT_TYPE, "application/problem+json")

@@ -153,7 +153,7 @@ final class Routes {
             }
         }
         if (matching.isEmpty()) {
-            call.refuse(Problem.notFound(PathMistakes.ofPath(path).orElseGet(this::noSuchPath)));
+            call.refuse(PathMistakes.ofPath(path).map(Problem::notFound).orElseGet(this::noSuchPath));
         } else {
             String allowed = matching.stream()
                     .map(route -> route.method().toString())
@@ -168,9 +168,9 @@ final class Routes {
         }
     }
 
-    private String noSuchPath() {
-        return "no such path; there are "
-                + routes.stream().map(Route::path).distinct().collect(Collectors.joining(", "));
+    private Problem noSuchPath() {
+        String paths = routes.stream().map(Route::path).distinct().collect(Collectors.joining(", "));
+        return Problem.notFound("no such path; there are " + paths).withCode("NoSuchPath");
     }
 
     /** The segments of a path. Both {@code /a/b} and {@code /a/b/} have the segments a and b. */

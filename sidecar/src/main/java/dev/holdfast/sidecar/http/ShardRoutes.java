@@ -11,6 +11,9 @@ final class ShardRoutes {
 
     private static final String ONE_SHARD = "{\"shard\":7,\"fencingToken\":1795464394776221}";
 
+    /** The code of a problem with {@link #advice}. */
+    static final String HAS_SHARDS = "LockHasShards";
+
     private ShardRoutes() {}
 
     /** What to call instead, for the refusal of a call that is for another mode. */
@@ -23,8 +26,9 @@ final class ShardRoutes {
     /** Asking is joining. A refused call does not count, so it checks its input first. */
     static void state(Call call, ShardState lock) {
         if (call.request().query() != null && call.request().params().contains("until")) {
-            throw new IllegalArgumentException(
-                    "until is for mode Leader; " + advice(lock.shards().lock()));
+            String detail = "until is for mode Leader; " + advice(lock.shards().lock());
+            call.refuse(new Problem(400, "Bad Request", detail).withCode(HAS_SHARDS));
+            return;
         }
         Input query = Input.ofQuery(call, "finished", "more");
         boolean isFinished = query.truth("finished").orElse(false);

@@ -106,7 +106,7 @@ record PodCondition(
     }
 
     static PodCondition of(String lock, CandidateReport report) {
-        return new PodCondition(lock, false, report.reason(), report.message(), 0, 0);
+        return new PodCondition(lock, false, report.reason(), report.conditionMessage(), 0, 0);
     }
 
     private static CandidateReport withoutShard(Shards shards, int of) {

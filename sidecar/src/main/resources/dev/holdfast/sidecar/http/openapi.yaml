@@ -1256,7 +1256,13 @@ components:
         type: {type: string}
         title: {type: string}
         status: {type: integer}
-        detail: {type: string}
+        detail: {type: string, description: For people. Its words may change.}
+        code:
+          type: string
+          enum: [NoSuchPath, LockHasShards]
+          description: |
+            Present where the status does not tell the cause. `NoSuchPath`: this version has no such route.
+            `LockHasShards`: the call is not for locks of mode Shards.
     Gone:
       type: object
       additionalProperties: false

@@ -43,6 +43,7 @@ class LeaseListTest extends TwoPods {
     void anEmptyIdIsNotTheList() throws Exception {
         assertProblem(pods.get(pods.portOfA, "/v1/leases/"), 404, "no such path");
         assertProblem(pods.delete(pods.portOfA, "/v1/leases/"), 404, "no such path");
+        assertThat(pods.get(pods.portOfA, "/v1/leases/").body()).contains("\"code\":\"NoSuchPath\"");
     }
 
     /** Otherwise a person who looks at a broken pod would make it a good candidate. */

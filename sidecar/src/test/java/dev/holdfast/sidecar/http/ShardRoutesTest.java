@@ -111,6 +111,9 @@ class ShardRoutesTest {
         assertProblem(pods.post(pod.port, "/v1.0-alpha1/lock/refused", "{}"), 400, advice);
         assertProblem(pods.post(pod.port, "/v1.0-alpha1/unlock/refused", "{}"), 400, advice);
         assertProblem(pods.get(pod.port, pod.path + "?until=held"), 400, advice);
+        assertThat(List.of("/held", "?until=held"))
+                .allSatisfy(rest ->
+                        assertThat(pods.get(pod.port, pod.path + rest).body()).contains("\"code\":\"LockHasShards\""));
         assertProblem(pods.get(pod.port, "/"), 404, "no lock of mode Leader; see /v1/locks");
         assertProblem(pods.get(pod.port, "/sse"), 404, "no lock of mode Leader; see /v1/locks");
         assertProblem(pods.get(pod.port, pod.path + "?finished=2"), 400, "finished is \"2\"; allowed: true, false");

@@ -35,7 +35,7 @@ class ShardConditionsTest {
                 Shards eight = shards(cluster, "b", 8)) {
             ShownPod a = new ShownPod(four);
             ShownPod b = new ShownPod(eight);
-            a.shows("False NotHeld its application does not ask for shards");
+            a.shows("False NotHeld not-polling: its application does not ask for shards");
 
             four.follow();
             a.shows("True Held holds 4 of 4 shards of orders");
@@ -46,10 +46,10 @@ class ShardConditionsTest {
                     .isEqualTo(((Leadership.Leading) four.elections().getLast().leadership()).fencingToken());
 
             eight.follow();
-            b.shows("False NotHeld pod a has 4 shards and this pod has 8");
+            b.shows("False NotHeld other-shard-count: pod a has 4 shards and this pod has 8");
 
             four.handOver(Optional.of(Duration.ofHours(1)));
-            a.shows("False NotHeld its application does not ask for shards, or has resigned");
+            a.shows("False NotHeld not-polling: its application does not ask for shards, or has resigned");
             assertThat(a.annotations).isEqualTo(new JsonObject().putNull(ANNOTATION));
         }
     }
