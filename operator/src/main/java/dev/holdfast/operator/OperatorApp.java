@@ -5,8 +5,8 @@ import dev.holdfast.operator.certificates.ServingCertificate;
 import dev.holdfast.operator.certificates.ServingCertificate.ChainAndKey;
 import dev.holdfast.operator.certificates.WebhookCertificate;
 import dev.holdfast.operator.http.HttpPort;
-import dev.holdfast.operator.nodeset.NodeClient;
-import dev.holdfast.operator.nodeset.NodeSetReconciler;
+import dev.holdfast.operator.nodeset.NodeSetSettings;
+import dev.holdfast.operator.nodeset.redis.NodeClient;
 import dev.holdfast.operator.webhook.AdmissionHandler;
 import dev.holdfast.operator.webhook.ApiLookup;
 import dev.holdfast.operator.webhook.InjectionSettings.AutoCpu;
@@ -115,7 +115,7 @@ final class OperatorApp implements AutoCloseable {
                 impatient,
                 nodes,
                 config.injection().namespaces(),
-                new NodeSetReconciler.Settings(
+                new NodeSetSettings(
                         config.namespace(),
                         config.secretPropagationTimeout(),
                         config.clusterNodeSet(),

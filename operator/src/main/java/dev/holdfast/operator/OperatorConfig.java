@@ -4,7 +4,7 @@ import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.core.type.TypeReference;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.holdfast.contract.DurationText;
-import dev.holdfast.operator.nodeset.NodeSetReconciler;
+import dev.holdfast.operator.nodeset.NodeSetSettings;
 import dev.holdfast.operator.webhook.InjectionSettings;
 import dev.holdfast.operator.webhook.InjectionSettings.AutoCpu;
 import io.fabric8.kubernetes.api.model.ResourceRequirements;
@@ -30,7 +30,7 @@ import java.util.stream.Collectors;
  * @param secretPropagationTimeout how long kubelets may take to bring a changed Secret to pods
  * @param ownNodeSet the spec of the RedisNodeSet for a namespace that asks for its own nodes, from the chart
  * @param clusterName for node sets that clusters share; empty if the cluster has no name
- * @param trustsWallClocks see {@link NodeSetReconciler.Settings}; empty for true unless the installation was upgraded
+ * @param trustsWallClocks see {@link NodeSetSettings}; empty for true unless the installation was upgraded
  */
 record OperatorConfig(
         String namespace,

@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import dev.holdfast.operator.nodeset.RedisNodeClient;
+import dev.holdfast.operator.nodeset.redis.RedisNodeClient;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import java.security.Security;
 import java.time.Duration;

@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import dev.holdfast.operator.nodeset.NodeClient.Yielding;
+import dev.holdfast.operator.nodeset.redis.NodeClient.Yielding;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Semaphore;

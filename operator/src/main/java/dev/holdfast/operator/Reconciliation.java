@@ -12,12 +12,13 @@ import dev.holdfast.operator.lock.HolderSweep;
 import dev.holdfast.operator.lock.LockReconciler;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.nodeset.ClusterNodeSet;
-import dev.holdfast.operator.nodeset.NodeBars;
-import dev.holdfast.operator.nodeset.NodeClient;
-import dev.holdfast.operator.nodeset.NodeClient.YieldingClient;
 import dev.holdfast.operator.nodeset.NodeSetReconciler;
+import dev.holdfast.operator.nodeset.NodeSetSettings;
 import dev.holdfast.operator.nodeset.OwnNodeSet;
-import dev.holdfast.operator.nodeset.SharedSets;
+import dev.holdfast.operator.nodeset.clusters.SharedSets;
+import dev.holdfast.operator.nodeset.redis.NodeBars;
+import dev.holdfast.operator.nodeset.redis.NodeClient;
+import dev.holdfast.operator.nodeset.redis.NodeClient.YieldingClient;
 import io.fabric8.kubernetes.api.model.HasMetadata;
 import io.fabric8.kubernetes.api.model.ListOptionsBuilder;
 import io.fabric8.kubernetes.api.model.Pod;
@@ -53,7 +54,7 @@ final class Reconciliation implements AutoCloseable {
 
     private final KubernetesClient client;
     private final Set<String> leftOut;
-    private final NodeSetReconciler.Settings settings;
+    private final NodeSetSettings settings;
     private final Operator operator;
     private final SharedSets sharedSets;
     private final Poller rollbackGuard;
@@ -72,7 +73,7 @@ final class Reconciliation implements AutoCloseable {
             KubernetesClient client,
             NodeClient nodes,
             Set<String> watched,
-            NodeSetReconciler.Settings settings,
+            NodeSetSettings settings,
             Map<String, Object> ownNodeSet,
             Metrics metrics) {
         this.client = client;

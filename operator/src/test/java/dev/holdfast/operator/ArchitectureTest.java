@@ -74,7 +74,7 @@ class ArchitectureTest {
     @ArchTest
     static final ArchRule ONLY_NODESET_AND_ACCESS_USE_REDIS = noClasses()
             .that()
-            .resideOutsideOfPackages("..operator.nodeset", "..operator.access")
+            .resideOutsideOfPackages("..operator.nodeset..", "..operator.access")
             .should()
             .dependOnClassesThat()
             .resideInAPackage("dev.holdfast.redlock..");

@@ -8,10 +8,10 @@ import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.certificates.OpensslAuthority;
-import dev.holdfast.operator.nodeset.ConfiguredRedis;
-import dev.holdfast.operator.nodeset.NodeClient.Credentials;
-import dev.holdfast.operator.nodeset.NodeSetReconciler;
-import dev.holdfast.operator.nodeset.RedisNodeClient;
+import dev.holdfast.operator.nodeset.NodeSetSettings;
+import dev.holdfast.operator.nodeset.managed.ConfiguredRedis;
+import dev.holdfast.operator.nodeset.redis.NodeClient.Credentials;
+import dev.holdfast.operator.nodeset.redis.RedisNodeClient;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.NodeStatus;
 import dev.holdfast.redlock.Redlock;
@@ -73,8 +73,7 @@ class LocalNodeRestartTest {
         this.authority = OpensslAuthority.create(scratch, "genrsa 2048", "");
         this.client =
                 OperatorClient.builder().withConfig(server.config().build()).build();
-        var settings = new NodeSetReconciler.Settings(
-                "holdfast-system", Duration.ZERO, Optional.empty(), "ams", false, "sidecar");
+        var settings = new NodeSetSettings("holdfast-system", Duration.ZERO, Optional.empty(), "ams", false, "sidecar");
         this.operator = new Reconciliation(client, nodes, Set.of(namespace.name()), settings, Map.of(), Metrics.NOOP);
     }
 

@@ -15,10 +15,10 @@ import dev.holdfast.operator.nodeset.ClusterNodeSet;
 import dev.holdfast.operator.nodeset.ClusterRedis;
 import dev.holdfast.operator.nodeset.LockNodes;
 import dev.holdfast.operator.nodeset.LockNodes.Ready;
-import dev.holdfast.operator.nodeset.NodeClient;
-import dev.holdfast.operator.nodeset.NodeClient.Yielding;
-import dev.holdfast.operator.nodeset.NodeClient.YieldingClient;
-import dev.holdfast.operator.nodeset.NodeSetReconciler;
+import dev.holdfast.operator.nodeset.NodeSetSettings;
+import dev.holdfast.operator.nodeset.redis.NodeClient;
+import dev.holdfast.operator.nodeset.redis.NodeClient.Yielding;
+import dev.holdfast.operator.nodeset.redis.NodeClient.YieldingClient;
 import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.Acquisition.Acquired;
 import dev.holdfast.redlock.Lock;
@@ -109,7 +109,7 @@ class NamespaceNodeSetsTest {
                 client,
                 nodes,
                 Set.of(shop.name(), bank.name()),
-                new NodeSetReconciler.Settings(operator.name(), PROPAGATION, Optional.of(spec), "", false, "sidecar"),
+                new NodeSetSettings(operator.name(), PROPAGATION, Optional.of(spec), "", false, "sidecar"),
                 Map.of(),
                 Metrics.NOOP);
         started.start();

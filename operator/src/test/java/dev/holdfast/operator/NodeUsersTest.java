@@ -6,9 +6,9 @@ import static org.awaitility.Awaitility.await;
 import dev.holdfast.crds.RedisNodeSetStatus.State;
 import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.operator.nodeset.ClusterRedis;
-import dev.holdfast.operator.nodeset.NodeClient;
-import dev.holdfast.operator.nodeset.NodeSetReconciler;
-import dev.holdfast.operator.nodeset.RedisNodeClient;
+import dev.holdfast.operator.nodeset.NodeSetSettings;
+import dev.holdfast.operator.nodeset.redis.NodeClient;
+import dev.holdfast.operator.nodeset.redis.RedisNodeClient;
 import io.fabric8.kubernetes.api.model.Secret;
 import io.fabric8.kubernetes.client.dsl.base.PatchContext;
 import io.fabric8.kubernetes.client.dsl.base.PatchType;
@@ -43,8 +43,7 @@ class NodeUsersTest {
                         server.client(),
                         nodes,
                         Set.of(namespace.name()),
-                        new NodeSetReconciler.Settings(
-                                "holdfast-system", PROPAGATION, Optional.empty(), "", false, "sidecar"),
+                        new NodeSetSettings("holdfast-system", PROPAGATION, Optional.empty(), "", false, "sidecar"),
                         Map.of(),
                         Metrics.NOOP)) {
             loops.start();

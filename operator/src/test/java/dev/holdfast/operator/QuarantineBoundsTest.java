@@ -12,9 +12,9 @@ import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.api.Json;
 import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.operator.nodeset.ClusterRedis;
-import dev.holdfast.operator.nodeset.NodeClient;
-import dev.holdfast.operator.nodeset.NodeSetReconciler;
-import dev.holdfast.operator.nodeset.RedisNodeClient;
+import dev.holdfast.operator.nodeset.NodeSetSettings;
+import dev.holdfast.operator.nodeset.redis.NodeClient;
+import dev.holdfast.operator.nodeset.redis.RedisNodeClient;
 import dev.holdfast.redlock.EarlyAdmission;
 import io.fabric8.kubernetes.api.model.Secret;
 import io.fabric8.kubernetes.client.KubernetesClient;
@@ -96,7 +96,7 @@ class QuarantineBoundsTest {
                     }
                     return method.invoke(nodes, arguments);
                 });
-        var settings = new NodeSetReconciler.Settings(
+        var settings = new NodeSetSettings(
                 operator.name(),
                 ofSeconds(1),
                 Optional.of(Map.of("maxLeaseDuration", maxLeaseDuration)),

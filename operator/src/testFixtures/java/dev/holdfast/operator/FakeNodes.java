@@ -4,7 +4,7 @@ import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.crds.RedisNodeSetStatus.Node;
 import dev.holdfast.crds.RedisNodeSetStatus.State;
 import dev.holdfast.operator.api.NodeSetNames;
-import dev.holdfast.operator.nodeset.NodeClient;
+import dev.holdfast.operator.nodeset.redis.NodeClient;
 import dev.holdfast.redlock.EarlyAdmission;
 import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.redlock.redis.SharedNodes;

@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import dev.holdfast.operator.nodeset.NodeSetReconciler;
+import dev.holdfast.operator.nodeset.NodeSetSettings;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import io.javaoperatorsdk.operator.api.monitoring.Metrics;
 import java.time.Duration;
@@ -32,7 +32,7 @@ final class Loops implements AutoCloseable {
                 client,
                 nodes,
                 Set.of(namespace.name()),
-                new NodeSetReconciler.Settings(
+                new NodeSetSettings(
                         "holdfast-system", SECRET_PROPAGATION_TIMEOUT, Optional.empty(), cluster, false, "sidecar"),
                 Map.of(),
                 Metrics.NOOP);

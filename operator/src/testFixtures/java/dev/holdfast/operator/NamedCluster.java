@@ -5,8 +5,8 @@ import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.api.Json;
-import dev.holdfast.operator.nodeset.NodeSetReconciler;
-import dev.holdfast.operator.nodeset.RedisNodeClient;
+import dev.holdfast.operator.nodeset.NodeSetSettings;
+import dev.holdfast.operator.nodeset.redis.RedisNodeClient;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.election.Election;
@@ -49,7 +49,7 @@ final class NamedCluster implements AutoCloseable {
     /** Starts the operator, or starts it again with another name. */
     void run(String name) {
         stop();
-        var settings = new NodeSetReconciler.Settings(
+        var settings = new NodeSetSettings(
                 "holdfast-system", Loops.SECRET_PROPAGATION_TIMEOUT, Optional.empty(), name, false, "sidecar");
         operator = new Reconciliation(client, nodes, Set.of(shop.name()), settings, Map.of(), Metrics.NOOP);
         operator.start();

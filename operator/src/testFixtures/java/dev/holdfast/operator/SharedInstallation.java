@@ -6,7 +6,7 @@ import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.operator.nodeset.ClusterRedis;
-import dev.holdfast.operator.nodeset.RedisNodeClient;
+import dev.holdfast.operator.nodeset.redis.RedisNodeClient;
 import dev.holdfast.redlock.redis.FreePorts;
 import io.fabric8.kubernetes.api.model.Secret;
 import io.fabric8.kubernetes.api.model.admissionregistration.v1.MutatingWebhookConfiguration;

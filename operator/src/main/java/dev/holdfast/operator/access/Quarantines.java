@@ -2,7 +2,7 @@ package dev.holdfast.operator.access;
 
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.RedisNodeSet;
-import dev.holdfast.operator.nodeset.NodeSetReconciler;
+import dev.holdfast.operator.nodeset.NodeSetSettings;
 import dev.holdfast.redlock.EarlyAdmission;
 import dev.holdfast.redlock.redis.SharedNodes;
 import dev.holdfast.redlock.redis.SharedNodes.Outcome;
@@ -63,7 +63,7 @@ public final class Quarantines {
     }
 
     /** Calls nothing yet. */
-    public Quarantines(KubernetesClient client, NodeSetReconciler.Settings settings, LivingPods pods, Clock wallClock) {
+    public Quarantines(KubernetesClient client, NodeSetSettings settings, LivingPods pods, Clock wallClock) {
         this.client = client;
         this.wallClock = wallClock;
         this.trustsWallClocks = settings.trustsWallClocks();

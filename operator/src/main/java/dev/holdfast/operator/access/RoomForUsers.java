@@ -1,6 +1,6 @@
 package dev.holdfast.operator.access;
 
-import dev.holdfast.operator.nodeset.NodeFiles;
+import dev.holdfast.operator.nodeset.redis.NodeFiles;
 import dev.holdfast.redlock.redis.NodeUser;
 import dev.holdfast.redlock.redis.NodeUser.Rights;
 import io.fabric8.kubernetes.api.model.Secret;

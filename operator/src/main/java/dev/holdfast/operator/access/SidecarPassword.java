@@ -4,7 +4,7 @@ import static dev.holdfast.contract.SidecarFiles.PASSWORD;
 import static dev.holdfast.contract.SidecarFiles.USERNAME;
 
 import dev.holdfast.operator.api.SecretStore;
-import dev.holdfast.operator.nodeset.NodeFiles;
+import dev.holdfast.operator.nodeset.redis.NodeFiles;
 import dev.holdfast.redlock.redis.NodeUser;
 import io.fabric8.kubernetes.api.model.Secret;
 import java.time.Duration;

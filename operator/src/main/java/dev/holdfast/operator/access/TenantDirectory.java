@@ -1,9 +1,9 @@
 package dev.holdfast.operator.access;
 
 import dev.holdfast.crds.RedisNodeSet;
-import dev.holdfast.operator.nodeset.NodeClient;
-import dev.holdfast.operator.nodeset.NodeSetReconciler;
+import dev.holdfast.operator.nodeset.NodeSetSettings;
 import dev.holdfast.operator.nodeset.Tenants;
+import dev.holdfast.operator.nodeset.redis.NodeClient;
 import io.javaoperatorsdk.operator.processing.event.ResourceID;
 import java.time.Clock;
 
@@ -12,7 +12,7 @@ public final class TenantDirectory implements Tenants.Directory {
 
     private final Tenants.Sources sources;
     private final NamespaceNodeSets namespaces;
-    private final NodeSetReconciler.Settings settings;
+    private final NodeSetSettings settings;
     private final NodeSetSecrets secrets;
 
     /** @param wallClock for how long a changed Secret takes to reach pods */
@@ -21,7 +21,7 @@ public final class TenantDirectory implements Tenants.Directory {
             NodeClient nodes,
             NamespaceNodeSets namespaces,
             Clock wallClock,
-            NodeSetReconciler.Settings settings) {
+            NodeSetSettings settings) {
         this.sources = sources;
         this.namespaces = namespaces;
         this.settings = settings;

@@ -3,14 +3,15 @@ package dev.holdfast.operator.lock;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.RedisNodeSet;
+import dev.holdfast.operator.api.ManagedResources;
 import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.api.TidyEventSource;
 import dev.holdfast.operator.lock.clusters.LockNotes;
 import dev.holdfast.operator.lock.handover.CordonedMachines;
 import dev.holdfast.operator.lock.pods.EndedPods;
 import dev.holdfast.operator.lock.pods.LockHolders;
-import dev.holdfast.operator.nodeset.NodeSetReconciler;
-import dev.holdfast.operator.nodeset.SharedSets;
+import dev.holdfast.operator.nodeset.NodeSetSettings;
+import dev.holdfast.operator.nodeset.clusters.SharedSets;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import io.javaoperatorsdk.operator.api.config.informer.InformerEventSourceConfiguration;
@@ -34,7 +35,7 @@ final class LockEventSources {
 
     final CordonedMachines cordoned;
     final EndedPods ended = new EndedPods();
-    private final NodeSetReconciler.Settings nodeSets;
+    private final NodeSetSettings nodeSets;
     private final NodeSetChoice choice;
     private final SharedSets sharedSets;
 
@@ -47,7 +48,7 @@ final class LockEventSources {
             KubernetesClient client,
             Clock wallClock,
             LongSupplier nanoClock,
-            NodeSetReconciler.Settings nodeSets,
+            NodeSetSettings nodeSets,
             NodeSetChoice choice,
             SharedSets sharedSets) {
         this.cordoned = new CordonedMachines(client, wallClock, nanoClock, this::locksOnMachine);
@@ -60,7 +61,7 @@ final class LockEventSources {
         InformerEventSource<Pod, DistributedLock> pods = new TidyEventSource<>(
                 InformerEventSourceConfiguration.from(Pod.class, DistributedLock.class)
                         .withLabelSelector(PodContract.INJECT_LABEL + "=true")
-                        .withInformerListLimit(NodeSetReconciler.PAGE_SIZE)
+                        .withInformerListLimit(ManagedResources.PAGE_SIZE)
                         .withSecondaryToPrimaryMapper(LockEventSources::locksOf)
                         // An ended pod is deleted before a reconciliation could see it.
                         .withOnUpdateFilter((now, before) -> {
@@ -76,7 +77,7 @@ final class LockEventSources {
         InformerEventSource<RedisNodeSet, DistributedLock> sets = new TidyEventSource<>(
                 InformerEventSourceConfiguration.from(RedisNodeSet.class, DistributedLock.class)
                         .withNamespaces(namespaces)
-                        .withInformerListLimit(NodeSetReconciler.PAGE_SIZE)
+                        .withInformerListLimit(ManagedResources.PAGE_SIZE)
                         .withSecondaryToPrimaryMapper(set -> locksOn(set, context))
                         .withPrimaryToSecondaryMapper((DistributedLock lock) -> Set.of(choice.nodeSetOf(lock)))
                         .build(),

@@ -4,16 +4,17 @@ import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.operator.api.ApplyErrors;
 import dev.holdfast.operator.api.EventRecorder;
+import dev.holdfast.operator.api.ManagedResources;
 import dev.holdfast.operator.api.MatchingResources;
 import dev.holdfast.operator.api.SpecChanged;
 import dev.holdfast.operator.lock.handover.Handover;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.lock.pods.PodPatches;
 import dev.holdfast.operator.nodeset.LockNodes;
-import dev.holdfast.operator.nodeset.NodeBars;
-import dev.holdfast.operator.nodeset.NodeSetReconciler;
+import dev.holdfast.operator.nodeset.NodeSetSettings;
 import dev.holdfast.operator.nodeset.OwnNodeSet;
-import dev.holdfast.operator.nodeset.SharedSets;
+import dev.holdfast.operator.nodeset.clusters.SharedSets;
+import dev.holdfast.operator.nodeset.redis.NodeBars;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.Secret;
 import io.fabric8.kubernetes.client.KubernetesClient;
@@ -43,7 +44,7 @@ import java.util.stream.Stream;
         // The cache may show the wanted status while the API server has another, and no event follows.
         maxReconciliationInterval = @MaxReconciliationInterval(interval = 2, timeUnit = TimeUnit.MINUTES),
         generationAwareEventProcessing = false,
-        informer = @Informer(onUpdateFilter = SpecChanged.class, informerListLimit = NodeSetReconciler.PAGE_SIZE))
+        informer = @Informer(onUpdateFilter = SpecChanged.class, informerListLimit = ManagedResources.PAGE_SIZE))
 @GradualRetry(maxAttempts = -1, initialInterval = 500, maxInterval = 30_000)
 public final class LockReconciler implements Reconciler<DistributedLock> {
 
@@ -69,7 +70,7 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
             KubernetesClient client,
             Clock wallClock,
             LongSupplier nanoClock,
-            NodeSetReconciler.Settings nodeSets,
+            NodeSetSettings nodeSets,
             Function<String, LockNodes> clusterNodes,
             BiConsumer<String, List<Secret>> cover,
             OwnNodeSet ownNodeSet,

@@ -10,10 +10,10 @@ import dev.holdfast.operator.lock.clusters.LockNotes;
 import dev.holdfast.operator.lock.clusters.SharingRules;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.nodeset.LockNodes;
-import dev.holdfast.operator.nodeset.NodeSetReconciler;
+import dev.holdfast.operator.nodeset.NodeSetSettings;
 import dev.holdfast.operator.nodeset.OwnNodeSet;
-import dev.holdfast.operator.nodeset.SharedLockRecords;
-import dev.holdfast.operator.nodeset.SharedSets;
+import dev.holdfast.operator.nodeset.clusters.SharedLockRecords;
+import dev.holdfast.operator.nodeset.clusters.SharedSets;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import io.javaoperatorsdk.operator.api.reconciler.ResourceCache;
 import io.javaoperatorsdk.operator.processing.event.ResourceID;
@@ -32,7 +32,7 @@ final class NodeSetChoice {
                     + " and apply it again with a nodeSet of this namespace";
 
     private final KubernetesClient client;
-    private final NodeSetReconciler.Settings nodeSets;
+    private final NodeSetSettings nodeSets;
     private final Function<String, LockNodes> clusterNodes;
     private final SharedSets sharedSets;
     private final NodeSetMigration migration;
@@ -40,7 +40,7 @@ final class NodeSetChoice {
     /** See {@link LockReconciler} for the parameters. */
     NodeSetChoice(
             KubernetesClient client,
-            NodeSetReconciler.Settings nodeSets,
+            NodeSetSettings nodeSets,
             Function<String, LockNodes> clusterNodes,
             SharedSets sharedSets,
             LongSupplier nanoClock) {

@@ -4,6 +4,8 @@ import dev.holdfast.contract.LockFile;
 import dev.holdfast.contract.Sharing;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.api.NodeSetNames;
+import dev.holdfast.operator.nodeset.clusters.ClusterAgreement;
+import dev.holdfast.operator.nodeset.managed.NodeBootstrap;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;

@@ -4,11 +4,12 @@ import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.crds.RedisNodeSetStatus;
 import dev.holdfast.crds.RedisNodeSetStatus.Node;
 import dev.holdfast.crds.RedisNodeSetStatus.State;
-import dev.holdfast.operator.api.ApplyErrors;
 import dev.holdfast.operator.api.Conditions;
 import dev.holdfast.operator.api.NodeSetNames;
-import dev.holdfast.operator.nodeset.NodeBootstrap.Progress;
-import dev.holdfast.operator.nodeset.NodeReplacement.ReplacementPlan;
+import dev.holdfast.operator.nodeset.clusters.ClusterAgreement;
+import dev.holdfast.operator.nodeset.clusters.LocalNodeCondition;
+import dev.holdfast.operator.nodeset.managed.NodeBootstrap.Progress;
+import dev.holdfast.operator.nodeset.managed.NodeReplacement.ReplacementPlan;
 import dev.holdfast.operator.nodeset.placement.SpreadCondition;
 import io.fabric8.kubernetes.api.model.Condition;
 import java.time.Clock;
@@ -18,71 +19,53 @@ import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
-/**
- * What a reconciliation has found out about a node set, and the status that follows from it.
- *
- * @param seen the state of each node; empty before they are admitted
- * @param plan the replacement of nodes; absent if the operator runs none, and before the nodes are admitted
- * @param usage the locks that use the set, in words; empty if there are none
- * @param isPasswordChanging whether nodes accept an old password beside a new one
- * @param refused the objects that the API server refused; empty if there are none
- * @param capacity of the cluster's Redis; absent for other sets
- * @param spread whether nodes share machines; absent for external nodes, and for a set of one node
- * @param secretDefect why pods cannot mount the Secret of external nodes; absent if they can
- * @param localNode absent unless this cluster runs one of the set's external nodes
- * @param quorumExpectedAt absent unless locks wait for a quarantine
- */
-record NodeSetStatus(
-        RedisNodeSet set,
-        Progress bootstrap,
-        List<Node> seen,
-        Optional<ReplacementPlan> plan,
-        String usage,
-        boolean isPasswordChanging,
-        String refused,
-        Optional<Capacity> capacity,
-        Optional<SpreadCondition> spread,
-        Optional<String> secretDefect,
-        Optional<LocalNodeCondition> localNode,
-        Optional<Instant> quorumExpectedAt) {
+/** What a reconciliation has found out about a node set, and the status that follows from it. Its steps set the fields. Not thread-safe. */
+final class NodeSetStatus {
 
-    /** The status before the nodes are inspected. */
-    static NodeSetStatus of(RedisNodeSet set, Progress bootstrap) {
-        return new NodeSetStatus(
-                set,
-                bootstrap,
-                List.of(),
-                Optional.empty(),
-                "",
-                false,
-                "",
-                Optional.empty(),
-                Optional.empty(),
-                Optional.empty(),
-                Optional.empty(),
-                Optional.empty());
+    private final RedisNodeSet set;
+    final Progress bootstrap;
+
+    /** The state of each node; empty before they are admitted. */
+    final List<Node> nodes;
+
+    /** Absent if the operator runs no node of the set, and before the nodes are admitted. */
+    Optional<ReplacementPlan> replacement = Optional.empty();
+
+    /** The locks that use the set, in words; empty if there are none. */
+    String usage = "";
+
+    /** The objects that the API server refused; empty if there are none. */
+    String refused = "";
+
+    /** Whether nodes accept an old password beside a new one. */
+    boolean isPasswordChanging;
+
+    /** Absent unless the set is the cluster's Redis. */
+    Optional<Capacity> capacity = Optional.empty();
+
+    /** Whether nodes share machines; absent for external nodes, and for a set of one node. */
+    Optional<SpreadCondition> spread = Optional.empty();
+
+    /** Absent unless locks wait for a quarantine. */
+    Optional<Instant> quorumExpectedAt = Optional.empty();
+
+    /** Why pods cannot mount the Secret of external nodes; absent if they can. */
+    Optional<String> secretDefect = Optional.empty();
+
+    /** Absent unless this cluster runs one of the set's external nodes. */
+    Optional<LocalNodeCondition> localNode = Optional.empty();
+
+    /** Absent unless this cluster shares the set with others. */
+    Optional<ClusterAgreement> agreement = Optional.empty();
+
+    NodeSetStatus(RedisNodeSet set, Progress bootstrap, List<Node> nodes) {
+        this.set = set;
+        this.bootstrap = bootstrap;
+        this.nodes = nodes;
     }
 
-    /** The status if the API server refused the nodes' Secret. Without it, the operator cannot inspect the nodes. */
-    static NodeSetStatus refused(RedisNodeSet set, String usage, ApplyErrors errors) {
-        Progress bootstrap = Progress.recorded(set).orElseGet(() -> Progress.refused(errors.text()));
-        return new NodeSetStatus(
-                set,
-                bootstrap,
-                List.of(),
-                Optional.empty(),
-                usage,
-                false,
-                errors.text(),
-                Optional.empty(),
-                Optional.empty(),
-                Optional.empty(),
-                Optional.empty(),
-                Optional.empty());
-    }
-
-    boolean isWell() {
-        return voting() == size() && plan.map(ReplacementPlan::isOver).orElse(true) && !isPasswordChanging;
+    boolean isHealthy() {
+        return allVote() && replacement.map(ReplacementPlan::isOver).orElse(true) && !isPasswordChanging;
     }
 
     boolean hasQuorum() {
@@ -96,28 +79,23 @@ record NodeSetStatus(
                 : "; a quorum is expected after the quarantine, at " + quorumAt.truncatedTo(ChronoUnit.SECONDS);
     }
 
-    boolean allVote() {
+    private boolean allVote() {
         return voting() == size();
     }
 
     private int voting() {
-        return (int) seen.stream().filter(node -> node.state() == State.Voting).count();
+        return (int) nodes.stream().filter(node -> node.state() == State.Voting).count();
     }
 
     private int size() {
         return NodeSetNames.addresses(set).size();
     }
 
-    RedisNodeSetStatus status(Clock wallClock) {
-        return status(wallClock, Optional.empty());
-    }
-
-    /** @param agreement absent unless this cluster shares the set with others */
-    RedisNodeSetStatus status(Clock wallClock, Optional<ClusterAgreement> agreement) {
+    RedisNodeSetStatus build(Clock wallClock) {
         int quorum = size() / 2 + 1;
         boolean isQuorate = hasQuorum();
         Instant expectedAt = quorumExpectedAt.filter(_ -> !isQuorate).orElse(null);
-        MissingVotes missing = MissingVotes.among(seen);
+        MissingVotes missing = MissingVotes.among(nodes);
         String votes = voting() + " of " + size() + " nodes vote, " + quorum + " needed" + missing.text()
                 + expectation(expectedAt);
         String strength = allVote() ? "AllVote" : "SomeDoNotVote";
@@ -133,7 +111,7 @@ record NodeSetStatus(
                                 "Ready",
                                 isQuorate,
                                 isQuorate ? "Ready" : reason,
-                                withDefect(isQuorate ? votes : whyNot(votes, agreement))));
+                                withDefect(isQuorate ? votes : whyNot(votes))));
         conditions
                 .set(Progress.CONDITION, bootstrap.isOver(), bootstrap.reason(), bootstrap.message())
                 .set(Progress.FORMER_CONDITION, bootstrap.isOver(), bootstrap.formerReason(), bootstrap.message())
@@ -142,7 +120,7 @@ record NodeSetStatus(
                 // The name in format 0. Scripts wait for it, and know only two reasons.
                 .set("FullStrength", allVote(), strength, votes);
         if (refused.isEmpty()) {
-            plan.ifPresent(it -> describe(it, conditions));
+            replacement.ifPresent(it -> describe(it, conditions));
         } else {
             conditions.set("UpToDate", false, "ObjectRefused", refused);
         }
@@ -157,7 +135,7 @@ record NodeSetStatus(
         capacity.ifPresent(it -> it.addTo(conditions));
         return new RedisNodeSetStatus(
                 conditions.list(),
-                seen,
+                nodes,
                 voting(),
                 quorum,
                 set.getMetadata().getGeneration(),
@@ -166,7 +144,7 @@ record NodeSetStatus(
                         : expectedAt.truncatedTo(ChronoUnit.SECONDS).toString());
     }
 
-    private String whyNot(String votes, Optional<ClusterAgreement> agreement) {
+    private String whyNot(String votes) {
         String cause = agreement
                 .filter(it -> !it.isAgreed())
                 .map(it -> "a new set starts when every cluster reaches every node; " + it.message() + "; ")

@@ -6,6 +6,7 @@ import dev.holdfast.crds.RedisNodeSetStatus.Node;
 import dev.holdfast.operator.api.ApplyErrors;
 import dev.holdfast.operator.api.EventRecorder;
 import dev.holdfast.operator.api.SecretStore;
+import dev.holdfast.operator.nodeset.redis.NodeFiles;
 import dev.holdfast.redlock.EarlyAdmission;
 import io.javaoperatorsdk.operator.processing.event.ResourceID;
 import io.javaoperatorsdk.operator.processing.event.source.informer.InformerEventSource;

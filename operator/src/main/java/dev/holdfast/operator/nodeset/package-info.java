@@ -1,5 +1,5 @@
 /**
- * The Redis pods of node sets: creates, admits, inspects, spreads and replaces them. Read {@code NodeSetReconciler} first.
+ * The Redis pods of node sets: creates, admits, inspects, spreads and replaces them. Read {@code NodeSetReconciliation} first.
  * Those who may use the nodes are behind {@code Tenants}.
  */
 @NullMarked

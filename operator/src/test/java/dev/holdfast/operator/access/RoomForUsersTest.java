@@ -2,7 +2,7 @@ package dev.holdfast.operator.access;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.holdfast.operator.nodeset.NodeFiles;
+import dev.holdfast.operator.nodeset.redis.NodeFiles;
 import dev.holdfast.redlock.redis.Functions;
 import dev.holdfast.redlock.redis.NodeUser;
 import dev.holdfast.redlock.redis.NodeUser.Rights;

@@ -7,13 +7,12 @@ import dev.holdfast.crds.RedisNodeSetStatus;
 import dev.holdfast.crds.RedisNodeSetStatus.Node;
 import dev.holdfast.crds.RedisNodeSetStatus.State;
 import dev.holdfast.operator.api.Conditions;
-import dev.holdfast.operator.nodeset.NodeBootstrap.Progress;
+import dev.holdfast.operator.nodeset.managed.NodeBootstrap.Progress;
 import io.fabric8.kubernetes.api.model.Condition;
 import io.fabric8.kubernetes.client.utils.Serialization;
 import java.time.Clock;
 import java.time.Duration;
 import java.util.List;
-import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -31,20 +30,7 @@ class MissingVotesTest {
             """, RedisNodeSet.class);
 
     private RedisNodeSetStatus status(Clock clock, Node... seen) {
-        return new NodeSetStatus(
-                        set,
-                        Progress.fresh(),
-                        List.of(seen),
-                        Optional.empty(),
-                        "",
-                        false,
-                        "",
-                        Optional.empty(),
-                        Optional.empty(),
-                        Optional.empty(),
-                        Optional.empty(),
-                        Optional.empty())
-                .status(clock);
+        return new NodeSetStatus(set, Progress.fresh(), List.of(seen)).build(clock);
     }
 
     private Condition condition(String type, Node... seen) {

@@ -6,7 +6,8 @@ import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.crds.RedisNodeSetStatus;
 import dev.holdfast.operator.Released;
 import dev.holdfast.operator.api.Conditions;
-import dev.holdfast.operator.nodeset.NodeBootstrap.Progress;
+import dev.holdfast.operator.nodeset.managed.NodeBootstrap;
+import dev.holdfast.operator.nodeset.managed.NodeBootstrap.Progress;
 import io.fabric8.kubernetes.api.model.Condition;
 import io.fabric8.kubernetes.api.model.ConditionBuilder;
 import java.time.Clock;
@@ -93,11 +94,11 @@ class NodeBootstrapTest {
     @Test
     void anOperatorOfFormat0CanReadTheRecord() {
         RedisNodeSet set = with();
-        List<Condition> begun = NodeSetStatus.of(set, Progress.begun())
-                .status(Clock.systemUTC())
+        List<Condition> begun = new NodeSetStatus(set, Progress.begun(), List.of())
+                .build(Clock.systemUTC())
                 .conditions();
-        List<Condition> over = NodeSetStatus.of(set, Progress.fresh())
-                .status(Clock.systemUTC())
+        List<Condition> over = new NodeSetStatus(set, Progress.fresh(), List.of())
+                .build(Clock.systemUTC())
                 .conditions();
 
         assertThat(Conditions.find(begun, "Admitted")).hasValueSatisfying(condition -> {

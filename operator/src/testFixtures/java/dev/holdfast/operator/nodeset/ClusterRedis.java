@@ -1,6 +1,8 @@
 package dev.holdfast.operator.nodeset;
 
 import dev.holdfast.operator.api.SecretStore;
+import dev.holdfast.operator.nodeset.managed.ConfiguredRedis;
+import dev.holdfast.operator.nodeset.redis.RedisNodeClient;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
 import dev.holdfast.redlock.redis.RedisProcess;
 import io.fabric8.kubernetes.api.model.Secret;

@@ -6,7 +6,7 @@ import dev.holdfast.crds.DistributedLockStatus.Holder;
 import dev.holdfast.operator.api.Conditions;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.nodeset.LockNodes;
-import dev.holdfast.operator.nodeset.SharedLock;
+import dev.holdfast.operator.nodeset.clusters.SharedLock;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;

@@ -12,8 +12,8 @@ import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.nodeset.LockNodes;
 import dev.holdfast.operator.nodeset.LockNodes.Ready;
 import dev.holdfast.operator.nodeset.LockNodes.Waiting;
-import dev.holdfast.operator.nodeset.SharedLock;
-import dev.holdfast.operator.nodeset.SharedLockRecords;
+import dev.holdfast.operator.nodeset.clusters.SharedLock;
+import dev.holdfast.operator.nodeset.clusters.SharedLockRecords;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
@@ -126,7 +126,7 @@ public final class SharingRules {
         }
         boolean isFirst = isFirstOn(nodes, configuration);
         return unfit(lock)
-                .or(() -> seen.flatMap(SharedLock::refusal))
+                .or(() -> seen.flatMap(SharedLock::refusal).map(it -> new Waiting(it.reason(), it.message())))
                 .or(() -> isFirst ? beforeFirst(ready, seen) : Optional.empty())
                 .<LockNodes>map(refusal -> refusal)
                 .orElse(nodes);

@@ -5,7 +5,7 @@ import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockSpec.Mode;
 import dev.holdfast.crds.DistributedLockStatus.ClusterShare;
 import dev.holdfast.operator.lock.pods.LockHolders;
-import dev.holdfast.operator.nodeset.SharedLock;
+import dev.holdfast.operator.nodeset.clusters.SharedLock;
 import java.util.List;
 import java.util.Objects;
 import java.util.stream.Collectors;

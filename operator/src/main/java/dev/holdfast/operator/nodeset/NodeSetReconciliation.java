@@ -1,0 +1,260 @@
+package dev.holdfast.operator.nodeset;
+
+import dev.holdfast.crds.RedisNodeSet;
+import dev.holdfast.crds.RedisNodeSetStatus;
+import dev.holdfast.crds.RedisNodeSetStatus.Node;
+import dev.holdfast.crds.RedisNodeSetStatus.State;
+import dev.holdfast.operator.api.ApplyErrors;
+import dev.holdfast.operator.api.NodeSetNames;
+import dev.holdfast.operator.api.SecretStore;
+import dev.holdfast.operator.api.StatusPatch;
+import dev.holdfast.operator.nodeset.clusters.LocalNodeCondition;
+import dev.holdfast.operator.nodeset.clusters.LocalNodes;
+import dev.holdfast.operator.nodeset.clusters.SharedSets;
+import dev.holdfast.operator.nodeset.external.ExternalLogin;
+import dev.holdfast.operator.nodeset.managed.NodeBootstrap;
+import dev.holdfast.operator.nodeset.managed.NodeBootstrap.Progress;
+import dev.holdfast.operator.nodeset.managed.NodeCertificates;
+import dev.holdfast.operator.nodeset.managed.NodeObjects;
+import dev.holdfast.operator.nodeset.managed.NodeReplacement;
+import dev.holdfast.operator.nodeset.managed.NodeReplacement.ReplacementPlan;
+import dev.holdfast.operator.nodeset.managed.NodeSetResources;
+import dev.holdfast.operator.nodeset.placement.NodeSpread;
+import dev.holdfast.operator.nodeset.placement.NodeSpread.Survey;
+import dev.holdfast.operator.nodeset.placement.SpreadCondition;
+import dev.holdfast.operator.nodeset.redis.NodeClient;
+import dev.holdfast.operator.nodeset.redis.NodeClient.Credentials;
+import dev.holdfast.operator.nodeset.redis.NodeFiles;
+import dev.holdfast.redlock.NodeStatus;
+import dev.holdfast.redlock.redis.KeptKeys;
+import io.fabric8.kubernetes.api.model.Pod;
+import io.fabric8.kubernetes.api.model.apps.StatefulSet;
+import io.fabric8.kubernetes.api.model.networking.v1.NetworkPolicy;
+import io.fabric8.kubernetes.client.KubernetesClient;
+import io.javaoperatorsdk.operator.api.reconciler.Context;
+import java.time.Clock;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+
+/**
+ * One reconciliation of one node set. {@link #reconcileManagedNodes} and {@link #reconcileExternalNodes} list its steps. Their order keeps
+ * three rules:
+ *
+ * <ul>
+ *   <li>StatefulSets and pods are read before the nodes are inspected. Otherwise a pod that is replaced in between would seem to vote.
+ *   <li>Kept keys are copied before a short quarantine ends, and before a pod is Ready, because the next node may be evicted then.
+ *   <li>Quarantines are watched before any pod is changed, because a quarantine counts from the time at which it is first seen.
+ * </ul>
+ */
+final class NodeSetReconciliation {
+
+    private static final Duration POLL_WHEN_HEALTHY = Duration.ofSeconds(30);
+    private static final Duration POLL_WHEN_CROWDED = Duration.ofSeconds(10);
+    private static final Duration POLL_WHEN_DEGRADED = Duration.ofSeconds(3);
+    /** No event shows that a new node runs, because its pod is not Ready before the node votes. */
+    private static final Duration POLL_WHEN_STARTING = Duration.ofSeconds(1);
+
+    /** What the reconciliations of all node sets share. */
+    record Tools(
+            KubernetesClient client,
+            Clock wallClock,
+            NodeSetSettings settings,
+            NodeClient nodes,
+            NodeObjects objects,
+            NodeBootstrap bootstrap,
+            NodeReplacement replacement,
+            NodeSpread spread,
+            LocalNodes localNodes,
+            SharedSets sharedSets) {}
+
+    private final Tools tools;
+    private final RedisNodeSet set;
+    private final Tenants tenants;
+    private final Context<RedisNodeSet> context;
+    private final ApplyErrors errors = new ApplyErrors();
+
+    NodeSetReconciliation(Tools tools, RedisNodeSet set, Tenants tenants, Context<RedisNodeSet> context) {
+        this.tools = tools;
+        this.set = set;
+        this.tenants = tenants;
+        this.context = context;
+    }
+
+    /** Returns when to reconcile again. */
+    Duration run(SecretStore secrets) {
+        NodeSetStatus status =
+                set.getSpec().external() == null ? reconcileManagedNodes() : reconcileExternalNodes(secrets);
+        writeStatus(status);
+        return pollInterval(status);
+    }
+
+    /** Runs the nodes of a set without {@code external}. */
+    private NodeSetStatus reconcileManagedNodes() {
+        Optional<NodeFiles> updated = errors.attempt("Secret", () -> tenants.updateUsers(errors));
+        if (updated.isEmpty()) {
+            // Without the nodes' Secret, the operator cannot log in to them.
+            return new NodeSetStatus(
+                    set, Progress.recorded(set).orElseGet(() -> Progress.refused(errors.text())), List.of());
+        }
+        NodeFiles files = updated.get();
+        Survey placement = surveyPlacement();
+        applyObjects(files, placement);
+        List<StatefulSet> statefulSets = NodeObjects.statefulSetsOf(set, context);
+        Progress bootstrap = tools.bootstrap.admit(set, files.credentials(), errors);
+        // Before the bootstrap, no node votes. So the operator can replace a node that does not start.
+        Supplier<List<Node>> inspection = () -> bootstrap.isOver() ? inspectNodes(files, statefulSets) : List.of();
+        List<Node> nodes = inspection.get();
+        NodeSetStatus status = new NodeSetStatus(set, bootstrap, nodes);
+        copyKeptKeys(nodes, files.credentials());
+        status.quorumExpectedAt = watchQuarantines(nodes, files.credentials());
+        errors.applyOrThrow("Pod", () -> tools.replacement.showVotes(statefulSets, nodes));
+        boolean isUpToDate = replaceOutdatedPod(files, statefulSets, inspection, status);
+        status.spread = spreadPods(placement, statefulSets, isUpToDate, inspection);
+        status.isPasswordChanging = tenants.isPasswordChanging(files);
+        status.capacity = bootstrap.isOver() ? tenants.fit() : Optional.empty();
+        return status;
+    }
+
+    /** Inspects external nodes, and runs the one of this cluster, if clusters share the set. */
+    private NodeSetStatus reconcileExternalNodes(SecretStore secrets) {
+        ExternalLogin login = ExternalLogin.of(set, secrets);
+        Credentials credentials = login.credentials();
+        Optional<LocalNodes.Applied> local = tools.localNodes.apply(set, login, secrets, context, errors);
+        tools.sharedSets.watch(set, credentials);
+        List<Node> nodes = tools.nodes.inspect(set, credentials).stream()
+                .map(login::explain)
+                .toList();
+        NodeSetStatus status = new NodeSetStatus(set, NodeBootstrap.external(set), nodes);
+        if (!NodeSetNames.isDurable(set)) {
+            copyKeptKeys(nodes, credentials);
+        }
+        if (NodeSetNames.clusters(set).isEmpty()) {
+            watchQuarantines(nodes, credentials);
+        }
+        status.replacement = local.map(it -> tools.localNodes.advance(it, credentials, nodes, errors));
+        status.localNode = local.map(it -> LocalNodeCondition.of(it, nodes));
+        status.secretDefect = login.defect();
+        return status;
+    }
+
+    /** Finds the machines of the Redis pods, because each StatefulSet gets its scheduling rule from them. */
+    private Survey surveyPlacement() {
+        List<StatefulSet> present = NodeObjects.statefulSetsOf(set, context);
+        boolean areReady = present.stream().filter(NodeReplacement::isReady).count()
+                == set.getSpec().nodes();
+        return tools.spread.survey(
+                set, present, context.getSecondaryResources(Pod.class), NodeBootstrap.isAdmitted(set), areReady);
+    }
+
+    private void applyObjects(NodeFiles files, Survey placement) {
+        NodeObjects objects = tools.objects;
+        NodeSetResources wanted = new NodeSetResources(set, files);
+        NetworkPolicy policy = wanted.networkPolicy(tools.settings.operatorNamespace(), tenants.areInAllNamespaces());
+        errors.collect("Service", () -> objects.services.apply(set, wanted.services(), context));
+        if (tools.settings.isForAll(set)) {
+            // They only save time, so a quota that refuses them must not show as a fault.
+            new ApplyErrors()
+                    .collect("Service", () -> objects.services.apply(set, wanted.clusterIpServices(), context));
+        }
+        errors.collect("NetworkPolicy", () -> objects.networkPolicies.apply(set, List.of(policy), context));
+        errors.collect("PodDisruptionBudget", () -> objects.budgets.apply(set, List.of(wanted.budget()), context));
+        errors.collect(
+                "StatefulSet",
+                () -> objects.statefulSets.apply(
+                        set,
+                        wanted.statefulSets(objects.assignsUsers, placement.present(), placement::ruleOf),
+                        context));
+    }
+
+    /** A node votes only if it does so on the set itself and on the logical set of each tenant. */
+    private List<Node> inspectNodes(NodeFiles files, List<StatefulSet> statefulSets) {
+        Set<String> ready = statefulSets.stream()
+                .filter(NodeReplacement::isReady)
+                .map(node -> node.getMetadata().getName())
+                .collect(Collectors.toSet());
+        return tenants.addVotes(tools.nodes.inspect(set, files.credentials()), ready);
+    }
+
+    /** Gives a node that has restarted the keys that {@code keepFor} still refuses. */
+    private void copyKeptKeys(List<Node> nodes, Credentials credentials) {
+        if (nodes.stream().filter(node -> node.state() != State.Unreachable).count() > 1) {
+            List<NodeStatus.State> states = nodes.stream()
+                    .map(node -> NodeStatus.State.valueOf(node.state().name().toUpperCase(Locale.ROOT)))
+                    .toList();
+            tools.nodes.shared(set, credentials, it -> KeptKeys.copy(it.set(NodeSetNames.uid(set)), states));
+        }
+    }
+
+    /** Returns when the last of the set and its logical sets will probably have a quorum again. */
+    private Optional<Instant> watchQuarantines(List<Node> nodes, Credentials credentials) {
+        Set<String> uids = new HashSet<>(tenants.withoutAllVotes());
+        if (nodes.stream().anyMatch(node -> node.state() == State.Quarantined)) {
+            uids.add(set.getMetadata().getUid());
+        }
+        Map<String, Instant> expected = tools.nodes.watchQuarantine(set, uids, tenants.earlyAdmissions(), credentials);
+        tenants.expectQuorums(expected);
+        return expected.values().stream().max(Comparator.naturalOrder());
+    }
+
+    /** Evicts one pod with an old template if that is safe. Returns whether all pods are current, and any of them may restart. */
+    private boolean replaceOutdatedPod(
+            NodeFiles files, List<StatefulSet> statefulSets, Supplier<List<Node>> inspection, NodeSetStatus status) {
+        Optional<Instant> heldUntil =
+                NodeCertificates.heldUntil(files, tools.settings.secretPropagationTimeout(), tools.wallClock.instant());
+        ReplacementPlan plan =
+                tools.replacement.advance(set, statefulSets, status.nodes, heldUntil, inspection, errors);
+        status.replacement = status.bootstrap.isOver() ? Optional.of(plan) : Optional.empty();
+        return plan.isOver() && heldUntil.isEmpty();
+    }
+
+    /** Evicts one pod that shares its machine if that is safe. A refused eviction would count as a move, so the budget is read first. */
+    private Optional<SpreadCondition> spreadPods(
+            Survey placement, List<StatefulSet> statefulSets, boolean isUpToDate, Supplier<List<Node>> inspection) {
+        return tools.spread.advance(
+                placement,
+                statefulSets,
+                () -> isUpToDate
+                        && errors.isEmpty()
+                        && NodeObjects.allowsEviction(set, context)
+                        && inspection.get().stream()
+                                        .filter(node -> node.state() == State.Voting)
+                                        .count()
+                                == set.getSpec().nodes(),
+                errors);
+    }
+
+    private void writeStatus(NodeSetStatus status) {
+        status.usage = tenants.usage();
+        status.refused = errors.text();
+        status.agreement = tools.sharedSets.agreement(set);
+        RedisNodeSetStatus wanted = status.build(tools.wallClock);
+        if (wanted.equals(set.getStatus())) {
+            return;
+        }
+        if (status.bootstrap.isOver()) {
+            StatusPatch.write(tools.client, set, wanted);
+        } else {
+            // Another replica may have recorded progress that the cache does not show yet.
+            StatusPatch.writeIfUnchanged(tools.client, set, wanted);
+        }
+    }
+
+    private Duration pollInterval(NodeSetStatus status) {
+        if (status.isHealthy() && tenants.isSettled()) {
+            return status.spread.filter(SpreadCondition::awaitsMachine).isPresent()
+                    ? POLL_WHEN_CROWDED
+                    : POLL_WHEN_HEALTHY;
+        }
+        boolean stopsAllLocks = tenants.areInAllNamespaces() && !status.hasQuorum();
+        return status.bootstrap.isOver() && !stopsAllLocks ? POLL_WHEN_DEGRADED : POLL_WHEN_STARTING;
+    }
+}

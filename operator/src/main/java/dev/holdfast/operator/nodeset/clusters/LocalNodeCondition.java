@@ -1,0 +1,37 @@
+package dev.holdfast.operator.nodeset.clusters;
+
+import dev.holdfast.crds.RedisNodeSetStatus.Node;
+import dev.holdfast.crds.RedisNodeSetStatus.State;
+import dev.holdfast.operator.api.Conditions;
+import dev.holdfast.operator.api.NodeSetNames;
+import java.util.List;
+
+/** The condition {@code LocalNodeReady}: whether the node that this cluster runs answers at its address. */
+public record LocalNodeCondition(String reason, String message) {
+
+    private static final String ANSWERS = "NodeAnswers";
+
+    public static LocalNodeCondition of(LocalNodes.Applied applied, List<Node> seen) {
+        LocalNode node = applied.node();
+        if (applied.defect().isPresent()) {
+            return new LocalNodeCondition(
+                    "CredentialsUnusable",
+                    "the operator cannot start or change node " + node.name() + ": "
+                            + applied.defect().get());
+        }
+        String pod = NodeSetNames.pod(node.objectName());
+        String address = node.entry().address();
+        return seen.get(node.place()).state() == State.Unreachable
+                ? new LocalNodeCondition(
+                        "NodeSilent",
+                        "node " + node.name() + " does not answer at " + address
+                                + "; see whether its pod runs, and whether that address leads to its Service: kubectl get -n "
+                                + node.names().namespace() + " pod/" + pod + " service/" + node.objectName())
+                : new LocalNodeCondition(
+                        ANSWERS, "node " + node.name() + " runs as pod " + pod + ", and answers at " + address);
+    }
+
+    public void addTo(Conditions conditions) {
+        conditions.set("LocalNodeReady", reason.equals(ANSWERS), reason, message);
+    }
+}

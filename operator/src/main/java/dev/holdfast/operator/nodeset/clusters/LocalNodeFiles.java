@@ -1,0 +1,143 @@
+package dev.holdfast.operator.nodeset.clusters;
+
+import dev.holdfast.contract.SidecarFiles;
+import dev.holdfast.operator.api.NodeSetNames;
+import dev.holdfast.operator.api.SecretStore;
+import dev.holdfast.operator.certificates.ProvidedAuthority;
+import dev.holdfast.operator.certificates.ProvidedAuthority.UnusableAuthorityException;
+import dev.holdfast.operator.certificates.ServingCertificate.ChainAndKey;
+import dev.holdfast.operator.nodeset.external.ExternalLogin;
+import dev.holdfast.operator.nodeset.redis.NodeClient;
+import dev.holdfast.operator.nodeset.redis.NodeFiles;
+import dev.holdfast.operator.nodeset.redis.RedisConfiguration;
+import dev.holdfast.redlock.redis.NodeUser;
+import dev.holdfast.redlock.redis.NodeUser.Rights;
+import io.fabric8.kubernetes.api.model.Secret;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+
+/** What a {@link LocalNode} reads when it starts, made from the set's credentials. The CA's key is not among it. */
+final class LocalNodeFiles {
+
+    /** A key of the credentials. The node accepts this password too, and nobody logs in with it. */
+    private static final String SECOND_PASSWORD = "second-password";
+
+    private static final String AUTHORITY_KEY = "ca.key";
+
+    /** A key of the node's Secret. It keeps the hash in the pod's annotation from revealing a weak password. */
+    private static final String SALT = "salt";
+
+    private static final Pattern USER = Pattern.compile("[A-Za-z0-9:._-]{1,128}");
+
+    private final LocalNode node;
+    private final NodeUser user;
+    private final Optional<ProvidedAuthority> authority;
+
+    private LocalNodeFiles(LocalNode node, NodeUser user, Optional<ProvidedAuthority> authority) {
+        this.node = node;
+        this.user = user;
+        this.authority = authority;
+    }
+
+    /** No node can run with these credentials. The message says what to do. */
+    static final class UnusableCredentialsException extends Exception {
+        private static final long serialVersionUID = 1;
+
+        UnusableCredentialsException(String message) {
+            super(message);
+        }
+    }
+
+    static LocalNodeFiles of(LocalNode node, ExternalLogin login, Instant now) throws UnusableCredentialsException {
+        Optional<String> defect = login.defect();
+        if (defect.isPresent() && login.value(SidecarFiles.PASSWORD).isEmpty()) {
+            throw new UnusableCredentialsException(defect.get());
+        }
+        String where = "in Secret " + login.name() + ", ";
+        NodeClient.Credentials credentials = login.credentials();
+        if (!USER.matcher(credentials.user()).matches() || credentials.user().equals("default")) {
+            throw new UnusableCredentialsException(where + "write a username of letters, digits, '.', '_', ':' and '-',"
+                    + " such as holdfast; the user default is switched off");
+        }
+        if (credentials.password().isEmpty()) {
+            throw new UnusableCredentialsException(where + "the password is empty; write a long random one");
+        }
+        // Sorted, so that no node restarts when the two passwords change places.
+        List<String> hashes = Stream.of(
+                        credentials.password(), login.value(SECOND_PASSWORD).strip())
+                .filter(password -> !password.isEmpty())
+                .map(NodeUser::hash)
+                .distinct()
+                .sorted()
+                .toList();
+        NodeUser user = new NodeUser(credentials.user(), Rights.SCRIPTS, NodeSetNames.uid(node.set()), hashes);
+        try {
+            return new LocalNodeFiles(
+                    node,
+                    user,
+                    NodeSetNames.usesTls(node.set())
+                            ? Optional.of(ProvidedAuthority.read(
+                                    credentials.certificateAuthority(), login.value(AUTHORITY_KEY), now))
+                            : Optional.empty());
+        } catch (UnusableAuthorityException e) {
+            throw new UnusableCredentialsException(where + e.getMessage());
+        }
+    }
+
+    /**
+     * Writes the node's Secrets, and renews its certificate if that is due.
+     *
+     * @return a fingerprint, which changes whenever the node must start again to load them
+     */
+    String write(SecretStore store, Instant now) {
+        NodeSetNames names = node.names();
+        String certificate = authority.map(it -> certify(it, store, now)).orElse("");
+        Optional<Secret> before = store.find(names.namespace(), names.nodeFiles());
+        String salt = value(before, SALT).isEmpty() ? NodeFiles.newPassword() : value(before, SALT);
+        String users = NodeUser.file(List.of(user));
+        // The user may not configure the node, so the limit is in the file.
+        String configuration = RedisConfiguration.text(node.spec()) + "maxclients "
+                + RedisConfiguration.maxClients(node.spec()) + '\n';
+        write(
+                store,
+                before,
+                names.nodeFiles(),
+                Map.of(RedisConfiguration.FILE, configuration, NodeFiles.USERS, users, SALT, salt));
+        return NodeUser.hash(salt + configuration + users + certificate);
+    }
+
+    private String certify(ProvidedAuthority signer, SecretStore store, Instant now) {
+        NodeSetNames names = node.names();
+        Optional<Secret> before = store.find(names.namespace(), names.certificates());
+        ChainAndKey stored = new ChainAndKey(value(before, NodeFiles.CERTIFICATE), value(before, NodeFiles.KEY));
+        ChainAndKey current = signer.current(stored, node.endpoint().host(), now);
+        write(
+                store,
+                before,
+                names.certificates(),
+                Map.of(
+                        NodeFiles.AUTHORITIES,
+                        signer.certificate(),
+                        NodeFiles.CERTIFICATE,
+                        current.chain(),
+                        NodeFiles.KEY,
+                        current.key()));
+        return current.chain();
+    }
+
+    private void write(SecretStore store, Optional<Secret> before, String name, Map<String, String> texts) {
+        NodeSetNames names = node.names();
+        Secret wanted =
+                SecretStore.secret(names.set(), names.namespace(), name, texts).build();
+        wanted.addOwnerReference(node.set());
+        store.write(before, wanted);
+    }
+
+    private static String value(Optional<Secret> secret, String key) {
+        return secret.map(it -> SecretStore.value(it, key)).orElse("");
+    }
+}

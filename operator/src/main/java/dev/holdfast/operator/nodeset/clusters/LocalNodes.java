@@ -1,0 +1,94 @@
+package dev.holdfast.operator.nodeset.clusters;
+
+import dev.holdfast.crds.RedisNodeSet;
+import dev.holdfast.crds.RedisNodeSetStatus.Node;
+import dev.holdfast.operator.api.ApplyErrors;
+import dev.holdfast.operator.api.NodeSetNames;
+import dev.holdfast.operator.api.SecretStore;
+import dev.holdfast.operator.nodeset.clusters.LocalNodeFiles.UnusableCredentialsException;
+import dev.holdfast.operator.nodeset.external.ExternalLogin;
+import dev.holdfast.operator.nodeset.managed.NodeObjects;
+import dev.holdfast.operator.nodeset.managed.NodeReplacement;
+import dev.holdfast.operator.nodeset.managed.NodeReplacement.ReplacementPlan;
+import dev.holdfast.operator.nodeset.redis.NodeClient;
+import io.fabric8.kubernetes.api.model.HasMetadata;
+import io.fabric8.kubernetes.api.model.Pod;
+import io.fabric8.kubernetes.api.model.apps.StatefulSet;
+import io.javaoperatorsdk.operator.api.reconciler.Context;
+import java.time.Clock;
+import java.util.List;
+import java.util.Optional;
+
+/** Runs this cluster's node of each set that clusters share. Thread-safe. */
+public final class LocalNodes {
+
+    private final String cluster;
+    private final Clock wallClock;
+    private final NodeObjects owned;
+    private final LocalNodeRestart restart;
+
+    /**
+     * A node after its objects were applied, and before the nodes are inspected. Otherwise a pod that is replaced in
+     * between would seem to vote.
+     *
+     * @param defect of the credentials; the node's files and its template then stay as they are
+     */
+    public record Applied(
+            LocalNode node, Optional<String> defect, Optional<StatefulSet> statefulSet, Optional<Pod> pod) {}
+
+    /** @param cluster the name of this cluster; empty if it has none */
+    public LocalNodes(
+            String cluster, Clock wallClock, NodeObjects owned, NodeClient nodes, NodeReplacement replacement) {
+        this.cluster = cluster;
+        this.wallClock = wallClock;
+        this.owned = owned;
+        this.restart = new LocalNodeRestart(nodes, replacement);
+    }
+
+    /** Creates and updates the objects of this cluster's node. Empty if it runs none of the set. */
+    public Optional<Applied> apply(
+            RedisNodeSet set,
+            ExternalLogin login,
+            SecretStore store,
+            Context<RedisNodeSet> context,
+            ApplyErrors errors) {
+        return LocalNode.of(set, cluster).map(node -> {
+            errors.collect("Service", () -> owned.services.apply(set, List.of(node.service()), context));
+            errors.collect(
+                    "NetworkPolicy", () -> owned.networkPolicies.apply(set, List.of(node.networkPolicy()), context));
+            errors.collect("PodDisruptionBudget", () -> owned.budgets.apply(set, List.of(node.budget()), context));
+            Optional<String> defect = Optional.empty();
+            try {
+                LocalNodeFiles files = LocalNodeFiles.of(node, login, wallClock.instant());
+                errors.attempt("Secret", () -> files.write(store, wallClock.instant()))
+                        .ifPresent(fingerprint -> errors.collect("StatefulSet", () -> run(node, fingerprint, context)));
+            } catch (UnusableCredentialsException e) {
+                defect = Optional.of(String.valueOf(e.getMessage()));
+            }
+            return new Applied(
+                    node,
+                    defect,
+                    find(context, StatefulSet.class, node.objectName()),
+                    find(context, Pod.class, NodeSetNames.pod(node.objectName())));
+        });
+    }
+
+    private void run(LocalNode node, String fingerprint, Context<RedisNodeSet> context) {
+        List<StatefulSet> present =
+                find(context, StatefulSet.class, node.objectName()).stream().toList();
+        owned.statefulSets.apply(
+                node.set(), List.of(node.statefulSet(fingerprint, owned.assignsUsers, present)), context);
+    }
+
+    private static <R extends HasMetadata> Optional<R> find(Context<RedisNodeSet> context, Class<R> kind, String name) {
+        return context.getSecondaryResourcesAsStream(kind)
+                .filter(found -> found.getMetadata().getName().equals(name))
+                .findAny();
+    }
+
+    /** Shows the node's vote on its pod, and replaces a pod with an old template if that is safe now. */
+    public ReplacementPlan advance(
+            Applied applied, NodeClient.Credentials credentials, List<Node> seen, ApplyErrors errors) {
+        return restart.advance(applied, credentials, seen, errors);
+    }
+}

@@ -1,0 +1,109 @@
+package dev.holdfast.operator.nodeset.external;
+
+import static dev.holdfast.contract.SidecarFiles.PASSWORD;
+import static dev.holdfast.contract.SidecarFiles.USERNAME;
+
+import dev.holdfast.crds.RedisNodeSet;
+import dev.holdfast.crds.RedisNodeSetSpec.External;
+import dev.holdfast.crds.RedisNodeSetStatus.Node;
+import dev.holdfast.operator.api.SecretStore;
+import dev.holdfast.operator.api.SecretView;
+import dev.holdfast.operator.nodeset.redis.NodeClient;
+import dev.holdfast.operator.nodeset.redis.NodeFiles;
+import io.fabric8.kubernetes.api.model.Secret;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/** What the Secret of external nodes holds, and what is wrong with it. */
+public final class ExternalLogin {
+
+    private final String name;
+    private final Optional<Secret> secret;
+
+    /**
+     * @param name of the Secret; empty if the set names none
+     * @param secret empty if it does not exist
+     */
+    ExternalLogin(String name, Optional<Secret> secret) {
+        this.name = name;
+        this.secret = secret;
+    }
+
+    /** Reads the Secret that a set names from the API server. */
+    public static ExternalLogin of(RedisNodeSet set, SecretStore store) {
+        Optional<String> name = Optional.ofNullable(set.getSpec().external()).map(External::credentialsSecret);
+        return new ExternalLogin(
+                name.orElse(""),
+                name.flatMap(it -> store.get(set.getMetadata().getNamespace(), it, SecretView.CREDENTIALS)));
+    }
+
+    /** Without white space around user and password, as sidecars read them. {@code echo} adds a line break. */
+    public NodeClient.Credentials credentials() {
+        return new NodeClient.Credentials(
+                value(USERNAME).strip(), value(PASSWORD).strip(), value(NodeFiles.AUTHORITIES));
+    }
+
+    /** The name of the Secret; empty if the set names none. */
+    public String name() {
+        return name;
+    }
+
+    /** Empty if the Secret does not have the key. */
+    public String value(String key) {
+        return secret.map(it -> SecretStore.value(it, key)).orElse("");
+    }
+
+    /**
+     * Why no new pod can start, because the kubelet cannot mount its files. The operator may still reach the nodes, and
+     * so may the pods that run.
+     */
+    public Optional<String> defect() {
+        if (name.isEmpty()) {
+            return Optional.empty();
+        }
+        if (secret.isEmpty()) {
+            return Optional.of("Secret " + name + " does not exist in the node set's namespace; create it, or correct"
+                    + " external.credentialsSecret");
+        }
+        List<String> missing = Stream.of(USERNAME, PASSWORD)
+                .filter(key -> !secret.get().getData().containsKey(key))
+                .toList();
+        return missing.isEmpty()
+                ? Optional.empty()
+                : Optional.of("Secret " + name + " has no key " + String.join(" and no key ", missing)
+                        + "; pods need both username and password"
+                        + (missing.contains(USERNAME)
+                                ? ", and the username is default if the nodes have no users"
+                                : ""));
+    }
+
+    /** The same node. If it has refused the login, its reason begins with what the Secret has to do with that. */
+    public Node explain(Node node) {
+        String answer = node.reason();
+        return answer != null && (answer.contains("NOAUTH") || answer.contains("WRONGPASS"))
+                ? new Node(node.name(), node.address(), node.state(), cause() + " (" + answer + ')')
+                : node;
+    }
+
+    private String cause() {
+        if (name.isEmpty()) {
+            return "the node set has no external.credentialsSecret; name a Secret with username and password";
+        }
+        return defect().orElseGet(this::wrongLogin);
+    }
+
+    private String wrongLogin() {
+        String password = value(PASSWORD);
+        if (password.isBlank()) {
+            return "the password in Secret " + name + " is empty";
+        }
+        String refused = "the node does not accept the username and the password in Secret " + name;
+        if (password.equals(password.strip())) {
+            return refused;
+        }
+        return refused + "; that password "
+                + (password.endsWith("\n") ? "ends with a line break" : "begins or ends with white space")
+                + ", which Holdfast leaves out, so the node must too";
+    }
+}

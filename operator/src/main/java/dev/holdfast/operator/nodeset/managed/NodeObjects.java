@@ -1,0 +1,53 @@
+package dev.holdfast.operator.nodeset.managed;
+
+import dev.holdfast.crds.RedisNodeSet;
+import dev.holdfast.operator.api.ManagedResources;
+import dev.holdfast.operator.api.NodeSetNames;
+import io.fabric8.kubernetes.api.model.Service;
+import io.fabric8.kubernetes.api.model.apps.StatefulSet;
+import io.fabric8.kubernetes.api.model.networking.v1.NetworkPolicy;
+import io.fabric8.kubernetes.api.model.policy.v1.PodDisruptionBudget;
+import io.fabric8.kubernetes.client.KubernetesClient;
+import io.javaoperatorsdk.operator.api.reconciler.Context;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Objects;
+
+/** The Kubernetes objects of the nodes that the operator runs, for all node sets. Thread-safe. */
+public final class NodeObjects {
+
+    /** The API group that only OpenShift has. Every account may look for it. */
+    private static final String SECURITY_CONTEXT_CONSTRAINTS = "security.openshift.io";
+
+    public final ManagedResources<Service, RedisNodeSet> services = new ManagedResources<>(Service.class);
+    public final ManagedResources<StatefulSet, RedisNodeSet> statefulSets = new ManagedResources<>(StatefulSet.class);
+    public final ManagedResources<PodDisruptionBudget, RedisNodeSet> budgets =
+            new ManagedResources<>(PodDisruptionBudget.class);
+    public final ManagedResources<NetworkPolicy, RedisNodeSet> networkPolicies =
+            new ManagedResources<>(NetworkPolicy.class);
+
+    /** Whether the cluster assigns users and groups to pods and refuses fixed ones, as OpenShift does. */
+    public final boolean assignsUsers;
+
+    public NodeObjects(KubernetesClient client) {
+        this.assignsUsers = client.hasApiGroup(SECURITY_CONTEXT_CONSTRAINTS, true);
+    }
+
+    /** The StatefulSets of a set's nodes, in order. */
+    public static List<StatefulSet> statefulSetsOf(RedisNodeSet set, Context<RedisNodeSet> context) {
+        return context.getSecondaryResourcesAsStream(StatefulSet.class)
+                .filter(node -> NodeSetNames.isNode(set, node.getMetadata().getName()))
+                .sorted(Comparator.comparing(node -> node.getMetadata().getName()))
+                .toList();
+    }
+
+    /** Whether the disruption budget allows an eviction now. */
+    public static boolean allowsEviction(RedisNodeSet set, Context<RedisNodeSet> context) {
+        return context.getSecondaryResourcesAsStream(PodDisruptionBudget.class)
+                .filter(budget -> budget.getMetadata()
+                        .getName()
+                        .equals(NodeSetNames.of(set).all()))
+                .anyMatch(budget -> budget.getStatus() != null
+                        && Objects.requireNonNullElse(budget.getStatus().getDisruptionsAllowed(), 0) > 0);
+    }
+}

@@ -1,0 +1,70 @@
+package dev.holdfast.operator.nodeset.managed;
+
+import dev.holdfast.operator.api.Trimmed;
+import dev.holdfast.operator.nodeset.placement.SpreadRule;
+import io.fabric8.kubernetes.api.model.Container;
+import io.fabric8.kubernetes.api.model.PodTemplateSpec;
+import io.fabric8.kubernetes.api.model.apps.StatefulSet;
+import java.util.Arrays;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * Keeps the pod of a node on Linux, and out of service meshes, whose proxies its NetworkPolicy would block.
+ *
+ * <p>A changed template costs a restart. So a node of an older version gets these settings only with another change.
+ */
+final class NodePlatform {
+
+    private static final String AMBIENT = "istio.io/dataplane-mode";
+
+    private static final Map<String, String> LABELS = Map.of(AMBIENT, "none", "sidecar.istio.io/inject", "false");
+    private static final Map<String, String> ANNOTATIONS = Map.of("linkerd.io/inject", "disabled");
+    private static final Map<String, String> MACHINES = Map.of("kubernetes.io/os", "linux");
+
+    private NodePlatform() {}
+
+    /**
+     * Adds the settings to a node, unless they alone would restart it.
+     *
+     * @param present the existing StatefulSets of the set's nodes
+     */
+    static void applyTo(StatefulSet node, Collection<StatefulSet> present) {
+        if (present.stream().anyMatch(known -> staysWithout(known, node))) {
+            return;
+        }
+        PodTemplateSpec template = node.getSpec().getTemplate();
+        template.getMetadata().setLabels(join(LABELS, template.getMetadata().getLabels()));
+        template.getMetadata()
+                .setAnnotations(join(ANNOTATIONS, template.getMetadata().getAnnotations()));
+        template.getSpec().setNodeSelector(join(MACHINES, template.getSpec().getNodeSelector()));
+    }
+
+    /** The cache may lack any part of the template of an incomplete object. */
+    private static boolean staysWithout(StatefulSet known, StatefulSet wanted) {
+        return known.getMetadata().getName().equals(wanted.getMetadata().getName())
+                && !Trimmed.isIncomplete(known)
+                && !known.getSpec().getTemplate().getMetadata().getLabels().containsKey(AMBIENT)
+                && essentials(known).equals(essentials(wanted));
+    }
+
+    /** Parts of a template that the API server stores as they are written. */
+    private static List<Object> essentials(StatefulSet node) {
+        PodTemplateSpec template = node.getSpec().getTemplate();
+        Container redis = template.getSpec().getContainers().getFirst();
+        return Arrays.asList(
+                template.getMetadata().getAnnotations().get(NodeSetResources.LOADED),
+                redis.getImage(),
+                redis.getCommand(),
+                template.getSpec().getNodeSelector(),
+                SpreadRule.of(node));
+    }
+
+    private static Map<String, String> join(Map<String, String> defaults, Map<String, String> own) {
+        Map<String, String> all = new HashMap<>(defaults);
+        all.putAll(own);
+        return all;
+    }
+}

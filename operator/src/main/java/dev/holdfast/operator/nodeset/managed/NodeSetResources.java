@@ -1,0 +1,323 @@
+package dev.holdfast.operator.nodeset.managed;
+
+import dev.holdfast.contract.PodContract;
+import dev.holdfast.crds.RedisNodeSet;
+import dev.holdfast.crds.RedisNodeSetSpec;
+import dev.holdfast.crds.RedisNodeSetSpec.Scheduling;
+import dev.holdfast.crds.RedisNodeSetSpec.Storage;
+import dev.holdfast.crds.RedisNodeSetSpec.Tls;
+import dev.holdfast.operator.api.Labels;
+import dev.holdfast.operator.api.NodeSetNames;
+import dev.holdfast.operator.nodeset.placement.SpreadRule;
+import dev.holdfast.operator.nodeset.redis.NodeFiles;
+import dev.holdfast.operator.nodeset.redis.RedisConfiguration;
+import dev.holdfast.redlock.redis.NodeUser;
+import io.fabric8.kubernetes.api.model.Container;
+import io.fabric8.kubernetes.api.model.KeyToPathBuilder;
+import io.fabric8.kubernetes.api.model.LabelSelector;
+import io.fabric8.kubernetes.api.model.LocalObjectReference;
+import io.fabric8.kubernetes.api.model.ObjectMeta;
+import io.fabric8.kubernetes.api.model.ObjectMetaBuilder;
+import io.fabric8.kubernetes.api.model.PersistentVolumeClaimSpec;
+import io.fabric8.kubernetes.api.model.PodSecurityContext;
+import io.fabric8.kubernetes.api.model.PodSpec;
+import io.fabric8.kubernetes.api.model.Quantity;
+import io.fabric8.kubernetes.api.model.ResourceRequirements;
+import io.fabric8.kubernetes.api.model.Service;
+import io.fabric8.kubernetes.api.model.ServiceBuilder;
+import io.fabric8.kubernetes.api.model.TolerationBuilder;
+import io.fabric8.kubernetes.api.model.VolumeProjection;
+import io.fabric8.kubernetes.api.model.VolumeProjectionBuilder;
+import io.fabric8.kubernetes.api.model.VolumeResourceRequirementsBuilder;
+import io.fabric8.kubernetes.api.model.apps.StatefulSet;
+import io.fabric8.kubernetes.api.model.apps.StatefulSetBuilder;
+import io.fabric8.kubernetes.api.model.apps.StatefulSetSpec;
+import io.fabric8.kubernetes.api.model.networking.v1.NetworkPolicy;
+import io.fabric8.kubernetes.api.model.networking.v1.NetworkPolicyBuilder;
+import io.fabric8.kubernetes.api.model.networking.v1.NetworkPolicyPeer;
+import io.fabric8.kubernetes.api.model.policy.v1.PodDisruptionBudget;
+import io.fabric8.kubernetes.api.model.policy.v1.PodDisruptionBudgetBuilder;
+import io.fabric8.kubernetes.client.utils.Serialization;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Builds the objects of a node set from {@code resources/manifests} and the set's spec. Each node has its own
+ * StatefulSet with one pod, so that each node can be changed alone.
+ */
+public final class NodeSetResources {
+
+    /**
+     * An annotation of the pod template. A node reads its files only when it starts, so changed files must change the
+     * template.
+     */
+    static final String LOADED = "holdfast.dev/configuration";
+
+    private static final Map<String, String> REQUESTS = Map.of("cpu", "50m", "memory", "64Mi");
+    /**
+     * In seconds. Longer than without TLS, because a node with TLS logs each connection that ends without a handshake.
+     */
+    private static final int TLS_PROBE_PERIOD = 10;
+
+    // Change only copies of these objects.
+    private static final StatefulSet NODE =
+            Serialization.unmarshal(RedisConfiguration.manifest("redis-node.yaml"), StatefulSet.class);
+    private static final Service SERVICE =
+            Serialization.unmarshal(RedisConfiguration.manifest("redis-service.yaml"), Service.class);
+    private static final PodDisruptionBudget BUDGET =
+            Serialization.unmarshal(RedisConfiguration.manifest("redis-budget.yaml"), PodDisruptionBudget.class);
+    private static final NetworkPolicy NETWORK =
+            Serialization.unmarshal(RedisConfiguration.manifest("redis-network.yaml"), NetworkPolicy.class);
+
+    /** Without its comments, because each change of the template restarts the nodes. */
+    private static final String STORAGE_SCRIPT = RedisConfiguration.manifest("redis-storage.sh")
+            .lines()
+            .filter(line -> !line.isBlank() && !line.strip().startsWith("#"))
+            .collect(Collectors.joining("\n", "", "\n"));
+
+    private final RedisNodeSetSpec spec;
+    private final NodeSetNames names;
+    private final Loaded files;
+
+    /**
+     * What nodes load when they start, besides their users.
+     *
+     * @param fingerprint changes whenever the nodes must start again to load it
+     */
+    public record Loaded(String fingerprint, boolean hasFunctions, boolean hasCertificate) {}
+
+    /** @param files what nodes load when they start */
+    public NodeSetResources(RedisNodeSet set, NodeFiles files) {
+        this(
+                set.getSpec(),
+                NodeSetNames.of(set),
+                new Loaded(
+                        files.fingerprint(),
+                        !files.functions().isEmpty(),
+                        files.tls().isPresent()));
+    }
+
+    public NodeSetResources(RedisNodeSetSpec spec, NodeSetNames names, Loaded files) {
+        this.spec = spec;
+        this.names = names;
+        this.files = files;
+    }
+
+    /** One for each node. */
+    public List<Service> services() {
+        return IntStream.range(0, spec.nodes()).mapToObj(this::service).toList();
+    }
+
+    /** See {@link PodContract#clusterIpService}. The headless Services stay, because older operators cannot change that field back. */
+    public List<Service> clusterIpServices() {
+        List<Service> services = services();
+        for (Service service : services) {
+            service.getMetadata()
+                    .setName(PodContract.clusterIpService(service.getMetadata().getName()));
+            service.getSpec().setClusterIP(null);
+        }
+        return services;
+    }
+
+    public Service service(int slot) {
+        Map<String, String> labels = Labels.ofNode(names.set(), slot);
+        Service service = new ServiceBuilder(SERVICE)
+                .withMetadata(metadata(names.node(slot), labels))
+                .build();
+        service.getSpec().setSelector(labels);
+        return service;
+    }
+
+    /**
+     * One for each node.
+     *
+     * @param assignsUsers whether the cluster assigns users and groups to pods and refuses fixed ones, as OpenShift
+     *     does
+     * @param present the existing StatefulSets
+     * @param spread returns the rule for a node, by its name
+     */
+    public List<StatefulSet> statefulSets(
+            boolean assignsUsers, Collection<StatefulSet> present, Function<String, SpreadRule> spread) {
+        return IntStream.range(0, spec.nodes())
+                .mapToObj(slot -> statefulSet(slot, assignsUsers, present, spread.apply(names.node(slot))))
+                .toList();
+    }
+
+    public PodDisruptionBudget budget() {
+        Map<String, String> labels = Labels.ofNodeSet(names.set());
+        PodDisruptionBudget budget = new PodDisruptionBudgetBuilder(BUDGET)
+                .withMetadata(metadata(names.all(), labels))
+                .build();
+        budget.getSpec().setSelector(selector(labels));
+        return budget;
+    }
+
+    /**
+     * Allows sidecars and the operator to reach the nodes.
+     *
+     * @param operatorNamespace where the operator runs
+     * @param isForAll whether injected pods of all namespaces may reach them
+     */
+    public NetworkPolicy networkPolicy(String operatorNamespace, boolean isForAll) {
+        Map<String, String> labels = Labels.ofNodeSet(names.set());
+        NetworkPolicy policy = new NetworkPolicyBuilder(NETWORK)
+                .withMetadata(metadata(names.all(), labels))
+                .build();
+        policy.getSpec().setPodSelector(selector(labels));
+        List<NetworkPolicyPeer> peers = policy.getSpec().getIngress().getFirst().getFrom();
+        if (isForAll) {
+            peers.getFirst().setNamespaceSelector(new LabelSelector());
+        }
+        peers.getLast().setNamespaceSelector(selector(Map.of("kubernetes.io/metadata.name", operatorNamespace)));
+        return policy;
+    }
+
+    public StatefulSet statefulSet(int slot, boolean assignsUsers, Collection<StatefulSet> present, SpreadRule spread) {
+        Map<String, String> labels = Labels.ofNode(names.set(), slot);
+        StatefulSet node = new StatefulSetBuilder(NODE)
+                .withMetadata(metadata(names.node(slot), labels))
+                .build();
+        node.getSpec().setServiceName(names.node(slot));
+        node.getSpec().setSelector(selector(labels));
+        node.getSpec()
+                .getTemplate()
+                .setMetadata(new ObjectMetaBuilder()
+                        .withLabels(labels)
+                        .addToAnnotations(LOADED, NodeUser.hash(RedisConfiguration.text(spec) + files.fingerprint()))
+                        .build());
+        PodSpec pod = node.getSpec().getTemplate().getSpec();
+        if (assignsUsers) {
+            PodSecurityContext context = pod.getSecurityContext();
+            context.setRunAsUser(null);
+            context.setRunAsGroup(null);
+            context.setFsGroup(null);
+        }
+        pod.setImagePullSecrets(spec.imagePullSecrets().stream()
+                .map(secret -> new LocalObjectReference(secret.name()))
+                .toList());
+        pod.getVolumes().getFirst().getProjected().setSources(files());
+        schedule(pod);
+        spread.applyTo(pod, names.set(), spec.nodes());
+        run(pod.getContainers().getFirst());
+        store(node, spec.storage(), present);
+        NodePlatform.applyTo(node, present);
+        return node;
+    }
+
+    private void schedule(PodSpec pod) {
+        Scheduling scheduling = spec.scheduling();
+        pod.setPriorityClassName(scheduling.priorityClassName());
+        pod.setNodeSelector(scheduling.nodeSelector());
+        pod.setTolerations(scheduling.tolerations().stream()
+                .map(toleration -> new TolerationBuilder()
+                        .withKey(toleration.key())
+                        .withOperator(toleration.operator())
+                        .withValue(toleration.value())
+                        .withEffect(toleration.effect())
+                        .withTolerationSeconds(toleration.tolerationSeconds())
+                        .build())
+                .toList());
+    }
+
+    /** The command of a node's container. */
+    static List<String> command(boolean hasStorage) {
+        List<String> command = new ArrayList<>(NODE.getSpec()
+                .getTemplate()
+                .getSpec()
+                .getContainers()
+                .getFirst()
+                .getCommand());
+        if (hasStorage) {
+            command.add(STORAGE_SCRIPT + command.removeLast());
+        }
+        return command;
+    }
+
+    private void run(Container redis) {
+        redis.setImage(spec.image());
+        redis.setCommand(command(spec.storage() != null));
+        ResourceRequirements resources = new ResourceRequirements();
+        resources.setRequests(
+                RedisConfiguration.quantities(REQUESTS, spec.resources().requests()));
+        resources.setLimits(RedisConfiguration.limits(spec));
+        redis.setResources(resources);
+        if (spec.tls() == Tls.On) {
+            redis.getReadinessProbe().setPeriodSeconds(TLS_PROBE_PERIOD);
+        }
+    }
+
+    private static void store(StatefulSet node, @Nullable Storage storage, Collection<StatefulSet> present) {
+        StatefulSetSpec set = node.getSpec();
+        if (storage == null) {
+            set.setVolumeClaimTemplates(List.of());
+            Container redis = set.getTemplate().getSpec().getContainers().getFirst();
+            redis.getVolumeMounts().removeIf(mount -> mount.getName().equals("data"));
+            return;
+        }
+        PersistentVolumeClaimSpec claim =
+                set.getVolumeClaimTemplates().getFirst().getSpec();
+        claim.setStorageClassName(storage.storageClassName());
+        claim.setResources(new VolumeResourceRequirementsBuilder()
+                .addToRequests("storage", size(node, storage, present))
+                .build());
+    }
+
+    /**
+     * The size in an existing StatefulSet, because it never changes. The API server may write it in another form, such
+     * as 1Gi for 1024Mi, which would look like a change.
+     */
+    private static Quantity size(StatefulSet node, Storage storage, Collection<StatefulSet> present) {
+        return present.stream()
+                .filter(known ->
+                        known.getMetadata().getName().equals(node.getMetadata().getName()))
+                .flatMap(known -> known.getSpec().getVolumeClaimTemplates().stream())
+                .map(claim -> claim.getSpec().getResources().getRequests().get("storage"))
+                .findAny()
+                .orElseGet(() -> new Quantity(storage.size()));
+    }
+
+    /** The files that nodes mount. The operator's password and the key of the CA are not among them. */
+    private List<VolumeProjection> files() {
+        List<VolumeProjection> sources = new ArrayList<>();
+        sources.add(
+                !files.hasFunctions()
+                        ? files(names.nodeFiles(), RedisConfiguration.FILE, NodeFiles.USERS)
+                        : files(names.nodeFiles(), RedisConfiguration.FILE, NodeFiles.USERS, NodeFiles.FUNCTIONS));
+        if (files.hasCertificate()) {
+            sources.add(files(names.certificates(), NodeFiles.AUTHORITIES, NodeFiles.CERTIFICATE, NodeFiles.KEY));
+        }
+        return sources;
+    }
+
+    private static VolumeProjection files(String secret, String... files) {
+        return new VolumeProjectionBuilder()
+                .withNewSecret()
+                .withName(secret)
+                .withItems(List.of(files).stream()
+                        .map(file -> new KeyToPathBuilder()
+                                .withKey(file)
+                                .withPath(file)
+                                .build())
+                        .toList())
+                .endSecret()
+                .build();
+    }
+
+    private static LabelSelector selector(Map<String, String> labels) {
+        return new LabelSelector(null, labels);
+    }
+
+    private ObjectMeta metadata(String name, Map<String, String> labels) {
+        return new ObjectMetaBuilder()
+                .withName(name)
+                .withNamespace(names.namespace())
+                .withLabels(labels)
+                .build();
+    }
+}

@@ -1,0 +1,174 @@
+package dev.holdfast.operator.nodeset.redis;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import dev.holdfast.contract.PodContract;
+import dev.holdfast.crds.RedisNodeSet;
+import dev.holdfast.crds.RedisNodeSetStatus.Node;
+import dev.holdfast.crds.RedisNodeSetStatus.State;
+import dev.holdfast.operator.api.NodeSetNames;
+import dev.holdfast.operator.nodeset.redis.NodeClient.Credentials;
+import dev.holdfast.redlock.EarlyAdmission;
+import dev.holdfast.redlock.NodeStatus;
+import dev.holdfast.redlock.redis.NodeSet;
+import dev.holdfast.redlock.redis.NodeSet.Endpoint;
+import dev.holdfast.redlock.redis.NodeSet.Security;
+import dev.holdfast.redlock.redis.NodeSetAdmin;
+import dev.holdfast.redlock.redis.NodeSetAdmin.UnusableNodeException;
+import dev.holdfast.redlock.redis.SharedNodes;
+import dev.holdfast.redlock.redis.SharedQuarantine;
+import java.time.Instant;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import java.util.stream.IntStream;
+
+/** Connects to Redis nodes with the code that sidecars use, so that the safety rules have only one implementation. */
+public final class RedisNodeClient implements NodeClient, AutoCloseable {
+
+    private static final String NO_AUTHORITY =
+            "TLS is enabled, and there is no ca.crt in the Secret with the credentials";
+
+    /** In characters. Users write the credentials of external nodes, and this process keeps them for a while. */
+    private static final int LONGEST_CREDENTIALS = 256 << 10;
+
+    /** In characters. The refusal of a script may repeat what the node has stored. */
+    private static final int LONGEST_REASON = 400;
+
+    private final Function<String, Endpoint> endpoints;
+    /** One for each node set. */
+    private final Map<Reached, SharedQuarantine> watched = new HashMap<>();
+
+    /** Connects to the addresses that the node sets have. */
+    public RedisNodeClient() {
+        this(Endpoint::parse);
+    }
+
+    /** @param endpoints returns the endpoint for the address of a node */
+    public RedisNodeClient(Function<String, Endpoint> endpoints) {
+        this.endpoints = endpoints;
+    }
+
+    @Override
+    public Optional<String> admitFresh(RedisNodeSet set, Credentials credentials) {
+        try {
+            NodeSetAdmin.create(nodeSet(set, credentials));
+            return Optional.empty();
+        } catch (UnusableNodeException e) {
+            return Optional.of(String.valueOf(e.getMessage()));
+        }
+    }
+
+    @Override
+    public List<Node> inspect(RedisNodeSet set, Credentials credentials) {
+        List<String> addresses = NodeSetNames.addresses(set);
+        List<NodeStatus> seen = mistake(set, credentials)
+                .map(reason -> addresses.stream()
+                        .map(address -> new NodeStatus(address, NodeStatus.State.UNREACHABLE, reason, 0))
+                        .toList())
+                .orElseGet(() -> NodeSetAdmin.inspect(nodeSet(set, credentials)));
+        return IntStream.range(0, seen.size())
+                .mapToObj(slot -> node(NodeSetNames.title(set, slot), addresses.get(slot), seen.get(slot)))
+                .toList();
+    }
+
+    /** A mistake in the configuration that makes every attempt fail. */
+    private static Optional<String> mistake(RedisNodeSet set, Credentials credentials) {
+        if (NodeSetNames.usesTls(set) && credentials.certificateAuthority().isEmpty()) {
+            return Optional.of(NO_AUTHORITY);
+        }
+        int length = credentials.user().length()
+                + credentials.password().length()
+                + credentials.certificateAuthority().length();
+        if (length > LONGEST_CREDENTIALS) {
+            return Optional.of("the credentials are larger than 256 KiB; put only the nodes' CA into ca.crt");
+        }
+        try {
+            NodeSetNames.addresses(set).forEach(Endpoint::parse);
+            return Optional.empty();
+        } catch (IllegalArgumentException e) {
+            return Optional.of(String.valueOf(e.getMessage()));
+        }
+    }
+
+    private static Node node(String name, String address, NodeStatus seen) {
+        return switch (seen.state()) {
+            case VOTING -> new Node(name, address, State.Voting, null);
+            case QUARANTINED -> new Node(name, address, State.Quarantined, reason(seen));
+            case UNREACHABLE -> new Node(name, address, State.Unreachable, reason(seen));
+        };
+    }
+
+    /** Never splits a character, because the API server would store another text than the operator compares. */
+    private static String reason(NodeStatus seen) {
+        String text = seen.reason();
+        return text.codePointCount(0, text.length()) > LONGEST_REASON
+                ? text.substring(0, text.offsetByCodePoints(0, LONGEST_REASON)) + '…'
+                : text;
+    }
+
+    @Override
+    public <T> T shared(RedisNodeSet set, Credentials operator, Function<SharedNodes, T> work) {
+        return work.apply(new SharedNodes(nodeSet(set, operator)));
+    }
+
+    @Override
+    public Map<String, Instant> watchQuarantine(
+            RedisNodeSet set,
+            Set<String> uids,
+            Function<String, Optional<EarlyAdmission>> early,
+            Credentials credentials) {
+        synchronized (watched) {
+            Reached nodes = new Reached(set.getMetadata().getUid(), NodeSetNames.addresses(set), credentials);
+            watched.entrySet().removeIf(entry -> {
+                boolean isOutdated = entry.getKey().uid().equals(nodes.uid())
+                        && !entry.getKey().equals(nodes);
+                if (isOutdated) {
+                    // On another thread, because this waits for a call to a node.
+                    Thread.ofVirtual().name("close-nodes").start(entry.getValue()::close);
+                }
+                return isOutdated || entry.getValue().isIdle();
+            });
+            return uids.isEmpty() && !watched.containsKey(nodes)
+                    ? Map.of()
+                    : watched.computeIfAbsent(nodes, _ -> new SharedQuarantine(nodeSet(set, credentials)))
+                            .watch(uids, early);
+        }
+    }
+
+    private record Reached(String uid, List<String> addresses, Credentials credentials) {}
+
+    @Override
+    public void close() {
+        synchronized (watched) {
+            watched.values().forEach(SharedQuarantine::close);
+        }
+    }
+
+    private NodeSet nodeSet(RedisNodeSet set, Credentials credentials) {
+        Optional<NodeSet.Credentials> login = credentials.password().isEmpty()
+                ? Optional.empty()
+                : Optional.of(new NodeSet.Credentials(
+                        credentials.user().isEmpty() ? "default" : credentials.user(), credentials.password()));
+        Optional<Supplier<byte[]>> authority = NodeSetNames.usesTls(set)
+                ? Optional.of(() -> credentials.certificateAuthority().getBytes(UTF_8))
+                : Optional.empty();
+        return new NodeSet(
+                set.getMetadata().getName(),
+                NodeSetNames.uid(set),
+                NodeSetNames.addresses(set).stream()
+                        .map(endpoints)
+                        .map(node ->
+                                set.getSpec().external() == null ? node.withFallback(PodContract::fallbackHost) : node)
+                        .toList(),
+                set.getSpec().maxLeaseDuration(),
+                NodeSetNames.isDurable(set),
+                false,
+                new Security(() -> login, authority),
+                set.getSpec().external() != null);
+    }
+}

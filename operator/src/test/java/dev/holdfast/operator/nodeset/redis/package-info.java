@@ -1,0 +1,4 @@
+@NullMarked
+package dev.holdfast.operator.nodeset.redis;
+
+import org.jspecify.annotations.NullMarked;
