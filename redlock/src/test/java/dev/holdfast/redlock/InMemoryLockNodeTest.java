@@ -11,11 +11,6 @@ class InMemoryLockNodeTest extends LockNodeContract {
     }
 
     @Override
-    protected boolean keepsData() {
-        return true;
-    }
-
-    @Override
     protected void restartEmpty() {
         node.wipe();
         node.restart();

@@ -13,7 +13,6 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import org.assertj.core.api.AbstractStringAssert;
 import org.awaitility.Awaitility;
-import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -33,9 +32,6 @@ public abstract class LockNodeContract {
 
     /** The node under test. It may be another object after a restart. */
     protected abstract LockNode node();
-
-    /** Whether {@link #restartWithData} is possible. */
-    protected abstract boolean keepsData();
 
     /** Restarts the node as a new process without data. */
     protected abstract void restartEmpty();
@@ -185,7 +181,6 @@ public abstract class LockNodeContract {
 
     @Test
     void restartedNodeWithAMarkerStoresNoRenewalInItsQuarantine() {
-        Assumptions.assumeTrue(keepsData());
         admit(0);
         restartWithData();
         forgotten("later");
@@ -251,7 +246,6 @@ public abstract class LockNodeContract {
 
     @Test
     void durableNodeIsReadmittedWithItsRecordsAfterARestart() {
-        Assumptions.assumeTrue(keepsData());
         String generation = admit(3, true);
         acquire("x@p", 5);
         restartWithData();
@@ -269,7 +263,6 @@ public abstract class LockNodeContract {
 
     @Test
     void clientWithoutMemoryCanReadmitADurableNode() {
-        Assumptions.assumeTrue(keepsData());
         admit(3, true);
         restartWithData();
         assertThat(ask(new Request.Readmit("", 0))).isEqualTo(new Reply.Done());
@@ -277,7 +270,6 @@ public abstract class LockNodeContract {
 
     @Test
     void volatileNodeIsNotReadmittedAfterARestart() {
-        Assumptions.assumeTrue(keepsData());
         admit(3, false);
         acquire("x@p", 5);
         restartWithData();
@@ -383,7 +375,6 @@ public abstract class LockNodeContract {
 
     @Test
     void floorCannotBeCommitted() {
-        Assumptions.assumeTrue(keepsData());
         admit(0, false);
         acquire("x@p", 9);
         restartWithData();

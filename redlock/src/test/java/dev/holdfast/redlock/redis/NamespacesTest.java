@@ -37,7 +37,7 @@ import redis.clients.jedis.exceptions.JedisDataException;
 /** What the user of one namespace can do to the locks of another, and to the nodes that they share. */
 @Timeout(60)
 @EnabledIf(
-        value = "dev.holdfast.redlock.redis.FunctionsLockNodeTest#isInstalled",
+        value = "dev.holdfast.redlock.redis.InstalledServersTest#hasFunctions",
         disabledReason = "needs valkey-server, or redis-server 7.0 or later, on the PATH")
 @Tag("slice-5")
 class NamespacesTest {

@@ -1,5 +1,7 @@
 package dev.holdfast.redlock.redis;
 
+import static org.junit.jupiter.params.provider.Arguments.arguments;
+
 import dev.holdfast.redlock.Environment;
 import dev.holdfast.redlock.LockNode;
 import dev.holdfast.redlock.LockNodeContract;
@@ -8,25 +10,67 @@ import dev.holdfast.redlock.redis.NodeSet.Security;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.lang.reflect.Proxy;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.UUID;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedClass;
+import org.junit.jupiter.params.provider.Arguments;
+import org.junit.jupiter.params.provider.MethodSource;
 
-/** Runs the contract on the bundled Redis. */
+/** Runs the contract on the bundled Redis, and on each server that is installed. {@link InstalledServersTest} names the others. */
 @Timeout(60)
+@ParameterizedClass
+@MethodSource("servers")
 class RedisLockNodeTest extends LockNodeContract {
+
+    private final Path executable;
+    private final boolean usesFunctions;
 
     private RedisProcess server;
     private NodeSet nodeSet;
     private LockNode node;
 
+    RedisLockNodeTest(Path executable, boolean usesFunctions) {
+        this.executable = executable;
+        this.usesFunctions = usesFunctions;
+    }
+
+    static Stream<Arguments> servers() throws IOException {
+        Stream<Path> all = Stream.of(
+                        Optional.of(RedisProcess.bundledExecutable()),
+                        RedisProcess.installedExecutable(),
+                        RedisProcess.installedValkey())
+                .flatMap(Optional::stream);
+        Optional<Path> withFunctions = SharedRedis.withFunctions().reduce((_, last) -> last);
+        return Stream.concat(
+                all.map(it -> arguments(it, false)), withFunctions.map(it -> arguments(it, true)).stream());
+    }
+
+    /**
+     * The server has an append-only file, so that a restart keeps the data. It has no fsync, because a slow disk would delay answers,
+     * and the system keeps what a killed process has written.
+     */
     @BeforeEach
     void start() throws Exception {
-        server = server();
-        nodeSet = set(server);
+        server = new RedisProcess(executable, "--appendonly", "yes", "--appendfsync", "no");
+        nodeSet = new NodeSet(
+                "test",
+                UUID.randomUUID().toString(),
+                List.of(server.endpoint()),
+                Duration.ofSeconds(60),
+                false,
+                usesFunctions,
+                Security.none(),
+                false);
+        if (usesFunctions) {
+            NodeSetAdmin.loadFunctions(nodeSet);
+        }
         node = nodeSet.connect(patient()).getFirst();
     }
 
@@ -44,24 +88,6 @@ class RedisLockNodeTest extends LockNodeContract {
                         : method.invoke(system, arguments));
     }
 
-    NodeSet set(RedisProcess of) {
-        return NodeSet.managed(
-                "test",
-                UUID.randomUUID().toString(),
-                List.of(of.endpoint()),
-                Duration.ofSeconds(60),
-                false,
-                Security.none());
-    }
-
-    /**
-     * With an append-only file, so that a restart keeps the data. Without fsync, because a slow disk would delay answers,
-     * and the system keeps what a killed process has written.
-     */
-    RedisProcess server() throws IOException {
-        return new RedisProcess(RedisProcess.bundledExecutable(), "--appendonly", "yes", "--appendfsync", "no");
-    }
-
     @AfterEach
     void stop() {
         node.close();
@@ -71,11 +97,6 @@ class RedisLockNodeTest extends LockNodeContract {
     @Override
     protected LockNode node() {
         return node;
-    }
-
-    @Override
-    protected boolean keepsData() {
-        return true;
     }
 
     @Override

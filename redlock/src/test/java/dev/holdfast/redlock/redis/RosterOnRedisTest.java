@@ -84,7 +84,7 @@ class RosterOnRedisTest {
     @ParameterizedTest
     @MethodSource("dev.holdfast.redlock.redis.NamespacesTest#servers")
     @EnabledIf(
-            value = "dev.holdfast.redlock.redis.FunctionsLockNodeTest#isInstalled",
+            value = "dev.holdfast.redlock.redis.InstalledServersTest#hasFunctions",
             disabledReason = "needs valkey-server, or redis-server 7.0 or later, on the PATH")
     void fullNodeRefusesAnEntryAndRenewsALeaseOfTheSameCall(Path executable) throws Exception {
         try (SharedRedis redis = new SharedRedis(executable, 1, List.of(OPERATOR, user("a")));

@@ -35,7 +35,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 /** Node sets of several namespaces on the same real servers, and the operator's work on them. */
 @Timeout(60)
 @EnabledIf(
-        value = "dev.holdfast.redlock.redis.FunctionsLockNodeTest#isInstalled",
+        value = "dev.holdfast.redlock.redis.InstalledServersTest#hasFunctions",
         disabledReason = "needs valkey-server, or redis-server 7.0 or later, on the PATH")
 @Tag("slice-5")
 class SharedNodesTest {
