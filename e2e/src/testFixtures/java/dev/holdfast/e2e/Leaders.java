@@ -8,7 +8,7 @@ import java.util.Map;
 /** The pods that led, or wrote, one after another. A pod that leads again with a new token is listed again. */
 record Leaders(List<Leader> inOrder) {
 
-    /** Describes assertions about two holders. If one fails, {@code e2e/gate} gives the class no second run. */
+    /** Describes assertions about two holders. It sets their failures apart from timeouts in the reports. */
     static final String BROKEN = "BROKEN GUARANTEE";
 
     /** A pod that says that it leads, and its fencing token. */
