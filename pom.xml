@@ -57,8 +57,11 @@
     <test.jvm.flags>-XX:TieredStopAtLevel=1</test.jvm.flags>
     <!-- A test with a tag is slow. CONTRIBUTING.md says what runs it. -->
     <test.excluded>any()</test.excluded>
+    <!-- Most tests wait for Redis or for a lease, so the large modules run them in this many processes. The slow tests need more CPU, and get two. -->
+    <test.processes>4</test.processes>
     <!-- The profile nightly runs all schedules and seeds of which other builds run a sample. -->
     <test.nightly>false</test.nightly>
+    <test.quiet>true</test.quiet>
     <!-- One test can run with -am, although the other modules do not have it. -->
     <surefire.failIfNoSpecifiedTests>false</surefire.failIfNoSpecifiedTests>
     <!-- Tests that hang fail before a CI gives up. The last line of the log is then the name of their class. -->
@@ -486,7 +489,7 @@
           <failOnWarning>true</failOnWarning>
           <compilerArgs>
             <arg>-Xlint:all,-processing,-serial,-classfile,-requires-automatic,-exports,-restricted</arg>
-            <!-- The compiler ends before Java's optimizer would pay off. -->
+            <!-- The compiler ends before Java's optimizer would pay off. .mvn/jvm.config says the same for Maven. -->
             <arg>-J-XX:TieredStopAtLevel=1</arg>
             <arg>-J-XX:+UseSerialGC</arg>
           </compilerArgs>
@@ -498,6 +501,12 @@
         <version>3.6.1</version>
         <configuration>
           <argLine>--enable-native-access=ALL-UNNAMED -XX:+UseSerialGC -Dtest.process=${surefire.forkNumber} -Dtest.nightly=${test.nightly} ${test.jvm.flags}</argLine>
+          <systemPropertyVariables>
+            <test.excluded>${test.excluded}</test.excluded>
+            <test.processes>${test.processes}</test.processes>
+          </systemPropertyVariables>
+          <!-- The logs of each class are in target/surefire-reports. -->
+          <redirectTestOutputToFile>${test.quiet}</redirectTestOutputToFile>
           <environmentVariables>
             <HOLDFAST_LOG_FORMAT>text</HOLDFAST_LOG_FORMAT>
           </environmentVariables>
@@ -554,7 +563,7 @@
         </plugins>
       </build>
     </profile>
-    <!-- A test that -Dtest names runs whatever its tags are. -->
+    <!-- A test that -Dtest names runs whatever its tags are, and prints its log. -->
     <profile>
       <id>named-tests</id>
       <activation>
@@ -564,6 +573,8 @@
       </activation>
       <properties>
         <test.excluded/>
+        <test.processes>2</test.processes>
+        <test.quiet>false</test.quiet>
       </properties>
     </profile>
     <!-- Adds the slow tests of all slices. -->
@@ -571,6 +582,7 @@
       <id>thorough</id>
       <properties>
         <test.excluded>campaign | alone</test.excluded>
+        <test.processes>2</test.processes>
       </properties>
     </profile>
     <!-- All tests, with all schedules and seeds. -->
@@ -579,6 +591,7 @@
       <properties>
         <test.excluded/>
         <test.nightly>true</test.nightly>
+        <test.processes>2</test.processes>
       </properties>
     </profile>
     <!-- Images of sidecar and operator as tars in their target folders, without Docker and without a push. -->

@@ -15,8 +15,7 @@
   <properties>
     <!-- The simulations need Java's optimizer. -->
     <test.jvm.flags/>
-    <!-- These tests mostly wait, so two processes run them. -->
-    <forkCount>2</forkCount>
+    <forkCount>${test.processes}</forkCount>
   </properties>
 
   <dependencies>

@@ -13,6 +13,7 @@
   <description>Holds leases on locks for the pod it is in, and answers its application on localhost.</description>
 
   <properties>
+    <forkCount>${test.processes}</forkCount>
     <jib.skip>false</jib.skip>
     <!-- It has no shell. Besides glibc it has zlib, libstdc++ and libgcc, which the Java of a distribution needs. -->
     <image.base>gcr.io/distroless/cc-debian13:nonroot</image.base>

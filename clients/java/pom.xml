@@ -14,6 +14,7 @@
   <description>Keys, leadership and work to do once, from the Holdfast sidecar of a pod. No dependencies.</description>
 
   <properties>
+    <forkCount>${test.processes}</forkCount>
     <maven.compiler.release>17</maven.compiler.release>
     <maven.compiler.testRelease>25</maven.compiler.testRelease>
   </properties>

@@ -14,6 +14,7 @@
   <description>A DataSource whose transactions commit only while no newer holder has written.</description>
 
   <properties>
+    <forkCount>2</forkCount>
     <maven.compiler.release>17</maven.compiler.release>
     <maven.compiler.testRelease>25</maven.compiler.testRelease>
     <!-- Only tests use these. -->

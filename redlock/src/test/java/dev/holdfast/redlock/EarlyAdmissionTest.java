@@ -31,11 +31,12 @@ class EarlyAdmissionTest {
         Campaign campaign = Campaign.run(
                 Settings::early,
                 Long.getLong("simulation.first", 1),
-                Long.getLong("simulation.schedules", Extent.of(200, 4000)),
+                Long.getLong("simulation.schedules", Extent.of(30, 200, 4000)),
                 2);
 
         System.out.println(campaign.summary());
         assertThat(campaign.failures()).as("%s", campaign.summary()).isEmpty();
+        assertThat(campaign.statistics().get(Count.EARLY)).as(Count.EARLY.text).isPositive();
     }
 
     @Test

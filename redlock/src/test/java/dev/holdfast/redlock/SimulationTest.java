@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatNoException;
 
 import dev.holdfast.redlock.Statistics.Count;
-import java.util.EnumSet;
+import java.util.List;
 import java.util.concurrent.ExecutionException;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -20,16 +20,22 @@ import org.junit.jupiter.params.provider.ValueSource;
 class SimulationTest {
 
     private static final int THREADS = 2;
+    private static final List<Count> ON_EXTERNAL_NODES = List.of(Count.MOVES, Count.FAILOVERS, Count.EXPELLED);
 
     @Test
     void invariantsHoldInEverySchedule() throws InterruptedException, ExecutionException {
         Campaign campaign = Campaign.run(
                 Settings::of,
                 Long.getLong("simulation.first", 1),
-                Long.getLong("simulation.schedules", Extent.of(800, 4000)),
+                Long.getLong("simulation.schedules", Extent.of(200, 800, 4000)),
                 THREADS);
         System.out.println(campaign.summary());
         assertThat(campaign.failures()).as("%s", campaign.summary()).isEmpty();
+        assertThat(Count.values())
+                .filteredOn(count -> !Count.OF_CLUSTERS.contains(count)
+                        && !ON_EXTERNAL_NODES.contains(count)
+                        && count != Count.EARLY)
+                .allMatch(count -> campaign.statistics().get(count) > 0, "happens");
     }
 
     /** Each mistake also ends in its schedule, and the locks must then be held again. */
@@ -38,23 +44,11 @@ class SimulationTest {
         Campaign campaign = Campaign.run(
                 Settings::external,
                 Long.getLong("simulation.first", 1),
-                Long.getLong("simulation.schedules", Extent.of(150, 700)),
+                Long.getLong("simulation.schedules", Extent.of(70, 150, 700)),
                 THREADS);
         System.out.println(campaign.summary());
         assertThat(campaign.failures()).as("%s", campaign.summary()).isEmpty();
-    }
-
-    @Test
-    void everyKindOfFaultHappens() throws InterruptedException, ExecutionException {
-        Statistics own = Campaign.run(Settings::of, 1, 200, THREADS).statistics();
-        Statistics external = Campaign.run(Settings::external, 1, 70, THREADS).statistics();
-        Statistics early = Campaign.run(Settings::early, 1, 20, THREADS).statistics();
-        for (Count count : EnumSet.complementOf(EnumSet.copyOf(Count.OF_CLUSTERS))) {
-            boolean isExternal = count == Count.MOVES || count == Count.FAILOVERS || count == Count.EXPELLED;
-            assertThat((isExternal ? external : count == Count.EARLY ? early : own).get(count))
-                    .as(count.text)
-                    .isPositive();
-        }
+        assertThat(ON_EXTERNAL_NODES).allMatch(count -> campaign.statistics().get(count) > 0, "happens");
     }
 
     /** Waiters woke each other through nodes without a vote; a server was expelled while another one restarted. */

@@ -7,4 +7,9 @@ public final class Extent {
     public static <T> T of(T sample, T all) {
         return Boolean.getBoolean("test.nightly") ? all : sample;
     }
+
+    /** @param few for a build that runs no slow tests, such as a plain {@code mvn verify} */
+    public static <T> T of(T few, T sample, T all) {
+        return "any()".equals(System.getProperty("test.excluded")) ? few : of(sample, all);
+    }
 }

@@ -21,7 +21,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 /** What happens to shards every day, in virtual time. Each scene prints its figures. */
 class ShardScenesTest {
 
-    private static final int SEEDS = Integer.getInteger("shards.seeds", Extent.of(4, 16));
+    private static final int SEEDS = Integer.getInteger("shards.seeds", Extent.of(1, 4, 16));
     private static final int SEEDS_OF_FIFTY_PODS = Math.max(1, SEEDS / 4);
     private static final Duration NO_GAP = ofMillis(100);
     private static final Duration WITHIN_THE_LEASE = ShardSimulation.LEASE.plusMillis(20);

@@ -9,10 +9,11 @@ import java.util.concurrent.ThreadLocalRandom;
 /** Finds ports for servers, below the range that the system uses for outgoing connections. */
 public final class FreePorts {
 
-    private static final int RANGE = 6000;
+    private static final int PROCESSES = Integer.getInteger("test.processes", 2);
+    private static final int RANGE = 12_000 / PROCESSES;
 
-    /** Two processes may run the tests, and neither knows what the other has returned. So each has its own range. */
-    private static final int FIRST = 20_000 + Integer.getInteger("test.process", 0) % 2 * RANGE;
+    /** Several processes may run the tests, and none knows what the others have returned. So each has its own range. */
+    private static final int FIRST = 20_000 + Integer.getInteger("test.process", 0) % PROCESSES * RANGE;
 
     private static final int LAST = FIRST + RANGE - 1;
 
