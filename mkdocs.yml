@@ -82,3 +82,5 @@ nav:
       - how-it-works.md
       - measurements.md
       - SECURITY.md
+      - decisions.md
+      - threads.md

@@ -110,8 +110,9 @@ class DocumentsTest {
 
     @Test
     void manualNamesNoCommitsAndNoTests() throws IOException {
+        var forMaintainers = List.of(DOCS.resolve("decisions.md"), DOCS.resolve("threads.md"));
         for (var page : pages()) {
-            if (page.startsWith(DOCS)) {
+            if (page.startsWith(DOCS) && !forMaintainers.contains(page)) {
                 assertThat(Files.readString(page).replaceAll("<!--.*-->", ""))
                         .as(page.toString())
                         .doesNotContainPattern("`[0-9a-f]{7,8}`|[a-z2]Test\\b");
