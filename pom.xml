@@ -55,13 +55,14 @@
     <maven.compiler.release>25</maven.compiler.release>
     <!-- Most tests end before Java's optimizer would pay off, and it takes the cores from the processes under test. -->
     <test.jvm.flags>-XX:TieredStopAtLevel=1</test.jvm.flags>
+    <!-- The longer samples of the simulations need the optimizer, so the profiles for slow tests empty this. -->
+    <test.simulation.flags>-XX:TieredStopAtLevel=1</test.simulation.flags>
     <!-- A test with a tag is slow. CONTRIBUTING.md says what runs it. -->
     <test.excluded>any()</test.excluded>
     <!-- Most tests wait for Redis or for a lease, so the large modules run them in this many processes. The slow tests need more CPU, and get two. -->
     <test.processes>4</test.processes>
     <!-- The profile nightly runs all schedules and seeds of which other builds run a sample. -->
     <test.nightly>false</test.nightly>
-    <test.quiet>true</test.quiet>
     <!-- One test can run with -am, although the other modules do not have it. -->
     <surefire.failIfNoSpecifiedTests>false</surefire.failIfNoSpecifiedTests>
     <!-- Tests that hang fail before a CI gives up. The last line of the log is then the name of their class. -->
@@ -505,8 +506,6 @@
             <test.excluded>${test.excluded}</test.excluded>
             <test.processes>${test.processes}</test.processes>
           </systemPropertyVariables>
-          <!-- The logs of each class are in target/surefire-reports. -->
-          <redirectTestOutputToFile>${test.quiet}</redirectTestOutputToFile>
           <environmentVariables>
             <HOLDFAST_LOG_FORMAT>text</HOLDFAST_LOG_FORMAT>
           </environmentVariables>
@@ -563,7 +562,7 @@
         </plugins>
       </build>
     </profile>
-    <!-- A test that -Dtest names runs whatever its tags are, and prints its log. -->
+    <!-- A test that -Dtest names runs whatever its tags are. -->
     <profile>
       <id>named-tests</id>
       <activation>
@@ -574,7 +573,7 @@
       <properties>
         <test.excluded/>
         <test.processes>2</test.processes>
-        <test.quiet>false</test.quiet>
+        <test.simulation.flags/>
       </properties>
     </profile>
     <!-- Adds the slow tests of all slices. -->
@@ -583,6 +582,7 @@
       <properties>
         <test.excluded>campaign | alone</test.excluded>
         <test.processes>2</test.processes>
+        <test.simulation.flags/>
       </properties>
     </profile>
     <!-- All tests, with all schedules and seeds. -->
@@ -592,6 +592,7 @@
         <test.excluded/>
         <test.nightly>true</test.nightly>
         <test.processes>2</test.processes>
+        <test.simulation.flags/>
       </properties>
     </profile>
     <!-- Images of sidecar and operator as tars in their target folders, without Docker and without a push. -->

@@ -14,8 +14,8 @@
 
   <properties>
     <jib.skip>false</jib.skip>
-    <!-- These tests mostly wait, so two processes run them, each with its own API server. -->
-    <forkCount>2</forkCount>
+    <!-- Each process has its own API server. -->
+    <forkCount>${test.processes}</forkCount>
   </properties>
 
   <dependencies>

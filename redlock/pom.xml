@@ -13,8 +13,7 @@
   <description>Redlock for Java: leases with fencing tokens, and leader election, on independent Redis nodes.</description>
 
   <properties>
-    <!-- The simulations need Java's optimizer. -->
-    <test.jvm.flags/>
+    <test.jvm.flags>${test.simulation.flags}</test.jvm.flags>
     <forkCount>${test.processes}</forkCount>
   </properties>
 

@@ -18,7 +18,7 @@ class ProgramRunTest {
     @Test
     @Timeout(30)
     void endsAProgramThatHangs() {
-        assertThatThrownBy(() -> ProgramRun.of(Duration.ofSeconds(5), "sh", "-c", "echo loading; sleep 60; echo done"))
+        assertThatThrownBy(() -> ProgramRun.of(Duration.ofSeconds(2), "sh", "-c", "echo loading; sleep 60; echo done"))
                 .hasMessageContaining("did not end")
                 .hasMessageContaining("loading");
     }

@@ -24,12 +24,15 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /**
  * Runs the checkers in examples/fencing. They must refuse a stalled writer, even during the transaction of the new
  * holder.
  */
 @Timeout(120)
+@Execution(ExecutionMode.CONCURRENT)
 class FencingExamplesTest {
     private static final Path FOLDER = Path.of("..", "examples", "fencing");
     /** As large as real tokens. */

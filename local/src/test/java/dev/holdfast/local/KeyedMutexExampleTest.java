@@ -14,9 +14,12 @@ import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** Runs the replicas of examples/keyed-mutex without a cluster, with the script of their Deployment. */
 @Timeout(120)
+@Execution(ExecutionMode.CONCURRENT)
 class KeyedMutexExampleTest {
     private static final Path FOLDER = Path.of("..", "examples", "keyed-mutex");
 

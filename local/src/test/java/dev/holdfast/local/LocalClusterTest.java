@@ -12,8 +12,11 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** Uses real Redis nodes and sidecars. */
+@Execution(ExecutionMode.CONCURRENT)
 class LocalClusterTest {
     private static final String TWO_LOCKS = """
         apiVersion: holdfast.dev/v1alpha1

@@ -19,9 +19,12 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** What {@code ./holdfast local} shows of shards. Uses a real Redis node and real sidecars. */
 @Timeout(180)
+@Execution(ExecutionMode.CONCURRENT)
 class LocalShardsTest {
     private static final Duration SOON = Duration.ofSeconds(40);
     private static final Duration REPLY = Duration.ofSeconds(10);

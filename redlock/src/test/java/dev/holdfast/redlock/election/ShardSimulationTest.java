@@ -22,7 +22,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class ShardSimulationTest {
 
     private static final int FIRST = Integer.getInteger("shards.first", 1);
-    private static final int SCHEDULES = Integer.getInteger("shards.schedules", Extent.of(20, 250));
+    private static final int SCHEDULES = Integer.getInteger("shards.schedules", Extent.of(8, 20, 250));
 
     /** A dead pod's lease, the time until its entry lapses, the settling, and the last promise of a shard that moves. */
     private static final Duration RECOVERY = ofSeconds(30);
