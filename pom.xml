@@ -503,8 +503,8 @@
         <configuration>
           <argLine>--enable-native-access=ALL-UNNAMED -XX:+UseSerialGC -Dtest.process=${surefire.forkNumber} -Dtest.nightly=${test.nightly} ${test.jvm.flags}</argLine>
           <systemPropertyVariables>
-            <test.excluded>${test.excluded}</test.excluded>
-            <test.processes>${test.processes}</test.processes>
+            <test.without>${test.excluded}</test.without>
+            <test.forks>${test.processes}</test.forks>
           </systemPropertyVariables>
           <environmentVariables>
             <HOLDFAST_LOG_FORMAT>text</HOLDFAST_LOG_FORMAT>

@@ -8,8 +8,8 @@ public final class Extent {
         return Boolean.getBoolean("test.nightly") ? all : sample;
     }
 
-    /** @param few for a build that runs no slow tests, such as a plain {@code mvn verify} */
+    /** The same, but only a few in a build without slow tests, such as a plain {@code mvn verify}. */
     public static <T> T of(T few, T sample, T all) {
-        return "any()".equals(System.getProperty("test.excluded")) ? few : of(sample, all);
+        return "any()".equals(System.getProperty("test.without")) ? few : of(sample, all);
     }
 }

@@ -9,7 +9,7 @@ import java.util.concurrent.ThreadLocalRandom;
 /** Finds ports for servers, below the range that the system uses for outgoing connections. */
 public final class FreePorts {
 
-    private static final int PROCESSES = Integer.getInteger("test.processes", 2);
+    private static final int PROCESSES = Integer.getInteger("test.forks", 2);
     private static final int RANGE = 12_000 / PROCESSES;
 
     /** Several processes may run the tests, and none knows what the others have returned. So each has its own range. */
