@@ -121,8 +121,7 @@ function reported(judged) {
   const shortage = lackOfCpu(lock, pod);
   if (shortage) return unlessStuck(pod, cannot(shortage));
   const { cause, text } = causeOf(reason, message);
-  if (isShards(lock) && (reason === "Campaigning" || (reason === "NotHeld" && cause !== "stopping")))
-    return withoutShard(judged);
+  if (isShards(lock) && (reason === "Campaigning" || (reason === "NotHeld" && cause !== "stopping"))) return withoutShard(judged);
   // An older sidecar campaigns during a pause, and the nodes refuse it.
   if (isSuspended(lock) && (reason === "Suspended" || reason === "Campaigning"))
     return unlessStuck(pod, { state: "paused", why: "the lock is paused" });
