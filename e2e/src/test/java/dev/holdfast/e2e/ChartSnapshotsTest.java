@@ -33,13 +33,14 @@ class ChartSnapshotsTest {
     }
 
     /**
-     * Leaves out the CRDs, which have their own test, and the version. Otherwise each release would change every
-     * snapshot.
+     * Leaves out the CRDs and the dashboard, which are copies of files and have their own tests. Also leaves out the
+     * version, or each release would change every snapshot.
      */
     private static String withoutDefinitions(String yaml) {
         return Stream.of(yaml.split("(?m)^---$", -1))
                         .filter(document -> document.contains("kind:"))
                         .filter(document -> !document.contains("\nkind: CustomResourceDefinition\n"))
+                        .map(document -> document.replaceFirst("(?s)(\n  holdfast\\.json:).*", "$1"))
                         .map(document -> document.strip().replace(Project.VERSION, "VERSION"))
                         .collect(Collectors.joining("\n---\n"))
                 + "\n";
