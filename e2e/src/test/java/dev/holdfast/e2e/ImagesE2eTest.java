@@ -64,7 +64,8 @@ class ImagesE2eTest {
         Map<String, String> knownByAClass = Map.of(
                 "io.vertx/vertx-core", "io/vertx/core/Vertx.class",
                 "org.jspecify/jspecify", "org/jspecify/annotations/NullMarked.class");
-        Set<String> notFromAJarOfTheirOwn = Set.of("dev.holdfast/holdfast-sidecar", "org.jctools/jctools-core");
+        Set<String> notFromAJarOfTheirOwn =
+                Set.of("dev.holdfast/holdfast-sidecar", "org.jctools/jctools-core", "org.jctools/jctools-core-jdk11");
 
         List<String> listed = listed(root, "sidecar").stream()
                 .map(component -> component.at("/group").asText() + "/"

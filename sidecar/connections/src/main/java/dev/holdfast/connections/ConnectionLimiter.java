@@ -154,7 +154,8 @@ public abstract class ConnectionLimiter<C extends LimitedConnection> implements 
     }
 
     private void checkUnfinished(long timer) {
-        List<C> unfinished = open.values().stream().filter(C::isUnfinished).toList();
+        List<C> unfinished =
+                open.values().stream().filter(LimitedConnection::isUnfinished).toList();
         unfinished.stream().filter(it -> it.unfinishedChecks++ >= CHECKS).forEach(this::timeOut);
         if (unfinished.isEmpty()) { // An idle process should sleep.
             checksUnfinished = false;

@@ -48,7 +48,7 @@ public record ClusterAgreement(String reason, String message) {
         return reason.equals(NAME_MISSING) || reason.equals(NAME_TAKEN);
     }
 
-    /** @param cluster the name of this cluster, which the set does not list */
+    /** The set does not list the name of this cluster, which may be empty. */
     public static ClusterAgreement withoutName(String cluster, RedisNodeSet set) {
         String listed = "external.clusters of RedisNodeSet \""
                 + set.getMetadata().getName() + "\" (" + String.join(", ", NodeSetNames.clusters(set)) + ')';

@@ -61,7 +61,7 @@ public final class SharedSets implements AutoCloseable {
         locks = local;
     }
 
-    /** @param onChange runs when {@link #agreement} has another result */
+    /** Reads the sets from this cache, and calls {@code onChange} when {@link #agreement} has another result. */
     public void follow(Function<ResourceID, Optional<RedisNodeSet>> cache, Consumer<ResourceID> onChange) {
         sets = cache;
         onSetChange = onChange;

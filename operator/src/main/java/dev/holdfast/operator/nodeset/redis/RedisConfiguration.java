@@ -79,7 +79,7 @@ public final class RedisConfiguration {
         return quantities(Map.of("memory", memory), spec.resources().limits());
     }
 
-    /** @param asked by resource name; overrides the defaults */
+    /** Merges amounts by the name of their resource. Those that were asked for override the defaults. */
     public static Map<String, Quantity> quantities(Map<String, String> defaults, Map<String, String> asked) {
         Map<String, Quantity> merged = new HashMap<>();
         defaults.forEach((name, amount) -> merged.put(name, new Quantity(amount)));
