@@ -9,6 +9,7 @@ import static org.awaitility.Awaitility.await;
 import dev.holdfast.contract.LockFile;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.RedisNodeSet;
+import dev.holdfast.crds.RedisNodeSetStatus.State;
 import dev.holdfast.operator.api.Json;
 import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.operator.nodeset.ClusterRedis;
@@ -371,10 +372,14 @@ class QuarantineBoundsTest {
             operator.makeUnready("holdfast-cluster-" + slot);
         }
 
+        // While a node is still down, the status rightly expects a quarantine twice as long.
         String expectedAt = await().atMost(SOON)
                 .until(
-                        () -> operator.nodeSet("cluster").getStatus().quorumExpectedAt(),
-                        at -> at != null && Instant.parse(at).isBefore(lostAt.plus(SOON)));
+                        () -> operator.nodeSet("cluster").getStatus(),
+                        status -> status.quorumExpectedAt() != null
+                                && Instant.parse(status.quorumExpectedAt()).isBefore(lostAt.plus(SOON))
+                                && status.nodes().stream().allMatch(node -> node.state() == State.Quarantined))
+                .quorumExpectedAt();
         await().atMost(SOON)
                 .until(
                         () -> shop.lockCondition("payments", "Ready").getMessage(),
