@@ -124,26 +124,14 @@ final class PodInjector {
         Map<Integer, String> declared = DeclaredPorts.of(pod.getSpec(), wanted);
         SidecarPorts ports = SidecarPorts.of(pod, declared);
         StopOnLoss.check(pod, start, ports, wanted);
-        Container sidecar = ports.setIn(SidecarContainer.of(settings, start, pod.getSpec()));
-        if (wanted.stream().anyMatch(WantedLock::isSharded)) {
-            sidecar = SidecarContainer.withMachine(sidecar);
-        }
-        int locksAndShards =
-                wanted.stream().mapToInt(lock -> Math.max(1, lock.shards())).sum();
-        if (wanted.stream().noneMatch(WantedLock::isMutex)) {
-            sidecar = SidecarContainer.forElections(sidecar, locksAndShards);
-        }
-        if (lookup.isOpenShift()) {
-            sidecar = SidecarContainer.forOpenShift(sidecar);
-        }
+        Container sidecar = sidecar(pod, start, ports, wanted);
         Optional<Container> wait = Optional.empty();
-        // A sidecar that is there keeps its resources, because an autoscaler's webhook may have chosen them. It may
-        // also
-        // be too old for a wait container.
+        // A sidecar that is there keeps its resources, because an autoscaler's webhook may have chosen them.
+        // It may also be too old for a wait container.
         boolean isNew = SidecarContainer.in(pod.getSpec()).isEmpty();
         if (isNew) {
             List<LimitRange> ranges = lookup.limitRanges(namespace);
-            ResourceRequirements resources = SidecarResources.of(pod, configuredResources(pod, locksAndShards), ranges);
+            ResourceRequirements resources = SidecarResources.of(pod, configuredResources(pod, wanted), ranges);
             sidecar.setResources(resources);
             if (start == Start.WhenHeld && settings.addsWaitContainer()) {
                 sidecar = WaitContainer.tell(sidecar);
@@ -178,14 +166,29 @@ final class PodInjector {
         return patch.isEmpty() ? new Skip(Skip.Reason.ALREADY_INJECTED) : new Inject(patch, warnings);
     }
 
-    private ResourceRequirements configuredResources(Pod pod, int locksAndShards) {
+    private Container sidecar(Pod pod, Start start, SidecarPorts ports, List<WantedLock> wanted) {
+        Container sidecar = ports.setIn(SidecarContainer.of(settings, start, pod.getSpec()));
+        if (wanted.stream().anyMatch(WantedLock::isSharded)) {
+            sidecar = SidecarContainer.withMachine(sidecar);
+        }
+        if (wanted.stream().noneMatch(WantedLock::isMutex)) {
+            sidecar = SidecarContainer.forElections(sidecar, locksAndShards(wanted));
+        }
+        return lookup.isOpenShift() ? SidecarContainer.forOpenShift(sidecar) : sidecar;
+    }
+
+    private static int locksAndShards(List<WantedLock> wanted) {
+        return wanted.stream().mapToInt(lock -> Math.max(1, lock.shards())).sum();
+    }
+
+    private ResourceRequirements configuredResources(Pod pod, List<WantedLock> wanted) {
         boolean isAuto = switch (settings.autoCpu()) {
             case NEVER -> false;
             case UNLESS_UPGRADED -> !lookup.isUpgraded();
             case ALWAYS -> true;
         };
         return isAuto
-                ? SidecarResources.withAutoCpu(pod.getSpec(), locksAndShards, settings.resources())
+                ? SidecarResources.withAutoCpu(pod.getSpec(), locksAndShards(wanted), settings.resources())
                 : settings.resources();
     }
 

@@ -34,17 +34,17 @@ final class WaitContainer {
 
     /** Builds the container from the pod's new sidecar. */
     static Container of(Container sidecar, SidecarPorts ports, ResourceRequirements resources) {
-        return new ContainerBuilder()
+        Container wait = new ContainerBuilder()
                 .withName(PodContract.WAIT_CONTAINER)
                 .withImage(sidecar.getImage())
                 .withImagePullPolicy(sidecar.getImagePullPolicy())
                 .withArgs(PodContract.WAIT_ARGUMENT)
-                .withWorkingDir("/app/profiles/elections")
                 .withEnv(new EnvVar(SidecarVariables.HEALTH_PORT, Integer.toString(ports.health()), null))
                 .withResources(resources)
                 .withSecurityContext(sidecar.getSecurityContext())
                 .withTerminationMessagePolicy(sidecar.getTerminationMessagePolicy())
                 .build();
+        return SidecarContainer.forElections(wait, 0);
     }
 
     static boolean isOurs(Container container) {

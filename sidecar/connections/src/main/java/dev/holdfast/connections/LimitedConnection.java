@@ -34,7 +34,7 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
 
     private final HttpConnection http;
     private final Channel channel;
-    private final DecoderLimits decoding;
+    private final DecoderLimits decoderLimits;
     private Runnable onChange = () -> {};
     private @Nullable Parser parser;
     private long stepStart = System.nanoTime();
@@ -57,10 +57,10 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
      */
     public record DecoderLimits(int readSize, int lineSize, int headersSize, int headers, boolean pipelining) {}
 
-    protected LimitedConnection(HttpConnection http, DecoderLimits decoding) {
+    protected LimitedConnection(HttpConnection http, DecoderLimits decoderLimits) {
         this.http = http;
         this.channel = NettyChannels.of(http);
-        this.decoding = decoding;
+        this.decoderLimits = decoderLimits;
     }
 
     /** Whether the server works on its request. The limiter never closes it then. */
@@ -80,7 +80,7 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
         onChange = observer;
         channel.config()
                 .setRecvByteBufAllocator(
-                        new FixedRecvByteBufAllocator(decoding.readSize()).maxMessagesPerRead(READS_AT_A_TIME));
+                        new FixedRecvByteBufAllocator(decoderLimits.readSize()).maxMessagesPerRead(READS_AT_A_TIME));
         channel.pipeline().replace(HttpRequestDecoder.class, "httpDecoder", this);
         http.closeHandler(_ -> drop());
     }
@@ -189,10 +189,10 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
             bytes.skipBytes(bytes.readableBytes());
         } else if (!awaitsResponse() && (inRequest || channel.isWritable())) {
             decodeRequest(context, bytes, messages);
-        } else if (decoding.pipelining()) {
+        } else if (decoderLimits.pipelining()) {
             holdsBack = true;
             // Reads on at first, because only a read shows that the client has disconnected.
-            channel.config().setAutoRead(bytes.readableBytes() < decoding.readSize());
+            channel.config().setAutoRead(bytes.readableBytes() < decoderLimits.readSize());
         } else {
             takesRequests = false;
             if (!awaitsResponse()) {
@@ -225,7 +225,7 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
         }
         if (!inRequest) {
             beginStep();
-            if (requestBytes > decoding.readSize()) {
+            if (requestBytes > decoderLimits.readSize()) {
                 parser = null; // It would keep a buffer as long as the longest line.
             }
         }
@@ -273,8 +273,8 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
 
         Parser() {
             super(new HttpDecoderConfig()
-                    .setMaxInitialLineLength(decoding.lineSize())
-                    .setMaxHeaderSize(decoding.headersSize()));
+                    .setMaxInitialLineLength(decoderLimits.lineSize())
+                    .setMaxHeaderSize(decoderLimits.headersSize()));
         }
 
         void parse(ChannelHandlerContext context, ByteBuf bytes, List<Object> messages) throws Exception {
@@ -283,8 +283,8 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
 
         @Override
         protected AsciiString splitHeaderName(byte[] line, int start, int length) {
-            if (++requestHeaders > decoding.headers()) {
-                throw new TooLongHttpHeaderException("more than " + decoding.headers() + " headers");
+            if (++requestHeaders > decoderLimits.headers()) {
+                throw new TooLongHttpHeaderException("more than " + decoderLimits.headers() + " headers");
             }
             return super.splitHeaderName(line, start, length);
         }

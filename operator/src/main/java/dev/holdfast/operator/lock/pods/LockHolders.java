@@ -109,7 +109,7 @@ public record LockHolders(String lock, List<Hold> holds, List<Pod> claims, List<
     /** What the user must do if the lock has no candidates. */
     public String howToGetCandidates() {
         return living.stream()
-                .filter(LockHolders::runsWithoutSidecar)
+                .filter(LockHolders::runsWithoutInjection)
                 .map(pod -> pod.getMetadata().getName())
                 .min(Comparator.naturalOrder())
                 .map(name -> "pod " + name + " has no sidecar, because it is older than its label or than the"
@@ -125,7 +125,7 @@ public record LockHolders(String lock, List<Hold> holds, List<Pod> claims, List<
                 && !sidecarRuns(pod);
     }
 
-    private static boolean runsWithoutSidecar(Pod pod) {
+    private static boolean runsWithoutInjection(Pod pod) {
         return pod.getStatus() != null
                 && "Running".equals(pod.getStatus().getPhase())
                 && sidecar(pod).findAny().isEmpty();
