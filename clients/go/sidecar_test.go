@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
@@ -25,4 +26,17 @@ func TestOnlyAMissingSidecarIsBlamedOnTheLabel(t *testing.T) {
 	expect(50*time.Millisecond, "it may lack CPU")
 	silent.Close()
 	expect(time.Minute, "the label holdfast.dev/inject")
+}
+
+func TestAMissingRouteIsBlamedOnTheSidecarsVersion(t *testing.T) {
+	for _, problem := range []string{`{"code":"NoSuchPath","detail":"any words"}`, `{"detail":"no such path; there are"}`} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			http.Error(w, problem, http.StatusNotFound)
+		}))
+		_, err := NewAt(server.URL).send(context.Background(), request{method: http.MethodGet, path: "/"})
+		server.Close()
+		if err == nil || !strings.Contains(err.Error(), "too old") {
+			t.Errorf("got %v for %s", err, problem)
+		}
+	}
 }

@@ -5,7 +5,7 @@ import { createServer } from "node:net";
 import { test } from "node:test";
 import { fenceName, keyName } from "../dist/formats.js";
 import { Holdfast, HoldfastError, LeaseLostError, shardOf } from "../dist/index.js";
-import { Sidecar } from "../dist/sidecar.js";
+import { errorOf, Sidecar } from "../dist/sidecar.js";
 import { Term } from "../dist/term.js";
 
 test("the formats match the vectors", () => {
@@ -43,4 +43,9 @@ test("only a missing sidecar is blamed on the label", async () => {
 
   assert.match(late.detail, /it may lack CPU/);
   assert.match((await sidecar.send(["GET", "/"])).detail, /the label holdfast.dev\/inject/);
+});
+
+test("a missing route is blamed on the sidecar's version", () => {
+  assert.match(errorOf({ status: 404, code: "NoSuchPath", detail: "any words" }).message, /too old/);
+  assert.match(errorOf({ status: 404, detail: "no such path; there are" }).message, /too old/);
 });

@@ -15,7 +15,7 @@ import pytest
 import holdfast
 from holdfast._formats import fence_name, key_name
 from holdfast._runtime import Threads, run_blocking
-from holdfast._sidecar import Request, Sidecar, parse
+from holdfast._sidecar import Request, Response, Sidecar, parse
 
 
 class Granting(http.server.BaseHTTPRequestHandler):
@@ -117,3 +117,8 @@ def test_only_a_missing_sidecar_is_blamed_on_the_label():
         assert "it may lack CPU" in run_blocking(sidecar.send(Request("GET", "/"), 0.05)).body["detail"]
 
     assert "the label holdfast.dev/inject" in run_blocking(sidecar.send(Request("GET", "/"))).body["detail"]
+
+
+@pytest.mark.parametrize("problem", [{"code": "NoSuchPath", "detail": "any"}, {"detail": "no such path; there are"}])
+def test_missing_route_is_blamed_on_the_sidecars_version(problem):
+    assert "too old" in str(Response(404, problem, 0).error())

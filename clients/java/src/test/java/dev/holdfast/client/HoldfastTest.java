@@ -27,6 +27,8 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Tests what the client does when several things happen at once. */
 @Timeout(60)
@@ -83,6 +85,35 @@ class HoldfastTest {
 
             assertThat(requests.take()).startsWith("POST ");
             assertThat(requests.take()).isEqualTo("DELETE /v1/leases/id");
+        } finally {
+            server.stop(0);
+        }
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "NoSuchPath, any words, too old",
+        "'', no such path; there are, too old",
+        "LockHasShards, any words, holdfast.shards(lock)",
+        "'', orders has mode Shards, holdfast.shards(lock)"
+    })
+    void adviceFollowsTheCodeOrElseTheWordsOfAReleasedSidecar(String code, String detail, String advice)
+            throws IOException {
+        HttpServer server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+        server.createContext("/", exchange -> {
+            exchange.sendResponseHeaders(404, 0);
+            try (OutputStream body = exchange.getResponseBody()) {
+                body.write("{\"code\":\"%s\",\"detail\":\"%s\"}"
+                        .formatted(code, detail)
+                        .getBytes(StandardCharsets.UTF_8));
+            }
+        });
+        server.start();
+        try {
+            URI address = URI.create("http://127.0.0.1:" + server.getAddress().getPort());
+
+            assertThatThrownBy(new HttpSidecar(address).acquire("orders", "order-7", Wait.atMost(LONG))::join)
+                    .hasMessageContaining(advice);
         } finally {
             server.stop(0);
         }
