@@ -49,6 +49,8 @@ class FaultsTest {
         cluster = new RedisCluster(3, LONG);
         a = sidecar("pod-a", LEASE, Map.of());
         b = sidecar("pod-b", LEASE, Map.of());
+        // In a pod, the application also starts only when its sidecar responds.
+        await().atMost(LONG).until(() -> a.state().isPresent() && b.state().isPresent());
         one = Holdfast.connect(URI.create(a.base()));
         other = Holdfast.connect(URI.create(b.base()));
     }
