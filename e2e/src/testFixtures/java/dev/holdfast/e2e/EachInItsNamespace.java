@@ -34,7 +34,7 @@ abstract class EachInItsNamespace {
 
     @AfterEach
     void clear() {
-        kube.deleteNamespace();
+        kube.deleteNamespaceAndAwaitPods();
     }
 
     @AfterAll

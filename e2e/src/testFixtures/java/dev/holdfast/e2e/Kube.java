@@ -1,5 +1,7 @@
 package dev.holdfast.e2e;
 
+import static org.awaitility.Awaitility.await;
+
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.fabric8.kubernetes.api.model.ConfigMapBuilder;
@@ -53,6 +55,16 @@ record Kube(KubernetesClient client, String namespace) implements AutoCloseable 
     void deleteNamespace() {
         client.namespaces().withName(namespace).delete();
         client.namespaces().withName(namespace).waitUntilCondition(Objects::isNull, 3, TimeUnit.MINUTES);
+    }
+
+    /** Returns when the pods are gone. Kubernetes removes the empty namespace up to half a grace period later. */
+    void deleteNamespaceAndAwaitPods() {
+        client.namespaces().withName(namespace).delete();
+        await("no pods in " + namespace)
+                .atMost(Duration.ofMinutes(3))
+                .pollInterval(Duration.ofMillis(500))
+                .until(() ->
+                        client.pods().inNamespace(namespace).list().getItems().isEmpty());
     }
 
     /** Deletes the namespace, and does not wait until it is gone. */
