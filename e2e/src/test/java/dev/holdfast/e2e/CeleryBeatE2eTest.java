@@ -25,7 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
         named = StopOnLossE2eTest.MACHINE,
         matches = ".+",
         disabledReason = "needs three machines; run e2e/gate as root")
-@Tag("slice-8")
+@Tag("slice-9")
 class CeleryBeatE2eTest extends EachInItsNamespace {
 
     private static final String PROBE =

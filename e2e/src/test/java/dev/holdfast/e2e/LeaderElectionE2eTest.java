@@ -34,7 +34,7 @@ import org.junit.jupiter.api.TestMethodOrder;
 @Order(Order.DEFAULT + 1)
 @TestInstance(Lifecycle.PER_CLASS)
 @TestMethodOrder(OrderAnnotation.class)
-@Tag("slice-5")
+@Tag("slice-12")
 class LeaderElectionE2eTest {
 
     /**

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
  * say.
  */
 @OnCluster
-@Tag("slice-2")
+@Tag("slice-11")
 class NodeSetExamplesE2eTest extends EachInItsNamespace {
 
     private static final Duration PATIENCE = Duration.ofMinutes(3);

@@ -27,7 +27,7 @@ import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
 
 /** Three pods on three machines share a lock with a readiness gate. Labels and cordons decide which one holds it. */
 @OnCluster
-@Tag("slice-2")
+@Tag("slice-8")
 @EnabledIfEnvironmentVariable(
         named = MachinesE2eTest.COMMAND,
         matches = ".+",

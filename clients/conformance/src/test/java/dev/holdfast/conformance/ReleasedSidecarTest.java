@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Pod a runs the sidecar from the image of fe749976. CI starts this test by its name, when it has built that image. */
+/** Pod a runs the sidecar from the image of fe749976. Slice 10 starts this test by its name, when it has built that image. */
 @Tag("alone")
 class ReleasedSidecarTest extends ClientContract {
     @Override
