@@ -508,6 +508,8 @@
           </systemPropertyVariables>
           <environmentVariables>
             <HOLDFAST_LOG_FORMAT>text</HOLDFAST_LOG_FORMAT>
+            <!-- These two write a line for each key and each pod, and some tests have a thousand. -->
+            <HOLDFAST_LOG_LEVEL>mutex=WARN,dev.holdfast.operator.webhook.AdmissionHandler=WARN</HOLDFAST_LOG_LEVEL>
           </environmentVariables>
           <trimStackTrace>false</trimStackTrace>
           <excludedGroups>${test.excluded}</excludedGroups>

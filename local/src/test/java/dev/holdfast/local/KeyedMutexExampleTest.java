@@ -11,6 +11,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -20,6 +21,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 /** Runs the replicas of examples/keyed-mutex without a cluster, with the script of their Deployment. */
 @Timeout(120)
 @Execution(ExecutionMode.CONCURRENT)
+@Tag("thorough")
 class KeyedMutexExampleTest {
     private static final Path FOLDER = Path.of("..", "examples", "keyed-mutex");
 

@@ -16,6 +16,7 @@ import java.util.List;
 import java.util.Random;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -25,6 +26,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 /** What {@code ./holdfast local} shows of shards. Uses a real Redis node and real sidecars. */
 @Timeout(180)
 @Execution(ExecutionMode.CONCURRENT)
+@Tag("thorough")
 class LocalShardsTest {
     private static final Duration SOON = Duration.ofSeconds(40);
     private static final Duration REPLY = Duration.ofSeconds(10);

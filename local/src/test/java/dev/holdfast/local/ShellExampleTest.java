@@ -16,6 +16,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.parallel.Execution;
@@ -24,6 +25,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 /** Runs worker.sh with a sidecar that responds as the test says. */
 @Timeout(60)
 @Execution(ExecutionMode.CONCURRENT)
+@Tag("thorough")
 class ShellExampleTest {
     private static final String RESTARTS = "";
 

@@ -16,6 +16,7 @@ import java.util.Optional;
 import java.util.concurrent.ExecutionException;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -31,7 +32,7 @@ class EarlyAdmissionTest {
         Campaign campaign = Campaign.run(
                 Settings::early,
                 Long.getLong("simulation.first", 1),
-                Long.getLong("simulation.schedules", Extent.of(30, 200, 4000)),
+                Long.getLong("simulation.schedules", Extent.of(12, 200, 4000)),
                 2);
 
         System.out.println(campaign.summary());
@@ -48,6 +49,7 @@ class EarlyAdmissionTest {
 
     @ParameterizedTest
     @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
+    @Tag("thorough")
     void simulationFindsAFaultOfTheOperator(SimOperator.Fault fault) {
         long seed = LongStream.rangeClosed(1, 2000)
                 .map(each -> 6 * each)

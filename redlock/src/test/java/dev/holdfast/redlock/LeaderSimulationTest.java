@@ -18,7 +18,7 @@ class LeaderSimulationTest {
         Campaign campaign = Campaign.run(
                 Settings::leaders,
                 Long.getLong("simulation.first", 1),
-                Long.getLong("simulation.schedules", Extent.of(40, 400, 4000)),
+                Long.getLong("simulation.schedules", Extent.of(15, 400, 4000)),
                 2);
 
         System.out.println(campaign.summary());

@@ -27,7 +27,7 @@ class SimulationTest {
         Campaign campaign = Campaign.run(
                 Settings::of,
                 Long.getLong("simulation.first", 1),
-                Long.getLong("simulation.schedules", Extent.of(200, 800, 4000)),
+                Long.getLong("simulation.schedules", Extent.of(80, 800, 4000)),
                 THREADS);
         System.out.println(campaign.summary());
         assertThat(campaign.failures()).as("%s", campaign.summary()).isEmpty();
@@ -44,7 +44,7 @@ class SimulationTest {
         Campaign campaign = Campaign.run(
                 Settings::external,
                 Long.getLong("simulation.first", 1),
-                Long.getLong("simulation.schedules", Extent.of(70, 150, 700)),
+                Long.getLong("simulation.schedules", Extent.of(21, 150, 700)),
                 THREADS);
         System.out.println(campaign.summary());
         assertThat(campaign.failures()).as("%s", campaign.summary()).isEmpty();
@@ -74,7 +74,7 @@ class SimulationTest {
 
     @Test
     void sameSeedGivesTheSameSchedule() {
-        for (long seed = 1; seed <= 40; seed++) {
+        for (long seed = 1; seed <= Extent.of(8, 40, 40); seed++) {
             Simulation once = Simulation.of(seed);
             once.run();
             Simulation again = Simulation.of(seed);

@@ -7,9 +7,11 @@ import java.util.Optional;
 import net.javacrumbs.shedlock.core.ClockProvider;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.SimpleLock;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Kills a process that holds a lock, which ShedLock's own tests do not do. */
+@Tag("thorough")
 class CrashTest {
 
     @Test

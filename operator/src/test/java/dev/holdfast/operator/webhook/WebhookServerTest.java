@@ -33,9 +33,9 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** The endpoint over real HTTPS. */
 class WebhookServerTest {
     private static final Scenario PLAIN = new Scenario(Scenario.FOLDERS.resolve(Path.of("deployment-pod")));
+    private static final IssuedCertificates CERTIFICATES = new IssuedCertificates();
 
     private final Vertx vertx = Vertx.vertx();
-    private final IssuedCertificates certificates = new IssuedCertificates();
     private final List<String> counted = Collections.synchronizedList(new ArrayList<>());
     private final CountDownLatch slow = new CountDownLatch(1);
     private final Lookup lookup = new SlowOrBroken(PLAIN.locks(), slow);
@@ -48,7 +48,7 @@ class WebhookServerTest {
 
     @BeforeEach
     void listen() {
-        present(certificates.first());
+        present(CERTIFICATES.first());
     }
 
     @AfterEach
@@ -95,7 +95,7 @@ class WebhookServerTest {
         X509Certificate before = client().presented();
 
         // When
-        present(certificates.renewed());
+        present(CERTIFICATES.renewed());
 
         // Then
         assertThat(client().presented()).isNotEqualTo(before);
@@ -305,7 +305,7 @@ class WebhookServerTest {
     }
 
     private HttpsClient client() {
-        return new HttpsClient(server.port(), certificates.authority());
+        return new HttpsClient(server.port(), CERTIFICATES.authority());
     }
 
     private static ObjectNode review() {

@@ -14,6 +14,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -153,6 +154,7 @@ class ShardScenesTest {
     }
 
     @Test
+    @Tag("thorough")
     void fromThreePodsToFiftyOnlyTheSurplusMoves() {
         play("3 to 50 pods", SEEDS_OF_FIFTY_PODS, 3, 64, Habit.FOLLOWS, run -> scaleUp(run, 64, 50, 15_000));
         assertAtMost(58 / 64.0, NO_GAP);
@@ -160,6 +162,7 @@ class ShardScenesTest {
 
     /** Heirs stop too, so a shard may move several times. */
     @Test
+    @Tag("thorough")
     void fromFiftyPodsToThreeWithinTwoSeconds() {
         play("50 to 3 pods", SEEDS_OF_FIFTY_PODS, 50, 64, Habit.FOLLOWS, run -> {
             for (VirtualPod pod : shuffled(run).subList(3, 50)) {

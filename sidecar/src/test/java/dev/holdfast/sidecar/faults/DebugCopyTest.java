@@ -12,11 +12,13 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** A real sidecar in a copy by {@code kubectl debug}, where the kubelet passes an empty value for the missing label. */
 @Timeout(120)
+@Tag("thorough")
 class DebugCopyTest {
 
     private static final Duration LEASE = Duration.ofSeconds(4);

@@ -14,12 +14,14 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** An application that starts beside its sidecar, and calls it only once. */
 @Timeout(90)
+@Tag("thorough")
 class FirstCallTest {
 
     private static final Duration LEASE = Duration.ofSeconds(4);

@@ -23,12 +23,14 @@ import java.util.UUID;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The log of a real sidecar and of its libraries. */
 @Timeout(60)
+@Tag("thorough")
 class LogTest {
 
     private static final Path REFERENCE = Path.of("../docs/monitoring.md");

@@ -7,11 +7,13 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Nodes whose names get new addresses, as after a replacement of their pods. */
 @Timeout(60)
+@Tag("thorough")
 class MovedNodesTest {
 
     private static final Duration LEASE = Duration.ofSeconds(2);

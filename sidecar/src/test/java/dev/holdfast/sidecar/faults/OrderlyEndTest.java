@@ -15,11 +15,13 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** A sidecar that terminates while nodes grant it a key. */
 @Timeout(120)
+@Tag("thorough")
 class OrderlyEndTest {
 
     private static final Duration LEASE = Duration.ofSeconds(10);

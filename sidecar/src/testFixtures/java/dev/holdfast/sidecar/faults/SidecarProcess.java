@@ -100,6 +100,7 @@ public final class SidecarProcess implements AutoCloseable {
         command.addAll(options); // They may name another class path.
         command.add(SidecarMain.class.getName());
         builder = new ProcessBuilder(command).redirectErrorStream(true).redirectOutput(log.toFile());
+        builder.environment().remove("HOLDFAST_LOG_LEVEL"); // Tests read its whole log.
         builder.environment()
                 .putAll(Map.of(
                         "HOLDFAST_CONFIG", directory.toString(),
