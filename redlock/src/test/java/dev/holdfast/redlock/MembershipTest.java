@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.redlock.FakeExternalNodes.Client;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
@@ -58,12 +59,8 @@ class MembershipTest {
 
     @Test
     void nodeThatMissedAReplacementRecordsItLater() {
-        NodeState[] servers = Stream.generate(nodes::emptyServer).limit(5).toArray(NodeState[]::new);
-        Client holder = nodes.client("a", servers);
-        nodes.pass(2.5);
-        holder.cutOff.add(servers[4]);
-        servers[0].wipe();
-        nodes.pass(1.5);
+        NodeState[] servers = fiveEmptyServers();
+        Client holder = clientWhoseLastNodeMissedAReplacementOfTheFirst(servers);
 
         holder.cutOff.clear();
         nodes.pass(0.5);
@@ -72,6 +69,61 @@ class MembershipTest {
 
         assertThat(holder.holds()).isTrue();
         assertThat(holder.ends).isZero();
+    }
+
+    @Test
+    void setStartsAgainIfOneOfFiveNodesMissedAReplacementAndTwoOthersLoseTheirMemory() {
+        NodeState[] servers = fiveEmptyServers();
+        Client client = clientWhoseLastNodeMissedAReplacementOfTheFirst(servers);
+
+        servers[1].wipe();
+        servers[2].wipe();
+        nodes.pass(0.1);
+        client.cutOff.clear();
+        nodes.pass(1.5);
+        assertThat(client.holds()).isFalse();
+
+        nodes.pass(3);
+        assertThat(client.holds()).isTrue();
+        assertThat(servers).allMatch(NodeState::isAdmitted);
+    }
+
+    @Test
+    void serverIsNotExpelledWhileANodeThatRecordsItRestartsWithItsData() {
+        NodeState[] servers = fiveEmptyServers();
+        Client holder = clientWhoseLastNodeMissedAReplacementOfTheFirst(servers);
+        String generation = servers[0].generation();
+
+        servers[1].beginGeneration(servers[1].generation(), true);
+        servers[1].restart("restarted");
+        // Requests to readmit this node go astray, until shortly after the node that missed the admission has returned.
+        holder.votesAt[1] = nodes.emptyServer();
+        nodes.pass(0.1);
+        holder.cutOff.clear();
+        nodes.pass(0.01);
+        holder.votesAt[1] = servers[1];
+        nodes.pass(0.5);
+
+        assertThat(servers).allMatch(NodeState::isAdmitted);
+        assertThat(servers[0].generation()).isEqualTo(generation);
+    }
+
+    /** Otherwise waiters would wake each other through that node without end. */
+    @Test
+    void changesOnANodeWithoutAVoteAreIgnored() {
+        Client client = nodes.client("a", nodes.emptyServer(), nodes.votingServer(), nodes.votingServer());
+        nodes.pass(0.1);
+        AtomicInteger changes = new AtomicInteger();
+        client.watch(changes::incrementAndGet);
+        nodes.pass(0.01);
+
+        client.publish(0);
+        nodes.pass(0.01);
+        assertThat(changes).hasValue(0);
+
+        client.publish(1);
+        nodes.pass(0.01);
+        assertThat(changes).hasValue(1);
     }
 
     @Test
@@ -136,6 +188,20 @@ class MembershipTest {
         assertThat(standby.holds()).isTrue();
         assertThat(standby.ends).isZero();
         assertThat(nodes.twoHolders()).isEmpty();
+    }
+
+    /** The client holds the lock, and is still cut off from that node. */
+    private Client clientWhoseLastNodeMissedAReplacementOfTheFirst(NodeState[] servers) {
+        Client client = nodes.client("a", servers);
+        nodes.pass(2.5);
+        client.cutOff.add(servers[servers.length - 1]);
+        servers[0].wipe();
+        nodes.pass(1.5);
+        return client;
+    }
+
+    private NodeState[] fiveEmptyServers() {
+        return Stream.generate(nodes::emptyServer).limit(5).toArray(NodeState[]::new);
     }
 
     private NodeState[] emptyServers() {

@@ -51,9 +51,13 @@ class SimulationTest {
         assertThat(ON_EXTERNAL_NODES).allMatch(count -> campaign.statistics().get(count) > 0, "happens");
     }
 
-    /** Waiters woke each other through nodes without a vote; a server was expelled while another one restarted. */
+    /**
+     * Waiters woke each other through nodes without a vote; a server was expelled while another one restarted; one of
+     * five nodes missed an admission, and two others then lost their memory. A change of the engine gives these seeds
+     * other schedules, so {@link MembershipTest} also has each case.
+     */
     @ParameterizedTest
-    @ValueSource(longs = {19_145, 19_859})
+    @ValueSource(longs = {19_145, 19_859, 20_559})
     void rareScheduleOnExternalNodes(long seed) {
         assertThatNoException().isThrownBy(Simulation.of(Settings.external(seed))::run);
     }

@@ -3,8 +3,11 @@ package dev.holdfast.redlock;
 import dev.holdfast.redlock.ExternalNode.Change;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.BiConsumer;
@@ -90,6 +93,7 @@ final class FakeExternalNodes {
         private final String name;
         private final List<String> clusters;
         private final Redlock redlock;
+        private final Map<Integer, Consumer<Reply.Observed>> lastSubscribers = new HashMap<>();
         private final List<Delayed> delayed = new ArrayList<>();
         private Optional<Lease> lease = Optional.empty();
 
@@ -138,6 +142,17 @@ final class FakeExternalNodes {
 
         void shareWith(String... now) {
             redlock.shareWith(List.of(now));
+        }
+
+        /** Subscribes to changes on all nodes. They come only from {@link #publish}. */
+        void watch(Runnable onChange) {
+            redlock.roster(LOCK).watch(onChange);
+        }
+
+        /** Sends a change from one node to the subscription that was made last. */
+        void publish(int place) {
+            Objects.requireNonNull(lastSubscribers.get(place))
+                    .accept(new Reply.Observed(new LockRecord(LockRecord.FREE, 0, 0), 0, 0));
         }
 
         /** Ends the process. Its delayed changes may still arrive. */
@@ -212,6 +227,7 @@ final class FakeExternalNodes {
 
         @Override
         public Subscription subscribe(String lock, Runnable missed, Consumer<Reply.Observed> observer) {
+            client.lastSubscribers.put(place, observer);
             return () -> {};
         }
 

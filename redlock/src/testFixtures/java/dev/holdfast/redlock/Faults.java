@@ -1,9 +1,11 @@
 package dev.holdfast.redlock;
 
+import dev.holdfast.redlock.ExternalNode.Voter;
 import dev.holdfast.redlock.Settings.Focus;
 import dev.holdfast.redlock.Settings.Memory;
 import dev.holdfast.redlock.Statistics.Count;
 import java.util.Arrays;
+import java.util.List;
 import java.util.function.LongSupplier;
 
 /** Injects one fault after another until the simulation becomes calm. */
@@ -167,9 +169,35 @@ final class Faults {
         }
         return switch (settings.memory) {
             case KEPT -> false;
-            case SOME_LOST -> others >= settings.nodes - (settings.nodes / 2 + 1) + 1;
+            case SOME_LOST -> others >= votersNeeded();
             case ALL_LOST -> true;
         };
+    }
+
+    /** So many voters have a node in common with every quorum. */
+    private int votersNeeded() {
+        return settings.nodes - (settings.nodes / 2 + 1) + 1;
+    }
+
+    /**
+     * The votes of an external server do not count while another voter has missed its admission. So a loss that {@link
+     * #mayForget} allows can still leave too few votes, and the set must then start again.
+     */
+    private void beforeLoss(SimNode node) {
+        List<Voter> voters = Arrays.stream(simulation.nodes)
+                .filter(other -> other != node)
+                .flatMap(other -> other.state.external.voter(other.slot, settings.nodes).stream())
+                .toList();
+        long counted = voters.stream()
+                .filter(voter -> voters.stream().noneMatch(other -> hasMissed(other, voter)))
+                .count();
+        if (counted < votersNeeded() && simulation.clientRules instanceof SimRules rules) {
+            rules.allowAdmissionByClock();
+        }
+    }
+
+    private static boolean hasMissed(Voter voter, Voter admitted) {
+        return voter.members().at(admitted.place()).turn() < admitted.member().turn();
     }
 
     private void restart(SimNode node) {
@@ -184,6 +212,7 @@ final class Faults {
         if (node.durableStorage && node.state.isDurable()) {
             node.restartWithData();
         } else if (mayForget(node)) {
+            beforeLoss(node);
             node.restartForgetful();
         } else {
             return;
@@ -194,10 +223,12 @@ final class Faults {
 
     private void wipe(SimNode node) {
         if (node.up && mayForget(node)) {
+            beforeLoss(node);
             node.wipe();
             if (random.percent(40)) {
                 simulation.at(simulation.now + random.below(3 * lease), () -> {
                     if (!simulation.calm && mayForget(node)) {
+                        beforeLoss(node);
                         node.wipe();
                     }
                 });

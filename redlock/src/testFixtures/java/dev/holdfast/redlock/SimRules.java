@@ -6,14 +6,19 @@ package dev.holdfast.redlock;
  */
 class SimRules extends SafetyRules {
 
-    private final boolean clocksAgree;
+    private boolean admitsByClock;
 
     SimRules(Settings settings) {
-        this.clocksAgree = !settings.wrongWalls;
+        this.admitsByClock = !settings.wrongWalls;
+    }
+
+    /** Call this when a fault leaves too few votes for any other way to admit a node. */
+    void allowAdmissionByClock() {
+        admitsByClock = true;
     }
 
     @Override
     boolean mayAdmitByClock() {
-        return clocksAgree;
+        return admitsByClock;
     }
 }
