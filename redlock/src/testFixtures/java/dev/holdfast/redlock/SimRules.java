@@ -2,7 +2,7 @@ package dev.holdfast.redlock;
 
 /**
  * The unbroken rules of clients. If wall clocks are arbitrary, no node is admitted by the clock, because the protocol
- * then does not guarantee the order of tokens.
+ * then does not guarantee the order of tokens. The exception is a set of external nodes that must start again.
  */
 class SimRules extends SafetyRules {
 
