@@ -1,11 +1,7 @@
 package dev.holdfast.operator;
 
+import dev.holdfast.sidecar.kubernetes.ApiServerProcess;
 import io.fabric8.kubernetes.client.KubernetesClient;
-import java.nio.file.Files;
-import java.nio.file.Path;
-import java.util.Comparator;
-import java.util.Optional;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.extension.ConditionEvaluationResult;
 import org.junit.jupiter.api.extension.ExecutionCondition;
 import org.junit.jupiter.api.extension.ExtensionContext;
@@ -19,10 +15,9 @@ public final class RealApiServer implements ExecutionCondition, ParameterResolve
 
     @Override
     public ConditionEvaluationResult evaluateExecutionCondition(ExtensionContext context) {
-        return version().isPresent()
+        return ApiServerProcess.programs().isPresent()
                 ? ConditionEvaluationResult.enabled("the API server's programs exist")
-                : ConditionEvaluationResult.disabled("needs kube-apiserver, etcd and kubectl in " + directory()
-                        + "/k8s/<version>-linux-amd64 (or in the folder that KUBE_API_TEST_DIR names)");
+                : ConditionEvaluationResult.disabled(ApiServerProcess.NOT_INSTALLED);
     }
 
     @Override
@@ -36,33 +31,12 @@ public final class RealApiServer implements ExecutionCondition, ParameterResolve
         // Stopped with the root context, after every extension of a test class.
         ApiServer server = context.getRoot()
                 .getStore(ExtensionContext.Namespace.create(RealApiServer.class))
-                .getOrComputeIfAbsent(
-                        KEY, _ -> new ApiServer(directory(), version().orElseThrow()), ApiServer.class);
+                .getOrComputeIfAbsent(KEY, _ -> new ApiServer(), ApiServer.class);
         return parameter.getParameter().getType() == ApiServer.class ? server : server.client();
     }
 
     /** Starts the API server of a second cluster. The caller closes it. */
     static ApiServer another() {
-        return new ApiServer(directory(), version().orElseThrow());
-    }
-
-    private static Path directory() {
-        String named = System.getenv("KUBE_API_TEST_DIR");
-        return named == null ? Path.of(System.getProperty("user.home"), ".kubeapitest") : Path.of(named);
-    }
-
-    private static Optional<String> version() {
-        Path programs = directory().resolve("k8s");
-        if (!Files.isDirectory(programs)) {
-            return Optional.empty();
-        }
-        try (Stream<Path> versions = Files.list(programs)) {
-            return versions.filter(folder -> Stream.of("kube-apiserver", "etcd", "kubectl")
-                            .allMatch(program -> Files.isExecutable(folder.resolve(program))))
-                    .map(folder -> folder.getFileName().toString().replaceFirst("-.*", ""))
-                    .max(Comparator.naturalOrder());
-        } catch (java.io.IOException e) {
-            throw new java.io.UncheckedIOException(e);
-        }
+        return new ApiServer();
     }
 }

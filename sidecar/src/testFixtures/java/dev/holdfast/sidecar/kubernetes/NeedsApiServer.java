@@ -19,11 +19,10 @@ public @interface NeedsApiServer {
     final class Condition implements ExecutionCondition {
         @Override
         public ConditionEvaluationResult evaluateExecutionCondition(ExtensionContext context) {
-            if (TestApiServer.isInstalled()) {
+            if (ApiServerProcess.programs().isPresent()) {
                 return ConditionEvaluationResult.enabled("the programs are installed");
             }
-            String reason = "skipped: put etcd, kube-apiserver and kubectl into " + TestApiServer.DIRECTORY
-                    + "/k8s/<version>-linux-amd64, or set KUBE_API_TEST_DIR";
+            String reason = "skipped: " + ApiServerProcess.NOT_INSTALLED;
             System.err.println(context.getDisplayName() + " " + reason);
             return ConditionEvaluationResult.disabled(reason);
         }
