@@ -33,7 +33,7 @@ final class WaitQueue implements Line.Waiter {
     /** A waiter that has counted down to this rank polls, because earlier waiters may have come out of their lines. */
     static final int NEARLY_FIRST = 1;
 
-    /** In nanoseconds. Enough for the answers to a poll. */
+    /** In nanoseconds. Usually enough for the answers to a poll. */
     private static final long LAST_LOOK = 12 * STEP;
 
     /** Nodes remove a waiter from the queue after it has missed this many polls. */
@@ -73,6 +73,9 @@ final class WaitQueue implements Line.Waiter {
     private int preference;
     private final BitSet failedPolls = new BitSet(0);
     private @Nullable Tick lastOutage;
+
+    /** The nodes that have reported the rank since {@link #refreshRank}. */
+    private BitSet refreshed = new BitSet(0);
 
     /** When each node last notified the waiter of a renewal. */
     private final @Nullable Tick[] renewedAt;
@@ -125,7 +128,7 @@ final class WaitQueue implements Line.Waiter {
             contenders.left(before);
             contenders.joined(id, this::poll);
             withdraw(before);
-            pollAll();
+            refreshRank();
         }
     }
 
@@ -137,8 +140,14 @@ final class WaitQueue implements Line.Waiter {
     /** The lock can be taken. A better waiter may have joined since the last poll. */
     void onTakeable() {
         if (staysBehind()) {
-            pollAll();
+            refreshRank();
         }
+    }
+
+    /** Responses to earlier polls may still arrive. They go to the earlier set, and do not count. */
+    private void refreshRank() {
+        refreshed = new BitSet(0);
+        pollAll();
     }
 
     /** Whether the waiter stands in the queue on the nodes. */
@@ -287,7 +296,8 @@ final class WaitQueue implements Line.Waiter {
         // The rank does not include waiters that joined the queue since the last poll.
         long ahead = rank() + (comesLast ? 1L : 0);
         long turn = Math.min(ahead * STEP, LONGEST_TURN);
-        return staysBehind() ? turn + (ahead == 0 ? LAST_LOOK : headStart) : turn;
+        boolean isFirst = ahead == 0 && refreshed.cardinality() >= engine.quorum;
+        return staysBehind() ? turn + (isFirst ? LAST_LOOK : headStart) : turn;
     }
 
     /** How many waiters are ahead of this one, as the median of the nodes' answers. */
@@ -331,7 +341,11 @@ final class WaitQueue implements Line.Waiter {
     private void poll(int node, IntConsumer afterReply) {
         if (joined) {
             long stays = POLLS_TO_STAY * pollEvery / 1_000_000;
+            BitSet responded = refreshed;
             engine.ask(node, new Request.Observe(name, waiterId, stays), reply -> {
+                if (reply instanceof Reply.Observed) {
+                    responded.set(node);
+                }
                 onPolled(node, reply);
                 afterReply.accept(node);
             });

@@ -16,6 +16,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Who cannot work lets others go first, and takes the lock if none of them does. */
 class StandingTest {
@@ -130,6 +131,38 @@ class StandingTest {
         nodes.time.pass(MOMENT);
 
         assertThat(leaving.lease).isDone();
+    }
+
+    /** The better candidate arrives after the other's last poll, and needs a moment, as on a busy machine. */
+    @ParameterizedTest
+    @ValueSource(ints = {1, 30, 150})
+    void betterCandidateGoesFirstWhenResponsesAreSlow(int millis) {
+        Lease first = held();
+        Candidate failing = candidate("failing", Standing.FAILING);
+        Candidate works = new Candidate(nodes.client("works"), LOCK, Standing.WORKS);
+        works.contender.start(Duration.ofMillis(500));
+        nodes.time.pass(MOMENT);
+        nodes.respondAfter(Duration.ofMillis(millis));
+
+        first.release();
+        nodes.time.pass(Duration.ofSeconds(1));
+
+        assertThat(failing.lease).isNotDone();
+        assertThat(works.lease).isDone();
+    }
+
+    @Test
+    void onlyCandidateWaitsForItsPollAndNotForTheHeadStart() {
+        Lease first = held();
+        Candidate failing = candidate("failing", Standing.FAILING);
+        Duration responseTime = Duration.ofMillis(150);
+        nodes.respondAfter(responseTime);
+        nodes.server(0).reachable(false);
+
+        first.release();
+        nodes.time.pass(responseTime.multipliedBy(2).plus(MOMENT));
+
+        assertThat(failing.lease).isDone();
     }
 
     /** Such a waiter sends the same requests as one of a version without standings. */

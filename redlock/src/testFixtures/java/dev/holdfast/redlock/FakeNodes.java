@@ -15,6 +15,7 @@ final class FakeNodes {
     private final Duration longestLease;
     private final List<Server> servers;
     private final List<Runnable> delayed = new ArrayList<>();
+    private Duration responseTime = ROUND_TRIP;
     private boolean delays;
     private int clients;
 
@@ -36,6 +37,11 @@ final class FakeNodes {
     /** Whether new requests stay in the network until {@link #deliverDelayed}. They get no answer. */
     void delayRequests(boolean now) {
         delays = now;
+    }
+
+    /** From now on, the response to each request arrives this late. Notifications stay fast. */
+    void respondAfter(Duration now) {
+        responseTime = now;
     }
 
     void deliverDelayed() {
@@ -132,7 +138,7 @@ final class FakeNodes {
                 } else if (server.reachable) {
                     Reply answer = server.state.apply(request, time.now / 1_000_000);
                     server.waitersCounted += answer instanceof Reply.Observed observed ? observed.rank() : 0;
-                    time.after(ROUND_TRIP.toNanos(), () -> reply.accept(answer));
+                    time.after(responseTime.toNanos(), () -> reply.accept(answer));
                 } else {
                     time.after(request.timeout().toNanos(), () -> reply.accept(new Reply.Unreachable("cut off")));
                 }
