@@ -372,12 +372,14 @@ class QuarantineBoundsTest {
             operator.makeUnready("holdfast-cluster-" + slot);
         }
 
-        // While a node is still down, the status rightly expects a quarantine twice as long.
+        // While a node is still down, the status rightly expects a quarantine twice as long. That is more than
+        // 12 s, which the status rounds down. It may show that time for a moment after it lists the node as back.
+        Instant doubled = lostAt.plusSeconds(11);
         String expectedAt = await().atMost(SOON)
                 .until(
                         () -> operator.nodeSet("cluster").getStatus(),
                         status -> status.quorumExpectedAt() != null
-                                && Instant.parse(status.quorumExpectedAt()).isBefore(lostAt.plus(SOON))
+                                && Instant.parse(status.quorumExpectedAt()).isBefore(doubled)
                                 && status.nodes().stream().allMatch(node -> node.state() == State.Quarantined))
                 .quorumExpectedAt();
         await().atMost(SOON)
