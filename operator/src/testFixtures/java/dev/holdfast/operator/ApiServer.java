@@ -27,14 +27,12 @@ public final class ApiServer implements AutoCloseable {
 
     ApiServer() {
         try {
-            Path directory = ApiServerProcess.newDirectory();
-            this.audit = AuditLog.in(directory);
-            this.server = new ApiServerProcess(
-                    directory,
-                    Map.of(
-                            "--enable-admission-plugins", "OwnerReferencesPermissionEnforcement",
-                            "--audit-policy-file", audit.policy().toString(),
-                            "--audit-log-path", audit.file().toString()));
+            Path target = Files.createDirectories(Path.of("target").toAbsolutePath());
+            this.audit = AuditLog.in(Files.createTempDirectory(target, "api-server-"));
+            this.server = new ApiServerProcess(Map.of(
+                    "--enable-admission-plugins", "OwnerReferencesPermissionEnforcement",
+                    "--audit-policy-file", audit.policy().toString(),
+                    "--audit-log-path", audit.file().toString()));
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

@@ -22,7 +22,7 @@ class ApiServerProcessTest {
         TimeZone before = TimeZone.getDefault();
         TimeZone.setDefault(
                 TimeZone.getTimeZone(ZoneOffset.ofTotalSeconds(seconds > 43_200 ? seconds - 86_400 : seconds)));
-        try (var server = new ApiServerProcess(ApiServerProcess.newDirectory(), Map.of());
+        try (var server = new ApiServerProcess(Map.of());
                 var client = new KubernetesClientBuilder()
                         .withConfig(Config.fromKubeconfig(server.kubeconfig()))
                         .build()) {

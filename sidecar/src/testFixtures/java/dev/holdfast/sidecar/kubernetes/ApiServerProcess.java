@@ -9,6 +9,8 @@ import io.fabric8.kubernetes.client.Config;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import io.fabric8.kubernetes.client.KubernetesClientBuilder;
 import java.io.IOException;
+import java.lang.management.ManagementFactory;
+import java.lang.management.RuntimeMXBean;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -38,15 +40,13 @@ public final class ApiServerProcess implements AutoCloseable {
     /**
      * Starts the server, and blocks until it is ready.
      *
-     * @param directory receives the server's own certificates, so that no test shares them or finds expired ones
      * @param flags further flags of kube-apiserver, with their values
      */
-    public ApiServerProcess(Path directory, Map<String, String> flags) throws IOException {
+    public ApiServerProcess(Map<String, String> flags) throws IOException {
         Path programs = programs().orElseThrow(() -> new IllegalStateException(NOT_INSTALLED));
-        Files.createSymbolicLink(directory.resolve("k8s"), VERSIONS);
         KubeAPIServerConfigBuilder config = KubeAPIServerConfigBuilder.anAPIServerConfig()
                 .withOfflineMode(true)
-                .withTestDir(directory.toString())
+                .withTestDir(directory().toString())
                 .withApiServerVersion(programs.getFileName().toString().replaceFirst("-.*", ""))
                 .withStartupTimeout(0);
         flags.forEach(config::withApiServerFlag);
@@ -71,15 +71,23 @@ public final class ApiServerProcess implements AutoCloseable {
         }
     }
 
-    /** Creates a directory for {@link #ApiServerProcess} that stays after the tests, until the next clean build. */
-    public static Path newDirectory() throws IOException {
-        Path target = Files.createDirectories(Path.of("target").toAbsolutePath());
-        return Files.createTempDirectory(target, "api-server-");
-    }
-
     /** With all rights. */
     public String kubeconfig() {
         return server.getKubeConfigYaml();
+    }
+
+    /**
+     * The library creates certificates beside the programs, which takes seconds. Each JVM has its own, because two would
+     * replace each other's, and because they expire after a year.
+     */
+    private static Path directory() throws IOException {
+        RuntimeMXBean jvm = ManagementFactory.getRuntimeMXBean();
+        Path directory = Path.of("target", "certificates-" + jvm.getPid() + "-" + jvm.getStartTime())
+                .toAbsolutePath();
+        if (Files.notExists(directory)) {
+            Files.createSymbolicLink(Files.createDirectories(directory).resolve("k8s"), VERSIONS);
+        }
+        return directory;
     }
 
     private void awaitReady(KubeAPITestException notReady) {

@@ -20,7 +20,7 @@ public final class TestApiServer {
 
     private TestApiServer() {
         try {
-            ApiServerProcess server = new ApiServerProcess(ApiServerProcess.newDirectory(), Map.of());
+            ApiServerProcess server = new ApiServerProcess(Map.of());
             Runtime.getRuntime().addShutdownHook(new Thread(server::close));
             config = Config.fromKubeconfig(server.kubeconfig());
         } catch (IOException e) {
