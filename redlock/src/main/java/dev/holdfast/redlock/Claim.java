@@ -81,7 +81,9 @@ final class Claim {
     }
 
     Request renew(Request.Witness witness, long token, long leaseMillis) {
-        return new Request.Renew(name, id, operation.incrementAndGet(), leaseMillis, lock.keepMillis(), witness, token);
+        long now = engine.environment.wallMicros();
+        long next = operation.updateAndGet(last -> RenewalTime.nextOperation(last, token, now));
+        return new Request.Renew(name, id, next, leaseMillis, lock.keepMillis(), witness, token);
     }
 
     Request commit(long token) {

@@ -25,7 +25,7 @@ public final class Contender {
 
     /**
      * Like {@link #WHILE_VANISHED}, but does not wait for a holder whose lease, by the wall clocks, still runs. So a holder
-     * that lives causes a refusal at once. Wrong clocks change only who waits, and never who holds.
+     * that lives causes a refusal at once. If the clocks differ, the refusal comes with its next renewal or its release.
      */
     public static final Duration WHILE_OVERDUE = Patience.WHILE_OVERDUE;
 

@@ -121,18 +121,17 @@ final class RecordWatch {
     }
 
     /**
-     * Whether a quorum shows a holder whose lease may still run. This is an estimate, because records have no time: a
-     * token is about the holder's wall clock at its first operation, and each third of a lease adds an operation for each node.
-     * {@link SharedRounds} make the estimate too late by a twelfth of a lease at most.
+     * Whether a quorum shows a holder whose lease still runs, by the wall clocks. A renewal that seems to lie in the future
+     * shows that they differ, so it does not count.
      */
     boolean isInTime(Tick from, long wallMicros) {
         Optional<String> holding = holdingAttempt(from);
         for (int node = 0; node < seen.length && holding.isPresent(); node++) {
             Observation at = shownSince(node, from);
             if (at != null && at.record().attempt().equals(holding.get())) {
-                long sent = at.record().operation() % SafetyRules.SKIPPED_OPERATIONS;
-                double leases = 1 + Math.floorDiv(sent - 1, seen.length) / 3.0;
-                if (wallMicros < numbers[node] + leases * at.record().leaseMillis() * 1000) {
+                long age = wallMicros - RenewalTime.of(at.record(), numbers[node], seen.length);
+                long lease = at.record().leaseMillis() * 1000;
+                if (age > -lease / 2 && age < lease) {
                     return true;
                 }
             }

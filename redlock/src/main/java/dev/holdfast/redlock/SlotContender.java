@@ -50,6 +50,7 @@ final class SlotContender {
     private Environment.@Nullable Timer waitEnd;
     private volatile @Nullable Tick takeableSince;
     private Optional<String> watched = Optional.empty();
+    private boolean hasOutlastedHolder;
     private Tick backOffSince;
     private long backOff;
     private boolean standingDown;
@@ -263,7 +264,7 @@ final class SlotContender {
         if (why instanceof Acquisition.HeldByAnother) {
             noteHolder();
         }
-        if (onlyFromVanished && why instanceof Acquisition.Kept) {
+        if ((onlyFromVanished && why instanceof Acquisition.Kept) || isInTime()) {
             finish(why); // No holder vanished.
             return;
         }
@@ -291,6 +292,9 @@ final class SlotContender {
     /** Limits the wait to the rest of the holder's lease and one poll. Does not wait if too few nodes answer. */
     private void boundWait(Tick now) {
         long until = witness.untilTakeable(queue.waiterId(), startedAt, now);
+        if (until == Long.MAX_VALUE && onlyIfOverdue && lastRefusal instanceof Acquisition.Contended) {
+            until = timing.lease(); // Two contenders have split the votes of two nodes, and one of them must win.
+        }
         wait = until == Long.MAX_VALUE ? 0 : now.mostSince(startedAt) + until + timing.pollEvery();
         if (wait > 0) {
             waitEnd = engine.after(until + timing.pollEvery(), this::onWaitedLongEnough);
@@ -304,8 +308,21 @@ final class SlotContender {
         return witness.sawRenewal(startedAt) || (holding.isPresent() && !holding.equals(watched));
     }
 
+    /** Only the first sight of a holder counts. A clock that is behind would later make a crashed one seem in time. */
     private boolean isInTime() {
-        return onlyIfOverdue && witness.isInTime(startedAt, engine.environment.wallMicros());
+        return onlyIfOverdue && watched.isEmpty() && witness.isInTime(startedAt, engine.environment.wallMicros());
+    }
+
+    /**
+     * Whether the lock has become free before the lease of the watched holder was over. That holder lived, whatever the
+     * clocks said. Once its lease is over, a free lock only shows that contenders have split the votes.
+     */
+    private boolean sawRelease() {
+        if (watched.isEmpty() || hasOutlastedHolder) {
+            return false;
+        }
+        hasOutlastedHolder = witness.holdingAttempt(startedAt).equals(watched);
+        return !hasOutlastedHolder;
     }
 
     private boolean isKept() {
@@ -320,9 +337,13 @@ final class SlotContender {
         cancelNext();
         Tick now = engine.now();
         long until = witness.untilTakeable(queue.waiterId(), startedAt, now);
-        if (onlyFromVanished && until > 0 && (sawLiveHolder() || isInTime() || isKept())) {
+        if (onlyFromVanished && until > 0 && (isInTime() || sawLiveHolder() || isKept())) {
             finish(Attempt.refusal(engine, witness, startedAt, Duration.ofNanos(until))
                     .orElse(lastRefusal));
+            return;
+        }
+        if (onlyIfOverdue && until == 0 && sawRelease()) {
+            finish(lastRefusal);
             return;
         }
         if (!queue.isJoined()) {

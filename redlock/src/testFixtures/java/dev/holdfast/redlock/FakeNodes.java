@@ -25,7 +25,12 @@ final class FakeNodes {
     }
 
     Redlock client(String name) {
-        return engine(name, time.environment(++clients), SafetyRules.ALL).start();
+        return client(name, Duration.ZERO);
+    }
+
+    /** @param skew by how much its wall clock is ahead */
+    Redlock client(String name, Duration skew) {
+        return engine(name, time.environment(++clients, skew), SafetyRules.ALL).start();
     }
 
     /** A client that has not started. */

@@ -40,6 +40,11 @@ final class FakeTime {
 
     /** Creates an environment. All its tasks run on the thread that calls {@link #pass}. */
     Environment environment(long seed) {
+        return environment(seed, Duration.ZERO);
+    }
+
+    /** @param skew by how much its wall clock is ahead */
+    Environment environment(long seed, Duration skew) {
         Random random = new Random(seed);
         return new Environment() {
             @Override
@@ -54,7 +59,7 @@ final class FakeTime {
 
             @Override
             public long wallMicros() {
-                return 1_790_000_000_000_000L + now / 1000;
+                return 1_790_000_000_000_000L + (now + skew.toNanos()) / 1000;
             }
 
             @Override

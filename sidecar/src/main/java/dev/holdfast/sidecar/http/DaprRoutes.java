@@ -36,9 +36,6 @@ final class DaprRoutes {
     private static final int BELONGS_TO_OTHERS = 2;
     private static final int FAILED = 3;
 
-    /** Callers that ask at the same moment may split the votes. In Dapr one of them wins, so they try on for this long. */
-    private static final Duration AFTER_SPLIT = Duration.ofMillis(500);
-
     private final String pod;
     private final Map<String, Mutex> stores;
     private final Set<String> sharded;
@@ -75,7 +72,7 @@ final class DaprRoutes {
         Owned wanted = owned(mutex, body);
         Duration expiry = body.expiry(mutex.maxHold());
         if (call.mayWait()) {
-            lock(call, mutex, wanted, new Terms(expiry, Duration.ZERO, false));
+            lock(call, mutex, wanted, new Terms(expiry, Contender.WHILE_OVERDUE, false));
         }
     }
 
@@ -91,13 +88,6 @@ final class DaprRoutes {
                     switch (refused) {
                         case Outcome.Refused(Acquisition.NoQuorum none) ->
                             call.refuse(error(500, "ERR_TRY_LOCK", none.toString()));
-                        case Outcome.Refused(Acquisition.Contended _)
-                        when terms.patience().isZero() ->
-                            lock(call, mutex, wanted, new Terms(terms.leaseDuration(), AFTER_SPLIT, false));
-                        // Otherwise a pod that asks only once could never succeed a holder that has crashed.
-                        case Outcome.Refused(Acquisition.HeldByAnother _)
-                        when terms.patience().isZero() ->
-                            lock(call, mutex, wanted, new Terms(terms.leaseDuration(), Contender.WHILE_OVERDUE, false));
                         case Outcome.Refused _ -> call.answer(200, new JsonObject().put("success", false));
                         default -> call.refuse(MutexRoutes.refusal(refused, mutex));
                     }

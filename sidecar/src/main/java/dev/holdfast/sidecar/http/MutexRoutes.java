@@ -160,13 +160,16 @@ final class MutexRoutes {
         if (waitFor.isEmpty()) {
             return wait.orElse(Duration.ZERO);
         }
-        if (!waitFor.get().equals("vanished")) {
-            throw new IllegalArgumentException("waitFor is \"" + waitFor.get() + "\"; allowed: vanished");
-        }
+        Duration patience = switch (waitFor.get()) {
+            case "vanished" -> Contender.WHILE_VANISHED;
+            case "overdue" -> Contender.WHILE_OVERDUE;
+            default ->
+                throw new IllegalArgumentException("waitFor is \"" + waitFor.get() + "\"; allowed: vanished, overdue");
+        };
         if (wait.isPresent()) {
             throw new IllegalArgumentException("use either wait or waitFor, not both");
         }
-        return Contender.WHILE_VANISHED;
+        return patience;
     }
 
     private void acquire(Call call, Mutex mutex, Acquirer acquirer, Terms terms, Optional<Digest> id, Tick asked) {

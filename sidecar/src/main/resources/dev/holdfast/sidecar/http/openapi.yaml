@@ -352,10 +352,11 @@ paths:
                   $ref: "#/components/schemas/Duration"
                 waitFor:
                   description: |
-                    Set `vanished` instead of `wait` to wait only while the holder seems to have vanished, for one lease of that holder
-                    at most. The call gets the key of a holder that has crashed, and is soon refused if the holder is alive.
+                    Set this instead of `wait`, to wait only for a holder that has crashed, for one lease of that holder at most.
+                    With `overdue`, the call is refused at once while the holder's lease runs, and never gets the key by that holder's release.
+                    With `vanished`, it watches the holder until its next renewal, and gets the key if the holder releases it meanwhile.
                   type: string
-                  enum: [vanished]
+                  enum: [vanished, overdue]
                 autoRenew:
                   description: |
                     true: the sidecar renews the key until it is released, `maxHold` has passed, or all containers of the application

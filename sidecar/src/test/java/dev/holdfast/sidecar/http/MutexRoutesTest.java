@@ -172,6 +172,17 @@ class MutexRoutesTest extends TwoPods {
     }
 
     @Test
+    void waitForAnOverdueHolderGetsOnlyAFreeKey() throws Exception {
+        JsonObject held = pods.take(pods.portOfA, "tried", "{\"waitFor\":\"overdue\"}");
+
+        assertProblem(acquireInB("tried", "{\"waitFor\":\"overdue\"}"), 409, "held in pod pod-a");
+
+        pods.delete(pods.portOfA, lease(held));
+        assertThat(acquireInB("tried", "{\"waitFor\":\"overdue\"}").statusCode())
+                .isEqualTo(201);
+    }
+
+    @Test
     void renewalKeepsTheKey() throws Exception {
         JsonObject taken = pods.take(pods.portOfA, "kept", "");
         long renewedUntil = System.nanoTime() + ApiFixture.LEASE.plusSeconds(1).toNanos();

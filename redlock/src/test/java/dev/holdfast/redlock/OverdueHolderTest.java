@@ -1,0 +1,126 @@
+package dev.holdfast.redlock;
+
+import static dev.holdfast.redlock.Asking.ask;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.Random;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** {@link Contender#WHILE_OVERDUE} with clocks that differ, and with holders that renew as often as they like. */
+class OverdueHolderTest {
+
+    private static final Duration LEASE = Duration.ofSeconds(10);
+    private static final Lock LOCK = Lock.key("nightly", LEASE);
+    private static final Duration ROUND_TRIPS = FakeNodes.ROUND_TRIP.multipliedBy(20);
+
+    private final FakeNodes nodes = new FakeNodes(LEASE);
+    private final Redlock holder = nodes.client("holder");
+
+    /** Renews as a client of the sidecar does, in addition to the engine's own renewals. */
+    private Lease holdFor(int seconds) {
+        CompletableFuture<Acquisition> asked = ask(holder, LOCK, Duration.ZERO);
+        nodes.time.pass(ROUND_TRIPS);
+        Lease lease = ((Acquisition.Acquired) asked.join()).lease();
+        for (int second = 0; second < seconds; second++) {
+            nodes.time.pass(Duration.ofSeconds(1));
+            lease.renew(LEASE);
+        }
+        nodes.time.pass(ROUND_TRIPS);
+        return lease;
+    }
+
+    private CompletableFuture<Acquisition> tryWithSkew(int seconds) {
+        return ask(nodes.client("caller" + seconds, Duration.ofSeconds(seconds)), LOCK, Contender.WHILE_OVERDUE);
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {-4, 0, 6})
+    void liveHolderCausesARefusalInOneRoundTrip(int skew) {
+        holdFor(100);
+
+        CompletableFuture<Acquisition> asked = tryWithSkew(skew);
+        nodes.time.pass(FakeNodes.ROUND_TRIP);
+
+        assertThat(asked).isCompletedWithValueMatching(Acquisition.HeldByAnother.class::isInstance);
+    }
+
+    @Test
+    void releaseOfALiveHolderGivesNoCallerTheLock() {
+        Random random = new Random(81);
+        for (int round = 0; round < 60; round++) {
+            Lease lease = holdFor(random.nextInt(5));
+            CompletableFuture<Acquisition> asked = tryWithSkew(random.nextInt(-60, 60));
+            nodes.time.pass(Duration.ofMillis(random.nextInt(1 << random.nextInt(13))));
+            lease.release();
+            nodes.time.pass(ROUND_TRIPS);
+
+            assertThat(asked)
+                    .as("round " + round)
+                    .isCompletedWithValueMatching(Acquisition.HeldByAnother.class::isInstance);
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {-3600, -20, 0, 20, 3600})
+    void callerGetsTheLockOfACrashedHolder(int skew) {
+        holdFor(100);
+        holder.close();
+        nodes.time.pass(LEASE.plusSeconds(1));
+
+        CompletableFuture<Acquisition> asked = tryWithSkew(skew);
+        nodes.time.pass(LEASE.plus(ROUND_TRIPS));
+
+        assertThat(asked).isCompletedWithValueMatching(Acquisition.Acquired.class::isInstance);
+    }
+
+    @Test
+    void oneOfSeveralCallersSucceedsACrashedHolder() {
+        holdFor(1);
+        holder.close();
+        nodes.time.pass(LEASE.multipliedBy(2));
+
+        List<CompletableFuture<Acquisition>> asked =
+                IntStream.range(0, 3).mapToObj(this::tryWithSkew).toList();
+        nodes.time.pass(LEASE.plusSeconds(1));
+
+        assertThat(asked).allMatch(CompletableFuture::isDone);
+        assertThat(asked.stream().map(CompletableFuture::join).filter(Acquisition.Acquired.class::isInstance))
+                .hasSize(1);
+    }
+
+    /** Otherwise both would skip the job. */
+    @Test
+    void callerGoesOnAfterASplitVoteOfTwoNodes() {
+        nodes.server(2).reachable(false);
+        Request.Acquire rival =
+                new Request.Acquire(LOCK.name(), "x.1@rival", 1, LEASE.toMillis(), 0, Request.Witness.NOTHING, "", 5);
+        nodes.server(1).write(rival);
+        CompletableFuture<Acquisition> asked = tryWithSkew(0);
+
+        nodes.time.pass(LEASE.plusSeconds(3));
+
+        assertThat(asked).isCompletedWithValueMatching(Acquisition.Acquired.class::isInstance);
+    }
+
+    @Test
+    void operationsRiseAndStayBelowThoseOfAResumedLease() {
+        Random random = new Random(81);
+        long token = 1_790_000_000_000_000L;
+        for (int lease = 0; lease < 100; lease++) {
+            long saved = random.nextInt(3) * SafetyRules.SKIPPED_OPERATIONS + 1;
+            long last = saved;
+            for (int renewal = 0; renewal < 100; renewal++) {
+                long next =
+                        RenewalTime.nextOperation(last, token, token + (random.nextLong() >> random.nextInt(12, 50)));
+                assertThat(next).isGreaterThan(last).isLessThan(SafetyRules.ALL.operationAfter(saved));
+                last = next;
+            }
+        }
+    }
+}
