@@ -19,10 +19,10 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import java.util.function.Function;
 import java.util.function.Supplier;
 
@@ -31,24 +31,24 @@ import java.util.function.Supplier;
  * client interrupts the work before another pod can hold the lock.
  *
  * <p>One client is enough for a process. Thread-safe. If the sidecar does not answer, for example because it is
- * restarting, each call retries for ten seconds, or for its own wait if that is longer.
+ * restarting, each call retries for ten seconds, or for its own wait if that is longer. A call with a {@code timeout}
+ * retries only for that long.
  */
 public final class Holdfast implements AutoCloseable {
 
     private static final Logger LOG = System.getLogger(Holdfast.class.getName());
     static final Duration PATIENCE = Duration.ofSeconds(10);
-    private static final Duration LONGEST_WAIT = Duration.ofMinutes(5);
     private static final Duration SHORTEST_KEPT = Duration.ofSeconds(1);
     private static final Duration LONGEST_KEPT = Duration.ofHours(24);
     static final Duration RETRY = Duration.ofMillis(200);
-    private static final Duration PING_TIMEOUT = Duration.ofSeconds(5);
-    private static final int MOST_LATE_ANSWERS = 3;
 
     private final Sidecar sidecar;
     private final ScheduledThreadPoolExecutor timer;
     private final Map<String, Leader> leaders = new ConcurrentHashMap<>();
     private final Map<String, ShardedLock> sharded = new ConcurrentHashMap<>();
     private final Set<Lease> open = ConcurrentHashMap.newKeySet();
+    private final List<KeyListener> listeners = new CopyOnWriteArrayList<>();
+    private volatile boolean isClosed;
 
     Holdfast(Sidecar sidecar) {
         this.sidecar = sidecar;
@@ -87,7 +87,7 @@ public final class Holdfast implements AutoCloseable {
      *     uses {@code sha256:} and the SHA-256 of its UTF-8 bytes in hex.
      * @param wait how long to wait while another process holds the key. With zero, this returns when that process
      *     renews the key, which takes up to a third of its lease. If that process releases the key or has crashed, this
-     *     call takes it. So it does not skip a job that runs elsewhere; {@link #once} does.
+     *     call takes it. So it does not skip a job that runs elsewhere; {@link #tryWithKey} and {@link #once} do.
      * @return whether the work has run; false if another process held the key the whole time
      * @throws LeaseLostException if the key was lost before the work had ended
      * @throws HoldfastException if the sidecar refused, or did not answer
@@ -96,7 +96,33 @@ public final class Holdfast implements AutoCloseable {
     public <E extends Exception> boolean withKey(String lock, String key, Duration wait, Work<E> work)
             throws E, InterruptedException {
         refuseNesting(lock, Keys.of(key));
-        Optional<Lease> acquired = acquire(lock, key, wait);
+        return run(acquire(lock, key, wait), work);
+    }
+
+    /**
+     * Like {@link #withKey}, but returns false at once if another process holds the key. It never gets the key by the
+     * release of a holder that it has found. If the holder has not renewed for a whole lease, this watches it for one more
+     * lease, and gets the key.
+     */
+    public <E extends Exception> boolean tryWithKey(String lock, String key, Work<E> work)
+            throws E, InterruptedException {
+        refuseNesting(lock, Keys.of(key));
+        return run(tryAcquire(lock, key), work);
+    }
+
+    /**
+     * Like {@link #withKey}, but keeps its timeout also while the sidecar is away, and during {@code lockDelay}. It takes
+     * up to 2.5 seconds longer to notice a frozen sidecar.
+     *
+     * @param timeout with zero, this waits only for a holder that has crashed, like {@link #tryWithKey(String, String, Work)}
+     */
+    public <E extends Exception> boolean tryWithKey(String lock, String key, Duration timeout, Work<E> work)
+            throws E, InterruptedException {
+        refuseNesting(lock, Keys.of(key));
+        return run(tryAcquire(lock, key, timeout), work);
+    }
+
+    private static <E extends Exception> boolean run(Optional<Lease> acquired, Work<E> work) throws E {
         if (acquired.isEmpty()) {
             return false;
         }
@@ -121,8 +147,9 @@ public final class Holdfast implements AutoCloseable {
             throws E, InterruptedException {
         List<String> sent = keys.stream().map(Keys::of).distinct().toList();
         sent.forEach(key -> refuseNesting(lock, key));
-        Optional<Lease> acquired =
-                acquire(lock, lock + '/' + sent, wait, Wait::atMost, terms -> sidecar.acquireAll(lock, sent, terms));
+        Optional<Lease> acquired = new KeyCall(
+                        this, sidecar, lock, lock + '/' + sent, terms -> sidecar.acquireAll(lock, sent, terms))
+                .acquire(wait);
         if (acquired.isEmpty()) {
             return false;
         }
@@ -154,56 +181,24 @@ public final class Holdfast implements AutoCloseable {
      * @throws HoldfastException if the sidecar refused, or did not answer
      */
     public Optional<Lease> acquire(String lock, String key, Duration wait) throws InterruptedException {
+        return wait.isZero()
+                ? call(lock, key).acquireUnlessRenewed()
+                : call(lock, key).acquire(wait);
+    }
+
+    /** Like {@link #acquire}, but waits as {@link #tryWithKey(String, String, Work)} does. */
+    public Optional<Lease> tryAcquire(String lock, String key) throws InterruptedException {
+        return call(lock, key).tryAcquire();
+    }
+
+    /** Like {@link #acquire}, but waits as {@link #tryWithKey(String, String, Duration, Work)} does. */
+    public Optional<Lease> tryAcquire(String lock, String key, Duration timeout) throws InterruptedException {
+        return call(lock, key).tryAcquire(timeout);
+    }
+
+    private KeyCall call(String lock, String key) {
         String sent = Keys.of(key);
-        return acquire(
-                lock,
-                Keys.fence(lock, sent),
-                wait,
-                left -> wait.isZero() ? Wait.forVanished() : Wait.atMost(left),
-                terms -> sidecar.acquire(lock, sent, terms));
-    }
-
-    /** @param terms of a request, for the rest of the wait */
-    private Optional<Lease> acquire(
-            String lock,
-            String name,
-            Duration wait,
-            Function<Duration, Wait> terms,
-            Function<Wait, CompletableFuture<Answer>> sender)
-            throws InterruptedException {
-        long begun = System.nanoTime();
-        int lateAnswers = 0;
-        while (true) {
-            TimedAnswer reply = send(lock, new KeyRequest(sender, terms.apply(left(wait, begun))), wait);
-            Optional<Lease> lease = lease(lock, name, reply);
-            boolean isWaitOver = left(wait, begun).isZero();
-            if (lease.isPresent() || (isWaitOver && reply.answer() instanceof NotHeld)) {
-                return lease;
-            }
-            // No other process holds the key. If this returned empty, no process would do the work.
-            if (isWaitOver && ++lateAnswers == MOST_LATE_ANSWERS) {
-                throw new HoldfastException(
-                        "each lease of " + name + " was over when the sidecar's answer came; raise"
-                                + " leaseDuration, or give the pod more CPU",
-                        null);
-            }
-        }
-    }
-
-    private TimedAnswer send(String lock, KeyRequest request, Duration wait) throws InterruptedException {
-        try {
-            TimedAnswer reply = ask(lock, request, wait);
-            return reply.answer() instanceof Answer.KnownRequest ? ask(lock, request, wait) : reply;
-        } catch (InterruptedException e) {
-            request.abandon(held -> sidecar.release(lock, held, Duration.ZERO));
-            throw e;
-        }
-    }
-
-    /** Returns the rest of a wait, but at most what one request can wait. */
-    private static Duration left(Duration wait, long begun) {
-        Duration left = wait.minusNanos(System.nanoTime() - begun);
-        return left.isNegative() ? Duration.ZERO : left.compareTo(LONGEST_WAIT) < 0 ? left : LONGEST_WAIT;
+        return new KeyCall(this, sidecar, lock, Keys.fence(lock, sent), terms -> sidecar.acquire(lock, sent, terms));
     }
 
     /**
@@ -226,14 +221,11 @@ public final class Holdfast implements AutoCloseable {
     public <E extends Exception> boolean once(String lock, String key, Duration keepFor, Work<E> work)
             throws E, InterruptedException {
         check(keepFor);
-        String sent = Keys.of(key);
-        refuseNesting(lock, sent);
+        refuseNesting(lock, Keys.of(key));
+        KeyCall call = call(lock, key);
         while (true) {
-            TimedAnswer reply = send(
-                    lock,
-                    new KeyRequest(terms -> sidecar.acquire(lock, sent, terms), Wait.forVanished()),
-                    Duration.ZERO);
-            Optional<Lease> acquired = lease(lock, Keys.fence(lock, sent), reply);
+            TimedAnswer reply = call.send(Wait.forVanished());
+            Optional<Lease> acquired = call.lease(reply);
             if (acquired.isPresent()) {
                 try (Lease lease = acquired.get()) {
                     lease.run(work);
@@ -292,24 +284,44 @@ public final class Holdfast implements AutoCloseable {
         }
     }
 
-    /** Interrupts all work that this client guards. Each lease is released when its work has ended. */
+    /** Returns whether this client is one of {@link InMemoryLocks}. There every lock exists, and {@link #states} is empty. */
+    public boolean isInMemory() {
+        return !(sidecar instanceof HttpSidecar);
+    }
+
+    /** Adds a listener for all keys that this client acquires from now on. */
+    public void addKeyListener(KeyListener listener) {
+        listeners.add(listener);
+    }
+
+    void announce(Lease lease) {
+        if (!listeners.isEmpty()) {
+            lease.beforeRelease(() -> listeners.forEach(listener -> listener.releasing(lease)));
+            listeners.forEach(listener -> listener.acquired(lease));
+        }
+    }
+
+    /** Interrupts all work that this client guards. Each lease is renewed until its work has ended, and released then. */
     @Override
     public void close() {
-        // In this order, a lease that is acquired meanwhile is either in the set or finds the timer shut down.
-        timer.shutdownNow();
-        open.forEach(lease -> lease.stop("this client was closed"));
+        // In this order, a lease that is acquired meanwhile is either in the set or finds the client closed.
+        isClosed = true;
+        open.forEach(Lease::clientClosed);
         sharded.values().forEach(ShardedLock::wake);
+        timer.setKeepAliveTime(1, TimeUnit.SECONDS);
+        timer.allowCoreThreadTimeOut(true); // Its thread ends with the last lease.
+        sidecar.close();
     }
 
     boolean isClosed() {
-        return timer.isShutdown();
+        return isClosed;
     }
 
     /** Repeats a request until the sidecar answers, however long that takes. */
     TimedAnswer keepAsking(String lock, Supplier<CompletableFuture<Answer>> question) throws InterruptedException {
         while (true) {
             try {
-                return ask(lock, question, Duration.ZERO);
+                return ask(lock, question);
             } catch (HoldfastException e) {
                 if (!(e.getCause() instanceof IOException)) {
                     throw e;
@@ -319,12 +331,18 @@ public final class Holdfast implements AutoCloseable {
         }
     }
 
-    /**
-     * Repeats a request until the sidecar answers.
-     *
-     * @param patience how long to retry, but at least ten seconds
-     */
-    TimedAnswer ask(String lock, Supplier<CompletableFuture<Answer>> question, Duration patience)
+    /** Repeats a request until the sidecar answers, for ten seconds. */
+    TimedAnswer ask(String lock, Supplier<CompletableFuture<Answer>> question) throws InterruptedException {
+        return ask(lock, question, PATIENCE, CompletableFuture::get);
+    }
+
+    /** Waits for one response. */
+    interface Awaiter {
+        Answer await(CompletableFuture<Answer> call) throws InterruptedException, ExecutionException;
+    }
+
+    /** @param patience how long to retry. A quick failure gets one retry in any case, since an idle connection may have closed */
+    TimedAnswer ask(String lock, Supplier<CompletableFuture<Answer>> question, Duration patience, Awaiter awaiter)
             throws InterruptedException {
         if (lock.isEmpty()) {
             throw new HoldfastException("the name of the lock is empty; name a DistributedLock of this pod", null);
@@ -337,7 +355,7 @@ public final class Holdfast implements AutoCloseable {
             long asked = System.nanoTime();
             CompletableFuture<Answer> call = question.get();
             try {
-                return new TimedAnswer(question instanceof KeyRequest ? awaitKeys(call, patience) : call.get(), asked);
+                return new TimedAnswer(awaiter.await(call), asked);
             } catch (InterruptedException e) {
                 call.cancel(true);
                 // If the answer came first, the caller does not know that it holds the lock.
@@ -351,7 +369,7 @@ public final class Holdfast implements AutoCloseable {
                 Throwable cause = Objects.requireNonNull(e.getCause());
                 Duration tried = Duration.ofNanos(System.nanoTime() - begun);
                 boolean mayHelp = cause instanceof IOException;
-                if (!mayHelp || (tried.compareTo(patience) > 0 && tried.compareTo(PATIENCE) > 0)) {
+                if (!mayHelp || (tried.compareTo(patience) > 0 && tried.compareTo(RETRY) > 0)) {
                     throw new HoldfastException(String.valueOf(cause.getMessage()), cause);
                 }
             }
@@ -359,45 +377,20 @@ public final class Holdfast implements AutoCloseable {
         }
     }
 
-    /** After a holder has crashed, a response may take minutes longer than its wait. So this checks that the sidecar lives. */
-    private Answer awaitKeys(CompletableFuture<Answer> call, Duration wait)
-            throws InterruptedException, ExecutionException {
-        for (Duration time = left(wait, System.nanoTime()).plus(PING_TIMEOUT); ; time = PING_TIMEOUT) {
-            try {
-                return call.get(time.toNanos(), TimeUnit.NANOSECONDS);
-            } catch (TimeoutException overdue) {
-                try {
-                    CompletableFuture.anyOf(call, sidecar.ping().exceptionally(failure -> false))
-                            .get(PING_TIMEOUT.toNanos(), TimeUnit.NANOSECONDS);
-                } catch (TimeoutException silent) {
-                    if (call.cancel(true)) {
-                        throw new ExecutionException(
-                                new IOException("the sidecar does not respond; see its log", silent));
-                    }
-                }
-            }
-        }
-    }
-
-    /**
-     * Creates the lease that an answer describes, and starts to renew it. Returns empty if this process does not hold
-     * the lock, or must already stop.
-     */
-    private Optional<Lease> lease(String lock, String name, TimedAnswer reply) {
-        if (reply.answer() instanceof Held held) {
-            Lease lease = newLease(name, held, reply.asked(), keepFor -> sidecar.release(lock, held, keepFor));
-            lease.renewAt(sidecar, lock);
-            if (lease.isHeld() && !held.isHandingOver()) {
-                return Optional.of(lease);
-            }
-            lease.close();
-        }
-        return Optional.empty();
+    /** Creates the lease of a key or of several, and starts to renew it. */
+    Lease keyLease(String lock, String name, Held held, long asked) {
+        Lease lease = newLease(name, held, asked, keepFor -> sidecar.release(lock, held, keepFor));
+        lease.renewAt(sidecar, lock);
+        return lease;
     }
 
     /** Creates a lease that does not renew itself. */
     Lease newLease(String name, Held held, long asked, Function<Duration, CompletableFuture<Answer>> releaser) {
-        return new Lease(name, held, asked, releaser, timer, open);
+        Lease lease = new Lease(name, held, asked, releaser, timer, open);
+        if (isClosed) {
+            lease.clientClosed();
+        }
+        return lease;
     }
 
     /**

@@ -10,6 +10,7 @@ import dev.holdfast.client.Sidecar.Wait;
 import java.io.IOException;
 import java.lang.System.Logger;
 import java.lang.System.Logger.Level;
+import java.lang.ref.WeakReference;
 import java.net.URI;
 import java.net.URLEncoder;
 import java.net.http.HttpClient;
@@ -23,6 +24,7 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -44,7 +46,7 @@ final class HttpSidecar implements Sidecar {
 
     private final URI address;
 
-    private final HttpClient client;
+    private final SharedClient client;
     private final AtomicBoolean hasWarned;
     private final @Nullable WorkerState worker;
 
@@ -55,11 +57,7 @@ final class HttpSidecar implements Sidecar {
                     "the sidecar's address is \"" + address + "\"; write it as http://127.0.0.1:4040");
         }
         this.address = address;
-        this.client = HttpClient.newBuilder()
-                .version(Version.HTTP_1_1)
-                .connectTimeout(TIMEOUT)
-                .proxy(HttpClient.Builder.NO_PROXY) // Ignores http.proxyHost, because the sidecar is in this pod.
-                .build();
+        this.client = new SharedClient();
         this.hasWarned = new AtomicBoolean();
         this.worker = null;
     }
@@ -77,6 +75,44 @@ final class HttpSidecar implements Sidecar {
     }
 
     @Override
+    public void close() {
+        client.release();
+    }
+
+    /**
+     * Java 17 cannot close an HTTP client, and ends its thread only when it is unreachable. That thread refers to the
+     * application's class loader, which often refers to this client. So a closed client keeps only a weak reference.
+     */
+    private static final class SharedClient {
+
+        private volatile @Nullable HttpClient open = create();
+        private WeakReference<@Nullable HttpClient> released = new WeakReference<>(open);
+
+        private static HttpClient create() {
+            return HttpClient.newBuilder()
+                    .version(Version.HTTP_1_1)
+                    .connectTimeout(TIMEOUT)
+                    .proxy(HttpClient.Builder.NO_PROXY) // Ignores http.proxyHost, because the sidecar is in this pod.
+                    .build();
+        }
+
+        HttpClient get() {
+            HttpClient client = open;
+            return client != null ? client : afterRelease();
+        }
+
+        private synchronized HttpClient afterRelease() {
+            HttpClient client = Objects.requireNonNullElseGet(released.get(), SharedClient::create);
+            released = new WeakReference<>(client);
+            return client;
+        }
+
+        void release() {
+            open = null;
+        }
+    }
+
+    @Override
     public CompletableFuture<Answer> acquire(String lock, String key, Wait wait) {
         return acquire(lock, post(locks(lock) + "/keys/" + encoded(key) + "/acquire", "{" + terms(wait) + "}"), wait);
     }
@@ -89,7 +125,7 @@ final class HttpSidecar implements Sidecar {
 
     private static String terms(Wait wait) {
         return (wait.onlyForVanished()
-                        ? "\"waitFor\":\"vanished\""
+                        ? "\"waitFor\":\"" + wait.waitFor() + '"'
                         : "\"wait\":\"" + wait.longest().toMillis() + "ms\"")
                 + ",\"requestId\":\"" + wait.requestId() + '"';
     }
@@ -100,10 +136,8 @@ final class HttpSidecar implements Sidecar {
         Duration waiting = (wait.onlyForVanished() ? LONGEST_DELAY : wait.longest()).plus(LONGEST_DELAY);
         Reader<Answer> reader = (status, body) -> switch (status) {
             case 200, 201 -> held(body);
-            case 409 ->
-                !body.has("holder")
-                        ? new Answer.KnownRequest()
-                        : new NotHeld(body.text("detail"), body.number("keptForMs") > 0);
+            case 400 -> wait.waitFor().equals(Wait.OVERDUE) ? new Answer.UnknownWait() : null;
+            case 409 -> body.has("holder") ? notHeld(body) : new Answer.KnownRequest();
             default -> null;
         };
         return call(request.timeout(waiting.plus(TIMEOUT)), reader, late -> {
@@ -158,7 +192,7 @@ final class HttpSidecar implements Sidecar {
     @Override
     public Runnable follow(String lock, Runnable onChange) {
         SidecarEvents events =
-                new SidecarEvents(client, request(locks(lock) + "/events").build(), onChange);
+                new SidecarEvents(client.get(), request(locks(lock) + "/events").build(), onChange);
         events.open();
         return events::close;
     }
@@ -273,7 +307,7 @@ final class HttpSidecar implements Sidecar {
                     }
                     return body;
                 });
-        CompletableFuture<?> sent = client.sendAsync(request.build(), handler);
+        CompletableFuture<?> sent = client.get().sendAsync(request.build(), handler);
         sent.whenComplete((answer, failure) -> {
             if (failure != null) {
                 Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
@@ -319,6 +353,15 @@ final class HttpSidecar implements Sidecar {
                 json.text("handingOver").equals("true"),
                 json.has("slot"),
                 tokens.fields().keySet().stream().collect(Collectors.toMap(key -> key, tokens::number)));
+    }
+
+    private static NotHeld notHeld(Value json) {
+        boolean isKept = json.number("keptForMs") > 0;
+        return new NotHeld(
+                json.text("detail"),
+                isKept,
+                !isKept && json.get("holder").fields().isEmpty(),
+                Duration.ofMillis(json.number("retryAfterMs")));
     }
 
     private static Share share(Value json) {

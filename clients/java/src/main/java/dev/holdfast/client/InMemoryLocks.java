@@ -4,22 +4,19 @@ import dev.holdfast.client.Sidecar.Answer;
 import dev.holdfast.client.Sidecar.Answer.Held;
 import dev.holdfast.client.Sidecar.Answer.NotHeld;
 import dev.holdfast.client.Sidecar.Wait;
+import java.lang.System.Logger;
+import java.lang.System.Logger.Level;
 import java.time.Duration;
-import java.util.ArrayDeque;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicReference;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Locks in the memory of this process, for tests of code that uses {@link Holdfast}. Each client behaves as if it ran
  * in its own pod. Every name is a lock with one holder, unless you {@linkplain #declareShards declare shards}.
- * Thread-safe.
+ * Calls wait, and leases expire, as with a sidecar whose {@code leaseDuration} is ten seconds. Thread-safe.
  *
  * <pre>{@code
  * InMemoryLocks locks = new InMemoryLocks();
@@ -32,9 +29,13 @@ public final class InMemoryLocks {
     /** As long as a sidecar's default lease, so that a slow test does not lose its lock. */
     static final Duration PROMISE = Duration.ofSeconds(10);
 
+    private static final Logger LOG = System.getLogger(InMemoryLocks.class.getName());
     private static final int MOST_KEYS = 16;
 
-    private final Map<Name, Entry> entries = new ConcurrentHashMap<>();
+    /** For each lock, whether its first use was as a leader. */
+    private final Map<String, Boolean> hasLeader = new ConcurrentHashMap<>();
+
+    private final Map<Name, InMemoryLock> entries = new ConcurrentHashMap<>();
 
     private final Map<String, InMemoryShards> sharded = new ConcurrentHashMap<>();
 
@@ -78,12 +79,19 @@ public final class InMemoryLocks {
         return shards;
     }
 
-    private Entry entry(String lock, String key) {
+    private InMemoryLock entry(String lock, String key) {
         if (sharded.containsKey(lock)) {
             throw new HoldfastException(
                     lock + " has mode Shards, and no leader or keys; call shards(\"" + lock + "\")", null);
         }
-        return entries.computeIfAbsent(new Name(lock, key), name -> new Entry());
+        Boolean first = hasLeader.putIfAbsent(lock, key.isEmpty());
+        if (first != null && first != key.isEmpty() && !entries.containsKey(new Name(lock, key))) {
+            LOG.log(
+                    Level.WARNING,
+                    "{0} is used for a leader and for keys, which a sidecar refuses; use two locks",
+                    lock);
+        }
+        return entries.computeIfAbsent(new Name(lock, key), name -> new InMemoryLock());
     }
 
     /** @param key the empty string for a leadership */
@@ -93,7 +101,7 @@ public final class InMemoryLocks {
 
         @Override
         public CompletableFuture<Answer> acquire(String lock, String key, Wait wait) {
-            return entry(lock, key).acquire(key, wait.longest());
+            return entry(lock, key).acquire(key, wait);
         }
 
         @Override
@@ -121,7 +129,7 @@ public final class InMemoryLocks {
             }
             String key = keys.get(tokens.size());
             CompletableFuture<Answer> next =
-                    entry(lock, key).acquire(key, wait.longest().minus(waited));
+                    entry(lock, key).acquire(key, Wait.atMost(wait.longest().minus(waited)));
             all.whenComplete((answer, failure) -> {
                 if (!(answer instanceof Held) && !next.cancel(false) && next.join() instanceof Held held) {
                     release(lock, held, Duration.ZERO);
@@ -148,13 +156,18 @@ public final class InMemoryLocks {
         }
 
         @Override
+        public boolean waitsForWork(WorkerState worker) {
+            return true;
+        }
+
+        @Override
         public CompletableFuture<Boolean> ping() {
             return CompletableFuture.completedFuture(true);
         }
 
         @Override
         public CompletableFuture<Answer> lead(String lock, Duration timeout) {
-            return entry(lock, "").acquire("", timeout);
+            return entry(lock, "").acquire("", Wait.atMost(timeout));
         }
 
         @Override
@@ -164,7 +177,12 @@ public final class InMemoryLocks {
             return CompletableFuture.completedFuture(
                     answer instanceof Held now
                             ? new Held(
-                                    held.leaseId(), held.fencingToken(), 0, Duration.ZERO, PROMISE, now.isHandingOver())
+                                    held.leaseId(),
+                                    held.fencingToken(),
+                                    0,
+                                    Duration.ZERO,
+                                    now.validFor(),
+                                    now.isHandingOver())
                             : answer);
         }
 
@@ -206,75 +224,8 @@ public final class InMemoryLocks {
 
         @Override
         public Runnable listen(String lock, Held held, Runnable onChange) {
-            entry(lock, parts(held).get(0).leaseId()).listener.set(onChange);
+            entry(lock, parts(held).get(0).leaseId()).listen(onChange);
             return () -> {};
         }
     }
-
-    /** One lock of mode Leader, or one key. */
-    private static final class Entry {
-
-        private final Queue<Waiter> waiters = new ArrayDeque<>();
-        private final AtomicReference<Runnable> listener = new AtomicReference<>(() -> {});
-        private @Nullable Held held;
-        /** Starts above the tokens of earlier tests, which a database may have stored. */
-        private long lastToken = System.currentTimeMillis();
-
-        private long keptUntil = System.nanoTime();
-
-        synchronized CompletableFuture<Answer> acquire(String leaseId, Duration wait) {
-            CompletableFuture<Answer> answer = new CompletableFuture<>();
-            waiters.add(new Waiter(leaseId, System.nanoTime(), answer));
-            serve();
-            NotHeld refusal = new NotHeld("another pod holds it", isKept());
-            if (wait.isZero()) {
-                answer.complete(refusal);
-            }
-            return answer.completeOnTimeout(refusal, wait.toMillis(), TimeUnit.MILLISECONDS);
-        }
-
-        /** Gives the lock to the first caller that still waits. */
-        private synchronized void serve() {
-            while (held == null && !isKept() && !waiters.isEmpty()) {
-                Waiter next = waiters.remove();
-                Duration waited = Duration.ofNanos(System.nanoTime() - next.since());
-                Held offer = new Held(next.leaseId(), lastToken + 1, 0, waited, PROMISE, false);
-                if (next.answer().complete(offer)) {
-                    held = offer;
-                    lastToken++;
-                }
-            }
-        }
-
-        private boolean isKept() {
-            return keptUntil - System.nanoTime() > 0;
-        }
-
-        synchronized Answer renew(Held of) {
-            return held != null && held.fencingToken() == of.fencingToken()
-                    ? new Held(of.leaseId(), of.fencingToken(), 0, Duration.ZERO, PROMISE, held.isHandingOver())
-                    : new NotHeld("it was released", false);
-        }
-
-        synchronized void release(Held of, Duration keepFor) {
-            if (held != null && held.fencingToken() == of.fencingToken()) {
-                held = null;
-                keptUntil = System.nanoTime() + keepFor.toNanos();
-                CompletableFuture.delayedExecutor(keepFor.toNanos(), TimeUnit.NANOSECONDS)
-                        .execute(this::serve);
-                serve();
-            }
-        }
-
-        void handOver() {
-            synchronized (this) {
-                if (held != null) {
-                    held = new Held(held.leaseId(), held.fencingToken(), 0, Duration.ZERO, PROMISE, true);
-                }
-            }
-            listener.get().run();
-        }
-    }
-
-    private record Waiter(String leaseId, long since, CompletableFuture<Answer> answer) {}
 }

@@ -125,7 +125,7 @@ public final class Leader {
         private void keepPolling(Lease lease, Held held) {
             try {
                 worker.await(lease.period(worker.pollAfter()));
-                while (lease.isHeld() || !(lease.isClosed() || worker.isIgnored())) {
+                while (lease.isHeld() || (!lease.isClosed() && sidecar.waitsForWork(worker))) {
                     worker.await(poll(lease, held) ? lease.period(worker.pollAfter()) : RETRY);
                 }
             } catch (InterruptedException e) {

@@ -15,7 +15,6 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Future;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -58,6 +57,10 @@ public final class Lease implements AutoCloseable {
 
     private boolean isInterrupted;
     private volatile boolean isStoppedInOrder;
+    private volatile boolean hasFailed;
+    private volatile boolean isClientClosed;
+    private volatile Runnable onClientClose = () -> stop("this client was closed");
+    private volatile Runnable beforeRelease = () -> {};
 
     /** The reading of {@link System#nanoTime} at which the next check of the deadline is due. */
     private volatile long checkAt = System.nanoTime();
@@ -162,6 +165,34 @@ public final class Lease implements AutoCloseable {
     }
 
     /**
+     * Returns whether the work has to stop, but may finish the step that it has begun. That is so in an orderly hand-over,
+     * which waits up to 30 seconds for the work of a leader. This turns false shortly before another process can hold the lock.
+     */
+    public boolean isHandingOver() {
+        return !isClosed.get()
+                && isStoppedInOrder
+                && !hasFailed
+                && !timeToWork().isNegative();
+    }
+
+    /**
+     * Lets a key outlive {@link Holdfast#close}, for work that nothing else would stop. The key is then renewed until you
+     * close it. The action runs instead of {@link #lost}, on the thread that closes the client, and must not block.
+     */
+    public void onClientClose(Runnable action) {
+        onClientClose = action;
+    }
+
+    void clientClosed() {
+        isClientClosed = true;
+        onClientClose.run();
+    }
+
+    void beforeRelease(Runnable action) {
+        beforeRelease = action;
+    }
+
+    /**
      * Returns how long no other process can hold the lock, even if the work must already stop. Returns zero after the
      * lease is closed. If this process or its pod ends, that time may be cut short.
      *
@@ -208,6 +239,7 @@ public final class Lease implements AutoCloseable {
         if (!end()) {
             return false;
         }
+        beforeRelease.run();
         // A sidecar that restarts resumes the lease, so it must still learn of the release and of keepFor.
         long begun = System.nanoTime();
         Duration pause = Duration.ZERO; // At first the sidecar may only have closed an idle connection.
@@ -353,6 +385,11 @@ public final class Lease implements AutoCloseable {
 
     /** Ends the work, unless the lease is already closed. */
     void lose(String reason) {
+        hasFailed = true;
+        endWork(reason);
+    }
+
+    private void endWork(String reason) {
         if (!isClosed.get()) {
             lost.complete(reason);
         }
@@ -363,7 +400,7 @@ public final class Lease implements AutoCloseable {
         if (!lost.isDone()) {
             isStoppedInOrder = true;
         }
-        lose(reason);
+        endWork(reason);
     }
 
     boolean isStoppedInOrder() {
@@ -371,7 +408,7 @@ public final class Lease implements AutoCloseable {
     }
 
     private void keepRenewing(Supplier<CompletableFuture<Answer>> request) {
-        if (isHeld()) {
+        if (isHeld() || (isClientClosed && worker != null && isHandingOver())) {
             renew(request)
                     .whenComplete((answer, failure) -> nextRenewal =
                             after(failure == null ? period() : period().dividedBy(10), () -> keepRenewing(request)));
@@ -437,13 +474,8 @@ public final class Lease implements AutoCloseable {
         return Duration.ofNanos(deadline - System.nanoTime()).minus(reserve);
     }
 
-    private @Nullable Future<?> after(Duration delay, Runnable task) {
-        try {
-            return timer.schedule(task, delay.toNanos() + 1, TimeUnit.NANOSECONDS);
-        } catch (RejectedExecutionException e) {
-            stop("this client was closed");
-            return null;
-        }
+    private Future<?> after(Duration delay, Runnable task) {
+        return timer.schedule(task, delay.toNanos() + 1, TimeUnit.NANOSECONDS);
     }
 
     /** Otherwise the timer would keep this lease in memory for up to a lease. */

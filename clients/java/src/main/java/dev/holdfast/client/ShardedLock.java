@@ -76,7 +76,7 @@ public final class ShardedLock {
      * @throws HoldfastException if this pod has no such lock of mode Shards, or the sidecar did not answer
      */
     public void join() throws InterruptedException {
-        holdfast.ask(lock, this::question, Duration.ZERO);
+        holdfast.ask(lock, this::question);
     }
 
     /**

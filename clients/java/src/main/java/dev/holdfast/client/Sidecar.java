@@ -19,6 +19,14 @@ interface Sidecar {
         return this;
     }
 
+    /** Returns whether a hand-over waits while this worker polls. */
+    default boolean waitsForWork(WorkerState worker) {
+        return !worker.isIgnored();
+    }
+
+    /** Lets threads end when no request needs them. Work that is still stopping may send more requests. */
+    default void close() {}
+
     CompletableFuture<Answer> acquire(String lock, String key, Wait wait);
 
     /** Acquires all of these distinct keys, or none. */
@@ -66,21 +74,28 @@ interface Sidecar {
      * How long to wait while another process holds a key.
      *
      * @param longest the longest wait, from zero to five minutes
-     * @param onlyForVanished whether to wait only until the holder renews the key, or its lease expires
+     * @param waitFor which holders to wait for, as the HTTP API names them; empty for all
      * @param requestId the same for each retry of a request
      */
-    record Wait(Duration longest, boolean onlyForVanished, String requestId) {
+    record Wait(Duration longest, String waitFor, String requestId) {
+
+        static final String VANISHED = "vanished";
+        static final String OVERDUE = "overdue";
 
         /**
          * Use the result for all retries of one call. A sidecar that restarts may resume a key whose answer never
          * arrived. Without the id, a retry would take that key for the one of another process.
          */
         static Wait forVanished() {
-            return new Wait(Duration.ZERO, true, newId());
+            return new Wait(Duration.ZERO, VANISHED, newId());
+        }
+
+        static Wait forOverdue() {
+            return new Wait(Duration.ZERO, OVERDUE, newId());
         }
 
         static Wait atMost(Duration longest) {
-            return new Wait(longest, false, newId());
+            return new Wait(longest, "", newId());
         }
 
         /** An id need not be secret, and {@code UUID.randomUUID} makes all threads wait for one generator. */
@@ -92,7 +107,11 @@ interface Sidecar {
         }
 
         Wait withoutWaiting() {
-            return new Wait(Duration.ZERO, false, requestId);
+            return new Wait(Duration.ZERO, "", requestId);
+        }
+
+        boolean onlyForVanished() {
+            return !waitFor.isEmpty();
         }
     }
 
@@ -135,12 +154,22 @@ interface Sidecar {
         /** The sidecar knows the id of the request with another wait, or its lease has ended. */
         record KnownRequest() implements Answer {}
 
+        /** The sidecar has refused {@link Wait#forOverdue} as malformed, as those up to eaf571bc do. */
+        record UnknownWait() implements Answer {}
+
         /**
          * The pod does not hold the lock.
          *
          * @param isKept whether the last holder released the key with a {@code keepFor} that has not passed yet
+         * @param isContended whether callers have split the votes, so that perhaps none of them holds the key
+         * @param retryAfter how long the lease of the key's holder lasts if it is not renewed
          */
-        record NotHeld(String why, boolean isKept) implements Answer {}
+        record NotHeld(String why, boolean isKept, boolean isContended, Duration retryAfter) implements Answer {
+
+            NotHeld(String why, boolean isKept) {
+                this(why, isKept, false, Duration.ZERO);
+            }
+        }
 
         /**
          * The shards of this pod.

@@ -70,6 +70,33 @@ class FaultsTest {
         cluster.close();
     }
 
+    @Test
+    void closedClientRenewsOnlyTheKeysWhoseWorkGoesOn() throws Exception {
+        Lease forgotten = one.acquire("orders", "forgotten", LONG).orElseThrow();
+        Lease task = one.acquire("orders", "task", LONG).orElseThrow();
+        task.onClientClose(() -> {});
+        CountDownLatch working = new CountDownLatch(1);
+        CompletableFuture<Boolean> mayEnd = new CompletableFuture<>();
+        threads.submit(() -> one.withKey("orders", "stopping", LONG, lease -> {
+            working.countDown();
+            mayEnd.join();
+        }));
+        working.await();
+
+        one.close();
+        System.gc();
+
+        assertThat(forgotten.isHeld()).isFalse();
+        assertThat(other.acquire("orders", "forgotten", LONG)).isPresent();
+        assertThat(other.acquire("orders", "task", LEASE)).isEmpty();
+        assertThat(other.tryAcquire("orders", "stopping")).isEmpty();
+        assertThat(task.isHeld()).isTrue();
+        task.close();
+        mayEnd.complete(true);
+        assertThat(other.tryAcquire("orders", "task")).isPresent();
+        assertThat(other.acquire("orders", "stopping", LONG)).isPresent();
+    }
+
     /** A frozen sidecar leaves the client with its own clock, and a terminated one tells it. */
     static List<String> signals() {
         return List.of("STOP", "KILL", "TERM");

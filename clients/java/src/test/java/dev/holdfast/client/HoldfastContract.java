@@ -79,6 +79,23 @@ abstract class HoldfastContract {
     }
 
     @Test
+    void releaseGivesTheKeyToACallWithoutAWaitButNotToOneThatTries() throws Exception {
+        Lease held = one().tryAcquire("orders", "order-15").orElseThrow();
+        assertThat(other().tryWithKey("orders", "order-15", lease -> {})).isFalse();
+        assertThat(other().tryAcquire("orders", "order-15", Duration.ZERO)).isEmpty();
+        assertThat(other().tryAcquire("orders", "order-15", Duration.ofMillis(10)))
+                .isEmpty();
+        held.close();
+
+        Lease again = one().tryAcquire("orders", "order-15").orElseThrow();
+        Future<Boolean> watching = begin(() -> other().withKey("orders", "order-15", Duration.ZERO, lease -> {}));
+        Thread.sleep(200);
+        again.close();
+
+        assertThat(watching.get()).isTrue();
+    }
+
+    @Test
     void anyTextIsAKeyOfItsOwn() throws Exception {
         String path = "/data/" + "folder/".repeat(1000);
         List<String> keys = List.of(

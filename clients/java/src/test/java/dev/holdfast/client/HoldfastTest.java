@@ -17,8 +17,10 @@ import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Queue;
+import java.util.Set;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -60,6 +62,57 @@ class HoldfastTest {
         assertThatThrownBy(() -> holdfast.acquire("orders", "order-7", LONG)).isInstanceOf(InterruptedException.class);
 
         assertThat(released).containsExactly(key);
+    }
+
+    @Test
+    void callWithATimeoutRetriesOnlyForThatLong() {
+        AtomicInteger requests = new AtomicInteger();
+        Holdfast holdfast = client((_, _) -> {
+            requests.incrementAndGet();
+            return CompletableFuture.failedFuture(new IOException("no sidecar"));
+        });
+
+        assertThatThrownBy(() -> holdfast.tryAcquire("orders", "order-7", Duration.ofMillis(300)))
+                .hasMessage("no sidecar");
+
+        assertThat(requests).hasValueLessThanOrEqualTo(3);
+    }
+
+    /** The sidecar responds only after lockDelay. A cancelled request would leave that delay to the next one. */
+    @Test
+    void callWithATimeoutEndsBeforeALateResponseAndReleasesItsKey() throws Exception {
+        CompletableFuture<Answer> delayed = new CompletableFuture<>();
+        List<Object> released = new ArrayList<>();
+        Holdfast holdfast = client((method, arguments) -> {
+            if (method.equals("release")) {
+                released.add(arguments[1]);
+            }
+            return method.equals("acquire") ? delayed : CompletableFuture.completedFuture(new NotHeld("", false));
+        });
+
+        assertThat(holdfast.tryAcquire("orders", "order-7", Duration.ofMillis(1)))
+                .isEmpty();
+
+        Held key = new Held("id", 1, 0, Duration.ZERO, LONG, false);
+        delayed.complete(key);
+        assertThat(released).containsExactly(key);
+    }
+
+    @Test
+    void closedClientLeavesNoThreads() throws Exception {
+        Set<Thread> before = Thread.getAllStackTraces().keySet();
+        Holdfast holdfast = Holdfast.connect();
+        Set<Thread> started = new HashSet<>(Thread.getAllStackTraces().keySet());
+        started.removeIf(thread -> before.contains(thread) || !thread.getName().startsWith("HttpClient"));
+        assertThat(started).isNotEmpty();
+
+        holdfast.close();
+
+        while (started.stream().anyMatch(Thread::isAlive)) {
+            System.gc();
+            Thread.sleep(200);
+        }
+        assertThat(holdfast.isClosed()).as("it is still reachable").isTrue();
     }
 
     /** The HTTP client may be reading the answer when the caller is interrupted. */

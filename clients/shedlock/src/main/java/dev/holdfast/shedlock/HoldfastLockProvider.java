@@ -18,7 +18,7 @@ import net.javacrumbs.shedlock.support.LockException;
 /**
  * Stores the locks of ShedLock as keys of a DistributedLock of mode Mutex. Thread-safe.
  *
- * <p>If a pod dies, its locks are free after the {@code leaseDuration} of the DistributedLock, not only after
+ * <p>A task that runs in another pod is skipped at once. If a pod dies, its locks are free after the {@code leaseDuration} of the DistributedLock, not only after
  * {@code lockAtMostFor}.
  */
 public final class HoldfastLockProvider implements ExtensibleLockProvider {
@@ -46,13 +46,16 @@ public final class HoldfastLockProvider implements ExtensibleLockProvider {
     @Override
     public Optional<SimpleLock> lock(LockConfiguration terms) {
         try {
-            Optional<Lease> acquired = holdfast.acquire(lock, terms.getName(), Duration.ZERO);
-            acquired.ifPresent(lease -> lease.lost()
-                    .thenAccept(reason -> LOG.log(
-                            Level.WARNING,
-                            "the lock of {0} was lost, so another pod may run it now: {1}",
-                            terms.getName(),
-                            reason)));
+            Optional<Lease> acquired = holdfast.tryAcquire(lock, terms.getName());
+            acquired.ifPresent(lease -> {
+                lease.onClientClose(() -> {}); // ShedLock cannot stop the task, and its scheduler may wait for it.
+                lease.lost()
+                        .thenAccept(reason -> LOG.log(
+                                Level.WARNING,
+                                "the lock of {0} was lost, so another pod may run it now: {1}",
+                                terms.getName(),
+                                reason));
+            });
             return acquired.map(lease -> new Held(lease, terms));
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -88,6 +91,13 @@ public final class HoldfastLockProvider implements ExtensibleLockProvider {
         protected void doUnlock() {
             isOver.complete(null);
             Duration rest = lockConfiguration.getLockAtLeastFor().minus(held());
+            if (rest.compareTo(LONGEST_KEPT) > 0) {
+                LOG.log(
+                        Level.WARNING,
+                        "{0} stays locked for 24 more hours, which is the limit, and not for its lockAtLeastFor of {1}",
+                        lockConfiguration.getName(),
+                        lockConfiguration.getLockAtLeastFor());
+            }
             if (rest.compareTo(SHORTEST_KEPT) >= 0) {
                 // The Redis nodes keep the key, even if this pod ends.
                 if (!lease.release(rest.compareTo(LONGEST_KEPT) < 0 ? rest : LONGEST_KEPT)) {

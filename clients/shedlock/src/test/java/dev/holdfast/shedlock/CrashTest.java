@@ -26,6 +26,7 @@ class CrashTest {
 
             pods.sidecars.get(0).kill();
 
+            Thread.sleep(Pods.LEASE); // Until then, the holder may live.
             Optional<SimpleLock> next = pods.provider(1).lock(terms("nightly", Duration.ZERO));
             assertThat(next).isPresent();
             assertThat(pods.provider(1).lock(terms(longName, Duration.ZERO))).isEmpty();

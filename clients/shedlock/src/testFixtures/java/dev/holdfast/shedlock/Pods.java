@@ -19,8 +19,7 @@ import java.util.Map;
  */
 final class Pods implements AutoCloseable {
 
-    /** Short, because a refusal takes up to a third of it, and ShedLock's tests have many refusals. */
-    private static final Duration LEASE = Duration.ofSeconds(3);
+    static final Duration LEASE = Duration.ofSeconds(3);
 
     final RedisCluster cluster = new RedisCluster(3, Duration.ofMinutes(1));
     final List<SidecarProcess> sidecars;

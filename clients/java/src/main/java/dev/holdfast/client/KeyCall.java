@@ -1,0 +1,199 @@
+package dev.holdfast.client;
+
+import dev.holdfast.client.Holdfast.TimedAnswer;
+import dev.holdfast.client.Sidecar.Answer;
+import dev.holdfast.client.Sidecar.Answer.Held;
+import dev.holdfast.client.Sidecar.Answer.NotHeld;
+import dev.holdfast.client.Sidecar.Wait;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.Function;
+
+/** One call of the application for a key or for several, with all its requests. Only one thread uses it. */
+final class KeyCall {
+
+    private static final Duration LONGEST_WAIT = Duration.ofMinutes(5);
+    private static final Duration PING_TIMEOUT = Duration.ofSeconds(5);
+
+    /** A call with a timeout checks this soon after its end whether the sidecar lives. */
+    private static final Duration GRACE = Duration.ofMillis(500);
+
+    private static final Duration SHORT_PING_TIMEOUT = Duration.ofSeconds(2);
+    private static final int MOST_LATE_ANSWERS = 3;
+
+    private final Holdfast holdfast;
+    private final Sidecar sidecar;
+    private final String lock;
+    private final String name;
+    private final Function<Wait, CompletableFuture<Answer>> sender;
+    private final long begun = System.nanoTime();
+    private Duration wait = Duration.ZERO;
+
+    /** Whether {@link #wait} also limits retries, and a response that is late. */
+    private boolean hasTimeout;
+
+    /** @param name the name of the lease */
+    KeyCall(
+            Holdfast holdfast,
+            Sidecar sidecar,
+            String lock,
+            String name,
+            Function<Wait, CompletableFuture<Answer>> sender) {
+        this.holdfast = holdfast;
+        this.sidecar = sidecar;
+        this.lock = lock;
+        this.name = name;
+        this.sender = sender;
+    }
+
+    /** Waits while another process holds the keys. */
+    Optional<Lease> acquire(Duration longest) throws InterruptedException {
+        wait = longest;
+        return repeat(() -> send(Wait.atMost(left())));
+    }
+
+    /** Waits until the holder renews the key, or releases it. */
+    Optional<Lease> acquireUnlessRenewed() throws InterruptedException {
+        return repeat(() -> send(Wait.forVanished()));
+    }
+
+    /** Waits only for a holder that has crashed. */
+    Optional<Lease> tryAcquire() throws InterruptedException {
+        return repeat(() -> {
+            TimedAnswer reply = send(Wait.forOverdue());
+            return reply.answer() instanceof Answer.UnknownWait ? tryOnOlderSidecar() : reply;
+        });
+    }
+
+    Optional<Lease> tryAcquire(Duration timeout) throws InterruptedException {
+        hasTimeout = true;
+        return timeout.isZero() || timeout.isNegative() ? tryAcquire() : acquire(timeout);
+    }
+
+    /** Such a sidecar takes the key when its holder releases it. That shows as a key that comes before the lease is over. */
+    private TimedAnswer tryOnOlderSidecar() throws InterruptedException {
+        TimedAnswer first = send(Wait.atMost(Duration.ZERO));
+        while (first.answer() instanceof NotHeld refused && refused.isContended()) {
+            Thread.sleep(ThreadLocalRandom.current().nextLong(Holdfast.RETRY.toMillis()));
+            first = send(Wait.atMost(Duration.ZERO));
+        }
+        if (!(first.answer() instanceof NotHeld refused) || refused.isKept()) {
+            return first;
+        }
+        TimedAnswer second = send(Wait.forVanished());
+        if (second.answer() instanceof Held held
+                && System.nanoTime() - first.asked() < refused.retryAfter().toNanos()) {
+            holdfast.keyLease(lock, name, held, second.asked()).close();
+            return first;
+        }
+        return second;
+    }
+
+    private interface Attempt {
+        TimedAnswer make() throws InterruptedException;
+    }
+
+    private Optional<Lease> repeat(Attempt attempt) throws InterruptedException {
+        int lateAnswers = 0;
+        while (true) {
+            TimedAnswer reply = attempt.make();
+            Optional<Lease> lease = lease(reply);
+            boolean isWaitOver = left().isZero();
+            if (lease.isPresent() || (isWaitOver && reply.answer() instanceof NotHeld)) {
+                return lease;
+            }
+            // No other process holds the key. If this returned empty, no process would do the work.
+            if (isWaitOver && ++lateAnswers == MOST_LATE_ANSWERS) {
+                throw new HoldfastException(
+                        "each lease of " + name + " was over when the sidecar's answer came; raise"
+                                + " leaseDuration, or give the pod more CPU",
+                        null);
+            }
+        }
+    }
+
+    /** Returns empty if this process does not hold the keys, or must already stop. */
+    Optional<Lease> lease(TimedAnswer reply) {
+        if (reply.answer() instanceof Held held) {
+            Lease lease = holdfast.keyLease(lock, name, held, reply.asked());
+            if (lease.isHeld() && !held.isHandingOver()) {
+                holdfast.announce(lease);
+                return Optional.of(lease);
+            }
+            lease.close();
+        }
+        return Optional.empty();
+    }
+
+    TimedAnswer send(Wait terms) throws InterruptedException {
+        KeyRequest request = new KeyRequest(sender, terms);
+        try {
+            TimedAnswer reply = ask(request);
+            return reply.answer() instanceof Answer.KnownRequest ? ask(request) : reply;
+        } catch (InterruptedException e) {
+            request.abandon(this::release);
+            throw e;
+        }
+    }
+
+    private TimedAnswer ask(KeyRequest request) throws InterruptedException {
+        Duration retries = hasTimeout ? rest() : wait.compareTo(Holdfast.PATIENCE) > 0 ? wait : Holdfast.PATIENCE;
+        return holdfast.ask(lock, request, retries, this::await);
+    }
+
+    /** After a holder has crashed, a response may take minutes longer than its wait. So this checks that the sidecar lives. */
+    private Answer await(CompletableFuture<Answer> call) throws InterruptedException, ExecutionException {
+        Duration period = hasTimeout ? GRACE : PING_TIMEOUT;
+        for (Duration time = left().plus(period); !isDone(call, time); time = period) {
+            CompletableFuture<?> any =
+                    CompletableFuture.anyOf(call, sidecar.ping().exceptionally(failure -> false));
+            if (!isDone(any, hasTimeout ? SHORT_PING_TIMEOUT : PING_TIMEOUT) && call.cancel(true)) {
+                throw new ExecutionException(new IOException("the sidecar does not respond; see its log"));
+            }
+            if (hasTimeout
+                    && wait.compareTo(Duration.ZERO) > 0
+                    && rest().isZero()
+                    && !isDone(call, GRACE.multipliedBy(2))) {
+                // The request goes on. If it were cancelled, the next one would wait for the whole lockDelay again.
+                call.thenAccept(late -> {
+                    if (late instanceof Held held) {
+                        release(held);
+                    }
+                });
+                return new NotHeld("the timeout has passed", false);
+            }
+        }
+        return call.get();
+    }
+
+    private static boolean isDone(CompletableFuture<?> future, Duration timeout)
+            throws InterruptedException, ExecutionException {
+        try {
+            future.get(timeout.toNanos(), TimeUnit.NANOSECONDS);
+            return true;
+        } catch (TimeoutException e) {
+            return false;
+        }
+    }
+
+    private void release(Held held) {
+        sidecar.release(lock, held, Duration.ZERO);
+    }
+
+    private Duration rest() {
+        Duration rest = wait.minusNanos(System.nanoTime() - begun);
+        return rest.isNegative() ? Duration.ZERO : rest;
+    }
+
+    /** Returns the rest of the wait, but at most what one request can wait. */
+    private Duration left() {
+        Duration rest = rest();
+        return rest.compareTo(LONGEST_WAIT) < 0 ? rest : LONGEST_WAIT;
+    }
+}
