@@ -3,6 +3,7 @@ package dev.holdfast.jdbc;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
+import java.util.Comparator;
 import java.util.HexFormat;
 import java.util.UUID;
 
@@ -11,6 +12,9 @@ import java.util.UUID;
  * a newer token meanwhile.
  */
 record Fence(String lock, long token, Table table) {
+
+    /** All transactions lock their rows in this order, so that they cannot deadlock. All versions share it. */
+    static final Comparator<Fence> ORDER = Comparator.comparing(Fence::lock).thenComparingLong(Fence::token);
 
     /** The key of the advisory lock by which the next holder finds the transactions of this one. All versions share it. */
     long mark() {

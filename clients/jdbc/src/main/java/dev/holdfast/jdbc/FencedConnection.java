@@ -24,15 +24,26 @@ import org.jspecify.annotations.Nullable;
 final class FencedConnection {
 
     private final Transactions transactions;
+    private final HeldConnections all;
+    private final HeldConnection held;
     private final Connection fenced;
 
-    private FencedConnection(Connection connection, Supplier<@Nullable Fence> current) {
+    private FencedConnection(Connection connection, Supplier<List<Fence>> current, HeldConnections all) {
+        this.all = all;
         transactions = new Transactions(connection, current);
+        held = new HeldConnection(connection, transactions);
         fenced = proxy(Connection.class, new OfConnection(connection));
     }
 
-    static Connection of(Connection connection, Supplier<@Nullable Fence> current) {
-        return new FencedConnection(connection, current).fenced;
+    /** Wraps a connection, and adds it to those that this thread holds. */
+    static Connection of(
+            Connection connection, Supplier<List<Fence>> current, HeldConnections all, boolean hasOtherUser) {
+        FencedConnection wrapper = new FencedConnection(connection, current, all);
+        if (hasOtherUser) {
+            wrapper.held.markAltered();
+        }
+        all.add(wrapper.held);
+        return wrapper.fenced;
     }
 
     /** What all proxies do. */
@@ -48,6 +59,7 @@ final class FencedConnection {
         @SuppressWarnings("ReferenceEquality") // A proxy equals only itself.
         public final @Nullable Object invoke(Object proxy, Method method, Object @Nullable [] given) throws Throwable {
             Object[] arguments = given == null ? new Object[0] : given;
+            held.beforeCall();
             return switch (method.getName()) {
                 case "equals" -> proxy == arguments[0];
                 case "hashCode" -> System.identityHashCode(proxy);
@@ -56,6 +68,7 @@ final class FencedConnection {
                     if (((Class<?>) arguments[0]).isInstance(proxy)) {
                         yield proxy;
                     }
+                    held.markAltered();
                     transactions.beforeUnwrap();
                     yield call(method, arguments);
                 }
@@ -126,9 +139,16 @@ final class FencedConnection {
                     transactions.beforeIsolationChange();
                     return call(method, arguments);
                 }
+                case "setSchema", "setCatalog" -> {
+                    held.beforeSchemaChange();
+                    transactions.beforeSetting();
+                    return call(method, arguments);
+                }
                 case "close" -> {
                     try (connection) {
                         transactions.beforeClose();
+                    } finally {
+                        all.prune();
                     }
                 }
                 default -> {
@@ -170,14 +190,17 @@ final class FencedConnection {
                 }
                 case "clearBatch" -> batch.clear();
                 case "executeBatch", "executeLargeBatch" -> {
-                    return transactions.execute(statement, batch.isEmpty() ? List.of(prepared) : batch, true, () -> {
+                    List<String> texts = batch.isEmpty() ? List.of(prepared) : batch;
+                    texts.forEach(held::beforeSql);
+                    return transactions.execute(statement, texts, true, () -> {
                         batch.clear();
                         return call(method, arguments);
                     });
                 }
                 case "execute", "executeQuery", "executeUpdate", "executeLargeUpdate" -> {
-                    List<String> text = List.of(textOf(arguments).orElse(prepared));
-                    return transactions.execute(statement, text, false, () -> call(method, arguments));
+                    String text = textOf(arguments).orElse(prepared);
+                    held.beforeSql(text);
+                    return transactions.execute(statement, List.of(text), false, () -> call(method, arguments));
                 }
                 default -> {}
             }

@@ -6,8 +6,15 @@ import java.io.PrintWriter;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.sql.SQLFeatureNotSupportedException;
+import java.sql.SQLTransientException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
 import java.util.function.BooleanSupplier;
 import java.util.logging.Logger;
+import java.util.stream.Stream;
 import javax.sql.DataSource;
 import org.jspecify.annotations.Nullable;
 
@@ -33,10 +40,11 @@ public final class FencedDataSource implements DataSource {
 
     private final DataSource database;
     private final Table table;
+    private final HeldConnections held = new HeldConnections();
 
-    /** The fence for the transactions that each thread begins. */
+    /** The fences for the transactions that each thread begins, in {@link Fence#ORDER}. */
     @SuppressWarnings("ThreadLocalUsage") // Each DataSource has its own.
-    private final ThreadLocal<@Nullable Fence> current = new ThreadLocal<>();
+    private final ThreadLocal<@Nullable List<Fence>> current = new ThreadLocal<>();
 
     /** Wraps a DataSource, and stores tokens in the table {@code fence}. Only transactions that use this wrapper are guarded. */
     public FencedDataSource(DataSource database) {
@@ -74,6 +82,12 @@ public final class FencedDataSource implements DataSource {
      * <p>Statements outside a transaction can only read, because they have no commit that could be checked. The work
      * cannot use a transaction that began earlier, so begin JTA transactions inside it too.
      *
+     * <p>Calls nest. While the inner work runs, a transaction commits only if the tokens of all calls are current. A lease
+     * that already guards this thread adds nothing.
+     *
+     * <p>If this thread holds an idle connection of this DataSource, the token is stored on that one. Otherwise this
+     * takes a connection for a moment.
+     *
      * <p>If a transaction of the last holder keeps this token from being stored for half a second, this ends the session
      * of that transaction in PostgreSQL. In other databases, this waits some seconds and then fails.
      *
@@ -81,10 +95,10 @@ public final class FencedDataSource implements DataSource {
      * @throws StaleTokenException if a newer holder has already used this database
      * @throws SQLFeatureNotSupportedException if this kind of database cannot keep a stalled holder out
      * @throws SQLException if the token cannot be stored, for example inside a JTA transaction
-     * @throws IllegalStateException if this thread already runs guarded work
+     * @throws IllegalStateException if this call would add a lease to guarded work that has a transaction open
      */
     public <E extends Exception> void run(Lease lease, Work<E> work) throws E, SQLException {
-        run(new Fence(lease.fence(), lease.fencingToken(), table), lease::isHeld, work);
+        guard(List.of(wanted(lease)), work);
     }
 
     /**
@@ -92,33 +106,121 @@ public final class FencedDataSource implements DataSource {
      * only rows of this shard.
      */
     public <E extends Exception> void run(Shard shard, Work<E> work) throws E, SQLException {
-        run(new Fence(shard.fence(), shard.fencingToken(), table), shard::isHeld, work);
+        guard(List.of(new Wanted(new Fence(shard.fence(), shard.fencingToken(), table), shard::isHeld)), work);
     }
 
-    private <E extends Exception> void run(Fence wanted, BooleanSupplier isHeld, Work<E> work) throws E, SQLException {
-        if (current.get() != null) {
-            throw new IllegalStateException("this thread already runs guarded work; finish that first");
+    /**
+     * Runs work under several leases, like {@link #run(Lease, Work)}. Its transactions commit only if none of the locks
+     * has had a newer holder in this database.
+     *
+     * @param leases as {@link dev.holdfast.client.Holdfast#withKeys} passes them. Only the values matter.
+     * @throws IllegalArgumentException if there is no lease
+     */
+    public <E extends Exception> void run(Map<String, Lease> leases, Work<E> work) throws E, SQLException {
+        if (leases.isEmpty()) {
+            throw new IllegalArgumentException("guarded work needs at least one lease");
         }
-        Fence fence;
-        try (Connection connection = database.getConnection()) {
-            fence = new Takeover(connection).run(wanted, isHeld);
+        guard(leases.values().stream().map(this::wanted).toList(), work);
+    }
+
+    /** A token to store, and whether its lock is still held. */
+    private record Wanted(Fence fence, BooleanSupplier isHeld) {
+
+        boolean isAmong(List<Fence> fences) {
+            return fences.stream().anyMatch(other -> Fence.ORDER.compare(fence, other) == 0);
         }
-        current.set(fence);
+    }
+
+    private Wanted wanted(Lease lease) {
+        return new Wanted(new Fence(lease.fence(), lease.fencingToken(), table), lease::isHeld);
+    }
+
+    private <E extends Exception> void guard(List<Wanted> wanted, Work<E> work) throws E, SQLException {
+        List<Fence> outer = fences();
+        List<Wanted> added =
+                wanted.stream().filter(each -> !each.isAmong(outer)).toList();
+        if (added.isEmpty()) {
+            work.run();
+            return;
+        }
+        if (!outer.isEmpty()) {
+            refuseOpenTransaction(added.get(0).fence());
+        }
+        current.set(Stream.concat(outer.stream(), store(added).stream())
+                .distinct()
+                .sorted(Fence.ORDER)
+                .toList());
         try {
             work.run();
         } finally {
-            current.remove();
+            if (outer.isEmpty()) {
+                current.remove();
+            } else {
+                current.set(outer);
+            }
         }
+    }
+
+    private List<Fence> fences() {
+        return Objects.requireNonNullElse(current.get(), List.of());
+    }
+
+    /** Such a transaction may have read before the new token was stored, and would commit after the inner work. */
+    private void refuseOpenTransaction(Fence added) throws SQLException {
+        for (HeldConnection connection : held.ofThisThread()) {
+            if (connection.isInTransaction()) {
+                throw new IllegalStateException("this thread has a transaction open, which the token of "
+                        + added.lock() + " cannot guard; take all locks first, and begin the transaction inside the"
+                        + " innermost run, as in run(first, () -> run(second, () -> transaction)) or"
+                        + " run(leases, () -> transaction)");
+            }
+        }
+    }
+
+    /** Stores the tokens on an idle connection of this thread, or else on one from the pool. */
+    private List<Fence> store(List<Wanted> wanted) throws SQLException {
+        SQLException unfit = null;
+        for (HeldConnection connection : held.ofThisThread()) {
+            try {
+                Optional<List<Fence>> stored = connection.lend(table, idle -> store(wanted, idle));
+                if (stored.isPresent()) {
+                    return stored.get();
+                }
+            } catch (StaleTokenException | SQLTransientException | SQLFeatureNotSupportedException e) {
+                throw e; // Another connection would get the same.
+            } catch (SQLException e) {
+                unfit = e; // It may be broken, lead to a replica, or be streaming rows.
+            }
+        }
+        try (Connection connection = database.getConnection()) {
+            return store(wanted, connection);
+        } catch (SQLException e) {
+            if (unfit != null && !unfit.equals(e)) {
+                e.addSuppressed(unfit);
+            }
+            throw e;
+        }
+    }
+
+    /** Each token has a transaction of its own, which holds no row while it waits for another. */
+    private static List<Fence> store(List<Wanted> wanted, Connection connection) throws SQLException {
+        Takeover takeover = new Takeover(connection);
+        List<Fence> stored = new ArrayList<>();
+        for (Wanted each : wanted) {
+            stored.add(takeover.run(each.fence(), each.isHeld()));
+        }
+        return stored;
     }
 
     @Override
     public Connection getConnection() throws SQLException {
-        return FencedConnection.of(database.getConnection(), current::get);
+        return FencedConnection.of(database.getConnection(), this::fences, held, /* hasOtherUser= */ false);
     }
 
     @Override
     public Connection getConnection(String username, String password) throws SQLException {
-        return FencedConnection.of(database.getConnection(username, password), current::get);
+        return FencedConnection.of(
+                database.getConnection(username, password), this::fences, held, /* hasOtherUser= */ true);
     }
 
     @Override

@@ -2,6 +2,7 @@ package dev.holdfast.jdbc;
 
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.util.List;
 import java.util.regex.Pattern;
 
 /**
@@ -58,7 +59,7 @@ final class H2Session extends Session {
     }
 
     @Override
-    void beginRead(Fence fence, boolean onlyPrepares) {}
+    void beginRead(List<Fence> fences, boolean onlyPrepares) {}
 
     /** A transaction has an id only if it has changed or locked a row. */
     @Override
@@ -68,5 +69,5 @@ final class H2Session extends Session {
 
     /** H2 has no replicas that lag. */
     @Override
-    void refuseIfBehind(Fence fence) {}
+    void refuseIfBehind(List<Fence> fences) {}
 }

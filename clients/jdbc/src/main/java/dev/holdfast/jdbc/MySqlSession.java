@@ -196,9 +196,9 @@ final class MySqlSession extends Session {
     }
 
     @Override
-    void beginRead(Fence fence, boolean onlyPrepares) throws SQLException {
+    void beginRead(List<Fence> fences, boolean onlyPrepares) throws SQLException {
         executeOutsideXa("START TRANSACTION READ ONLY");
-        refuseIfBehind(fence);
+        refuseIfBehind(fences);
     }
 
     /** The mode of a running transaction cannot change, and no admitted text goes on after its end. */
@@ -209,10 +209,12 @@ final class MySqlSession extends Session {
 
     /** Asks every server, because a replica need not be read-only. */
     @Override
-    void refuseIfBehind(Fence fence) throws SQLException {
-        long stored = token(fence);
-        if (stored < fence.token()) {
-            throw refusal(fence, stored);
+    void refuseIfBehind(List<Fence> fences) throws SQLException {
+        for (Fence fence : fences) {
+            long stored = token(fence);
+            if (stored < fence.token()) {
+                throw refusal(fence, stored);
+            }
         }
     }
 }

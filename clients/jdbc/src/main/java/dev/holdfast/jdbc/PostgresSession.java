@@ -7,6 +7,7 @@ import java.sql.SQLException;
 import java.sql.SQLNonTransientException;
 import java.sql.SQLTransientException;
 import java.sql.Statement;
+import java.util.List;
 import java.util.regex.Pattern;
 
 /** The fence in PostgreSQL. The next holder waits half a second for checked transactions, and then ends their sessions. */
@@ -199,7 +200,7 @@ final class PostgresSession extends Session {
 
     /** Not with setReadOnly, which an option of the driver can disable. */
     @Override
-    void beginRead(Fence fence, boolean onlyPrepares) throws SQLException {
+    void beginRead(List<Fence> fences, boolean onlyPrepares) throws SQLException {
         if (onlyPrepares) {
             execute("SET TRANSACTION READ ONLY");
             return;
@@ -209,7 +210,7 @@ final class PostgresSession extends Session {
             both.getMoreResults();
             try (ResultSet isReplica = both.getResultSet()) {
                 if (isReplica.next() && isReplica.getBoolean(1)) {
-                    requireTokenOnReplica(fence);
+                    requireTokensOnReplica(fences);
                 }
             }
         }
@@ -221,17 +222,19 @@ final class PostgresSession extends Session {
     }
 
     @Override
-    void refuseIfBehind(Fence fence) throws SQLException {
+    void refuseIfBehind(List<Fence> fences) throws SQLException {
         if (ask("SELECT pg_is_in_recovery()")) {
-            requireTokenOnReplica(fence);
+            requireTokensOnReplica(fences);
         }
     }
 
-    private void requireTokenOnReplica(Fence fence) throws SQLException {
-        if (token(fence) < fence.token()) {
-            throw new SQLTransientException("this replica may lack writes of the last holder of " + fence.lock()
-                    + ", because it does not have token " + fence.token()
-                    + " yet; in FencedDataSource.run, read from the primary");
+    private void requireTokensOnReplica(List<Fence> fences) throws SQLException {
+        for (Fence fence : fences) {
+            if (token(fence) < fence.token()) {
+                throw new SQLTransientException("this replica may lack writes of the last holder of " + fence.lock()
+                        + ", because it does not have token " + fence.token()
+                        + " yet; in FencedDataSource.run, read from the primary");
+            }
         }
     }
 }

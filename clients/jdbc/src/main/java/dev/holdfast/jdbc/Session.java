@@ -9,6 +9,7 @@ import java.sql.SQLFeatureNotSupportedException;
 import java.sql.SQLNonTransientException;
 import java.sql.SQLTransientException;
 import java.sql.Statement;
+import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -164,13 +165,13 @@ abstract sealed class Session permits PostgresSession, MySqlSession, H2Session {
     }
 
     /** Begins the transaction of a statement that may only read. */
-    abstract void beginRead(Fence fence, boolean onlyPrepares) throws SQLException;
+    abstract void beginRead(List<Fence> fences, boolean onlyPrepares) throws SQLException;
 
     /** Whether the statement after {@link #beginRead} may have written all the same. */
     abstract boolean hasEscapedRead() throws SQLException;
 
-    /** Refuses a replica that lacks the token. It applies commits in their order, so with the token it has all earlier writes. */
-    abstract void refuseIfBehind(Fence fence) throws SQLException;
+    /** Refuses a replica that lacks a token. It applies commits in their order, so with the tokens it has all earlier writes. */
+    abstract void refuseIfBehind(List<Fence> fences) throws SQLException;
 
     // For subclasses.
 

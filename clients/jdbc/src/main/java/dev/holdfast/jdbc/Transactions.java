@@ -5,11 +5,12 @@ import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.sql.SQLNonTransientException;
 import java.sql.Statement;
+import java.util.List;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Follows the transactions of one connection, and checks the token of the guarded ones. A check locks the token's row,
+ * Follows the transactions of one connection, and checks the tokens of the guarded ones. A check locks each token's row,
  * so no newer token can be stored until the transaction ends. There are three cases:
  *
  * <ul>
@@ -36,8 +37,8 @@ final class Transactions {
     /** Null until guarded work uses the connection, because other work may use any database. */
     private @Nullable Session session;
 
-    /** Returns the fence of the work that the current thread runs. */
-    private final Supplier<@Nullable Fence> current;
+    /** Returns the fences of the work that the current thread runs, in the order in which their rows are locked. */
+    private final Supplier<List<Fence>> current;
 
     /** Whether the application has changed auto-commit from on to off. */
     private boolean isOwn;
@@ -60,12 +61,25 @@ final class Transactions {
     /** Whether this foreign transaction is known not to be read-only. */
     private boolean isWritable;
 
-    /** The fence of the thread when this transaction began. */
-    private @Nullable Fence fence;
+    /** Whether this transaction may contain a savepoint or a setting, which are no statements of JDBC. */
+    private boolean hasSetting;
 
-    Transactions(Connection connection, Supplier<@Nullable Fence> current) {
+    /** The fences of the thread when this transaction began. */
+    private List<Fence> fences = List.of();
+
+    Transactions(Connection connection, Supplier<List<Fence>> current) {
         this.connection = connection;
         this.current = current;
+    }
+
+    /** Whether a commit or a rollback could have an effect now. */
+    boolean hasContent() throws SQLException {
+        return (isBegun || hasSetting) && !connection.getAutoCommit();
+    }
+
+    /** Whether the application has begun a transaction. With JPA, it may be empty until its commit. */
+    boolean isOpen() throws SQLException {
+        return hasContent() || (isClaimed && !hasEnded);
     }
 
     void setAutoCommit(boolean on) throws SQLException {
@@ -75,7 +89,7 @@ final class Transactions {
                 begin(); // As for a commit.
             }
             check();
-        } else if (!on && wasOn && current.get() != null) {
+        } else if (!on && wasOn && !current.get().isEmpty()) {
             session().admitOwnTransaction();
         }
         connection.setAutoCommit(on);
@@ -100,8 +114,8 @@ final class Transactions {
      * has not claimed may go on after this connection is closed. Each of its statements was checked.
      */
     void beforeClose() throws SQLException {
-        Fence guard = isBegun ? fence : current.get();
-        if (guard == null || !isClaimed || connection.isClosed() || connection.getAutoCommit()) {
+        List<Fence> guards = isBegun ? fences : current.get();
+        if (guards.isEmpty() || !isClaimed || connection.isClosed() || connection.getAutoCommit()) {
             return;
         }
         end();
@@ -110,7 +124,7 @@ final class Transactions {
         } catch (SQLException refused) {
             // JTA forbids the rollback, and commits later.
             if (isOwn && !connection.isClosed()) {
-                session().lock(guard);
+                lock(guards);
             }
         }
     }
@@ -125,12 +139,19 @@ final class Transactions {
     /** A rollback to a savepoint releases later locks, so a foreign transaction takes its lock first. */
     void beforeSavepoint() throws SQLException {
         beforeUnwrap();
+        beforeSetting();
+    }
+
+    void beforeSetting() {
+        hasSetting = true;
     }
 
     void beforeIsolationChange() throws SQLException {
-        Fence guard = fence;
-        if (isBegun && guard != null && !connection.getAutoCommit() && session().commitsForIsolation()) {
-            lockOrRollBack(guard);
+        if (isBegun
+                && !fences.isEmpty()
+                && !connection.getAutoCommit()
+                && session().commitsForIsolation()) {
+            lockOrRollBack(fences);
         }
     }
 
@@ -158,8 +179,8 @@ final class Transactions {
             return call.run();
         }
         end(); // A foreign transaction ends unseen.
-        Fence now = current.get();
-        return now == null ? call.run() : read(now, statement, onlyPrepares, call);
+        List<Fence> now = current.get();
+        return now.isEmpty() ? call.run() : read(now, statement, onlyPrepares, call);
     }
 
     void beforeAddBatch(String sql) throws SQLException {
@@ -169,7 +190,7 @@ final class Transactions {
     }
 
     private boolean isGuarded() {
-        return current.get() != null || (isBegun && fence != null);
+        return !current.get().isEmpty() || (isBegun && !fences.isEmpty());
     }
 
     private Session session() throws SQLException {
@@ -196,8 +217,7 @@ final class Transactions {
 
     private void beforeStatement(boolean onlyPrepares) throws SQLException {
         begin();
-        Fence guard = fence;
-        if (guard == null) {
+        if (fences.isEmpty()) {
             return;
         }
         if (onlyPrepares) {
@@ -210,11 +230,11 @@ final class Transactions {
         }
         if (!isOwn && (isWritable || !session().hasOnlyRead())) {
             isWritable = true;
-            session().lock(guard);
+            lock(fences);
         } else if (!isUpToDate) {
             // Any other transaction on a replica fails at its check.
             if (!isOwn || connection.isReadOnly()) {
-                session().refuseIfBehind(guard);
+                session().refuseIfBehind(fences);
             }
             isUpToDate = true;
         }
@@ -222,7 +242,7 @@ final class Transactions {
 
     /** Runs a guarded statement in auto-commit mode. It can only read, because no commit follows that could be checked. */
     @SuppressWarnings("try") // The resource only ends the transaction.
-    private @Nullable Object read(Fence guard, Statement statement, boolean onlyPrepares, SqlCall call)
+    private @Nullable Object read(List<Fence> guards, Statement statement, boolean onlyPrepares, SqlCall call)
             throws Throwable {
         if (statement.getResultSetConcurrency() == ResultSet.CONCUR_UPDATABLE) {
             throw readOnly(null);
@@ -238,7 +258,7 @@ final class Transactions {
                 statement.setFetchSize(fetchSize);
             }
         }) {
-            session().beginRead(guard, onlyPrepares);
+            session().beginRead(guards, onlyPrepares);
             if (fetchesInParts) {
                 statement.setFetchSize(0); // Loads all rows, because the commit closes the cursor.
             }
@@ -262,29 +282,34 @@ final class Transactions {
     }
 
     private void begin() throws SQLException {
-        Fence now = current.get();
+        List<Fence> now = current.get();
         if (!isBegun) {
             isBegun = true;
-            fence = now;
-        } else if (now != null && !now.equals(fence)) {
+            fences = now;
+        } else if (!fences.containsAll(now)) {
             throw new SQLNonTransientException(
                     "this transaction began outside this guarded work, so its commit would not be checked;"
-                            + " begin a new one in FencedDataSource.run");
+                            + " begin a new one in FencedDataSource.run. With auto-commit off, a read begins one too");
         }
     }
 
     /** Runs before each commit. */
     private void check() throws SQLException {
-        Fence guard = fence;
-        if (isBegun && guard != null && mayHaveWritten()) {
-            lockOrRollBack(guard);
+        if (isBegun && !fences.isEmpty() && mayHaveWritten()) {
+            lockOrRollBack(fences);
         }
         end();
     }
 
-    private void lockOrRollBack(Fence guard) throws SQLException {
-        try {
+    private void lock(List<Fence> guards) throws SQLException {
+        for (Fence guard : guards) {
             session().lock(guard);
+        }
+    }
+
+    private void lockOrRollBack(List<Fence> guards) throws SQLException {
+        try {
+            lock(guards);
         } catch (SQLException refused) {
             try {
                 connection.rollback();
@@ -303,6 +328,7 @@ final class Transactions {
 
     private void end() {
         isBegun = false;
+        hasSetting = false;
         hasEnded = true;
         isUpToDate = false;
         isAdmitted = false;

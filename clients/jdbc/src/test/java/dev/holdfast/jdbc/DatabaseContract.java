@@ -18,11 +18,14 @@ import java.sql.Connection;
 import java.sql.PreparedStatement;
 import java.sql.ResultSet;
 import java.sql.SQLException;
+import java.sql.Savepoint;
 import java.sql.Statement;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CountDownLatch;
@@ -38,6 +41,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
@@ -272,6 +276,212 @@ abstract class DatabaseContract {
         }
 
         assertThat(reports()).containsExactly("first", "next");
+    }
+
+    /** The other key comes before or after order-7, whose holder is replaced. */
+    @ParameterizedTest
+    @CsvSource({"order-6,true", "order-8,true", "order-6,false", "order-8,false"})
+    void oneStaleTokenOfSeveralStopsTheCommit(String key, boolean autoCommit) throws Exception {
+        Lease other = acquire(key);
+        try (HikariDataSource pool = pool()) {
+            pool.setAutoCommit(autoCommit);
+            FencedDataSource.Work<Exception> stale =
+                    () -> assertThatThrownBy(() -> commit("stale")).isInstanceOf(StaleTokenException.class);
+
+            fenced.run(other, () -> {
+                fenced.run(lease, () -> {
+                    commit("both");
+                    takeOver();
+                    stale.run();
+                    fenced.run(other, stale);
+                    fenced.run(acquire("order-9"), stale);
+                });
+                commit("outer");
+            });
+            assertThatThrownBy(() -> fenced.run(Map.of(key, other, "order-7", lease), () -> commit("stale")))
+                    .isInstanceOf(StaleTokenException.class);
+        }
+
+        assertThat(reports()).containsExactly("both", "next", "outer");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"from", "to"})
+    void guardsAllKeysOfWithKeys(String lost) throws Exception {
+        holdfast.withKeys(
+                "orders",
+                List.of("from", "to"),
+                Duration.ZERO,
+                leases -> fenced.run(leases, () -> {
+                    commit("first");
+                    execute("UPDATE fence SET token = token + 1 WHERE "
+                            + columns().split("[( ]")[1] + " = 'orders/" + lost + "'");
+                    assertThatThrownBy(() -> commit("stale"))
+                            .isInstanceOf(StaleTokenException.class)
+                            .hasMessageContaining("orders/" + lost);
+                }));
+
+        assertThat(reports()).containsExactly("first");
+        assertThatThrownBy(() -> fenced.run(Map.of(), () -> {})).isInstanceOf(IllegalArgumentException.class);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void openTransactionCannotGetAnotherLease(boolean autoCommit) throws Exception {
+        Lease other = acquire("order-8");
+        try (HikariDataSource pool = pool()) {
+            pool.setAutoCommit(autoCommit);
+            FencedDataSource.Work<Exception> refused = () -> assertThatThrownBy(() -> fenced.run(other, () -> {}))
+                    .isInstanceOf(IllegalStateException.class)
+                    .hasMessageContainingAll("orders/order-8", "inside the innermost run");
+
+            fenced.run(lease, () -> {
+                try (Connection connection = fenced.getConnection()) {
+                    connection.setAutoCommit(false);
+                    refused.run(); // JPA writes nothing before the commit.
+                    fenced.run(lease, () -> write(connection, "first"));
+                    connection.commit();
+                    fenced.run(other, () -> write(connection, "second"));
+                    refused.run();
+                    connection.commit();
+                }
+            });
+        }
+
+        assertThat(reports()).containsExactly("first", "second");
+    }
+
+    @Test
+    void transactionKeepsTheLeaseOfTheInnerWorkThatBeganIt() throws Exception {
+        fenced.run(acquire("order-8"), () -> {
+            try (Connection connection = fenced.getConnection()) {
+                fenced.run(lease, () -> {
+                    connection.setAutoCommit(false);
+                    write(connection, "stale");
+                });
+                takeOver();
+
+                assertThatThrownBy(connection::commit).isInstanceOf(StaleTokenException.class);
+            }
+        });
+
+        assertThat(reports()).containsExactly("next");
+    }
+
+    /** Holders name the same keys in opposite orders, while a newer holder of each key begins. */
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void orderOfLeasesCausesNoDeadlock(boolean autoCommit) throws Exception {
+        try (HikariDataSource pool = pool();
+                ExecutorService threads = Executors.newCachedThreadPool()) {
+            pool.setAutoCommit(autoCommit);
+            List<Lease> leases = List.of(acquire("a"), acquire("b"), acquire("c"));
+            CountDownLatch busy = new CountDownLatch(40);
+            List<Future<?>> holders = new ArrayList<>();
+            for (List<Lease> order : List.of(leases, leases.reversed())) {
+                Map<String, Lease> all = new LinkedHashMap<>();
+                order.forEach(each -> all.put(each.fence(), each));
+                holders.add(threads.submit(() -> {
+                    try {
+                        fenced.run(all, () -> {
+                            for (int round = 0; ; round++) {
+                                commit(order.getFirst().fence() + round);
+                                busy.countDown();
+                            }
+                        });
+                        return "never";
+                    } finally {
+                        while (busy.getCount() > 0) {
+                            busy.countDown();
+                        }
+                    }
+                }));
+            }
+            busy.await();
+            leases.forEach(Lease::close);
+            fenced.run(Map.of("c", acquire("c"), "a", acquire("a")), () -> commit("next"));
+
+            for (Future<?> holder : holders) {
+                assertThatThrownBy(holder::get)
+                        .cause()
+                        .satisfiesAnyOf(
+                                end -> assertThat(end).isInstanceOf(StaleTokenException.class),
+                                // On a busy machine, the next holder ends a slow transaction in PostgreSQL.
+                                end -> assertThat(((SQLException) end).getSQLState())
+                                        .isIn("57P01", "08006"));
+            }
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void needsNoSecondConnectionBesideAnIdleOne(boolean autoCommit) throws Exception {
+        try (HikariDataSource pool = pool()) {
+            pool.setAutoCommit(autoCommit);
+            pool.setMaximumPoolSize(1);
+            pool.setConnectionTimeout(5000);
+            try (Connection connection = fenced.getConnection()) {
+                execute(connection, "/* a comment */ SELECT * FROM report;");
+                if (!autoCommit) {
+                    connection.commit();
+                }
+
+                fenced.run(
+                        acquire("order-8"),
+                        () -> fenced.run(lease, () -> {
+                            assertThat(connection.getAutoCommit()).isEqualTo(autoCommit);
+                            connection.setAutoCommit(false);
+                            write(connection, "first");
+                            connection.commit();
+                            fenced = new FencedDataSource(plain);
+                            takeOver();
+                            assertThatThrownBy(() -> {
+                                        write(connection, "stale");
+                                        connection.commit();
+                                    })
+                                    .isInstanceOf(StaleTokenException.class);
+                        }));
+            }
+        }
+
+        assertThat(reports()).containsExactly("first", "next");
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void neitherCommitsNorRollsBackAnOpenTransaction(boolean autoCommit) throws Exception {
+        try (HikariDataSource pool = pool()) {
+            pool.setAutoCommit(autoCommit);
+            try (Connection connection = fenced.getConnection()) {
+                if (autoCommit) {
+                    connection.setAutoCommit(false);
+                }
+                Savepoint start = connection.setSavepoint();
+                fenced.run(acquire("order-8"), () -> {});
+                connection.rollback(start);
+                connection.rollback();
+
+                write(connection, "open");
+                fenced.run(lease, () -> {});
+                assertThat(reports()).isEmpty();
+                connection.commit();
+            }
+        }
+
+        assertThat(reports()).containsExactly("open");
+    }
+
+    /** Other holders would not find a token in the table of a tenant. */
+    @Test
+    void storesNoTokenInTheSchemaOfAnIdleConnection() throws Exception {
+        execute("CREATE TABLE tenant.fence " + columns());
+        try (Connection connection = fenced.getConnection()) {
+            use(connection, "tenant");
+            fenced.run(lease, () -> {});
+        }
+
+        assertThat(new JdbcTemplate(plain).queryForList("SELECT token FROM tenant.fence"))
+                .isEmpty();
     }
 
     @Test

@@ -520,13 +520,6 @@ class FencedDataSourceTest {
             run(() -> assertThatThrownBy(() -> execute(connection, "INSERT INTO report VALUES ('unchecked')"))
                     .hasMessageContaining("begin a new one in FencedDataSource.run"));
         }
-        holdfast.withKey(
-                "orders",
-                "order-8",
-                Duration.ZERO,
-                lease -> fenced.run(
-                        lease,
-                        () -> assertThatThrownBy(() -> run(() -> {})).isInstanceOf(IllegalStateException.class)));
 
         assertThat(reports()).isZero();
     }
@@ -552,6 +545,47 @@ class FencedDataSourceTest {
         }
 
         assertThat(reports()).isOne();
+    }
+
+    /** JDBC reports auto-commit all the while. */
+    @ParameterizedTest
+    @ValueSource(strings = {"BEGIN", "/* a */ START TRANSACTION /* b */", "SELECT 1; BEGIN"})
+    void leavesATransactionThatSqlHasBegun(String begin) throws Exception {
+        try (Connection connection = fenced.getConnection()) {
+            execute(connection, begin);
+            execute(connection, "INSERT INTO report VALUES ('open')");
+            run(() -> {});
+
+            assertThat(reports()).isZero();
+            assertThat(reports(connection)).isOne();
+        }
+    }
+
+    @Test
+    void leavesATransactionThatHasOnlyACopy() throws Exception {
+        try (Connection connection = fenced.getConnection()) {
+            connection.setAutoCommit(false);
+            connection
+                    .unwrap(PGConnection.class)
+                    .getCopyAPI()
+                    .copyIn("COPY report FROM STDIN", new StringReader("open"));
+            run(() -> {});
+
+            assertThat(reports()).isZero();
+            assertThat(reports(connection)).isOne();
+        }
+    }
+
+    @Test
+    void takesAnotherConnectionIfTheIdleOneIsBroken() throws Exception {
+        try (Connection connection = fenced.getConnection()) {
+            execute(connection, "SELECT 'doomed'");
+            execute(
+                    plain,
+                    "SELECT pg_terminate_backend(pid, 5000) FROM pg_stat_activity WHERE query = 'SELECT ''doomed'''");
+
+            run(() -> execute(fenced, "TABLE report"));
+        }
     }
 
     @Test

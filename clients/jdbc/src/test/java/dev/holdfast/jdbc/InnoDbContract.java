@@ -130,7 +130,8 @@ abstract class InnoDbContract extends RowLocksContract {
             Fence fence = new Takeover(beneath).run(new Fence("reports", 1, Table.DEFAULT), () -> true);
             beneath.setAutoCommit(autoCommit);
             execute(beneath, "XA START 'test'");
-            Connection connection = FencedConnection.of(beneath, () -> fence);
+            Connection connection = FencedConnection.of(
+                    beneath, () -> List.of(fence), new HeldConnections(), /* hasOtherUser= */ false);
 
             if (autoCommit) {
                 assertThatThrownBy(() -> connection.setAutoCommit(false)).hasMessageContaining("a pool without XA");
