@@ -11,7 +11,7 @@
 
   <artifactId>holdfast-spring-boot-starter</artifactId>
   <name>Holdfast: starter for Spring Boot</name>
-  <description>Locks and leader election of Spring Integration, and a health indicator, on the Holdfast sidecar.</description>
+  <description>Annotations for locks and leaders, Spring Integration, ShedLock, and a health indicator, on the Holdfast sidecar.</description>
 
   <properties>
     <maven.compiler.release>17</maven.compiler.release>
@@ -19,6 +19,8 @@
     <!-- The oldest that is supported. -->
     <spring-boot.version>3.5.16</spring-boot.version>
     <spring-integration.version>6.5.10</spring-integration.version>
+    <spring.version>6.2.19</spring.version>
+    <hibernate.version>6.6.53.Final</hibernate.version>
     <!-- Its health indicators have other packages. -->
     <spring-boot-4.version>4.1.3</spring-boot-4.version>
     <spring-integration-7.version>7.1.3</spring-integration-7.version>
@@ -28,6 +30,42 @@
     <dependency>
       <groupId>dev.holdfast</groupId>
       <artifactId>holdfast-client</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>dev.holdfast</groupId>
+      <artifactId>holdfast-shedlock</artifactId>
+      <version>${project.version}</version>
+      <exclusions>
+        <!-- The application chooses whether it has ShedLock, and which version. -->
+        <exclusion>
+          <groupId>net.javacrumbs.shedlock</groupId>
+          <artifactId>*</artifactId>
+        </exclusion>
+      </exclusions>
+    </dependency>
+    <dependency>
+      <groupId>dev.holdfast</groupId>
+      <artifactId>holdfast-jdbc</artifactId>
+      <version>${project.version}</version>
+      <optional>true</optional>
+    </dependency>
+    <dependency>
+      <groupId>net.javacrumbs.shedlock</groupId>
+      <artifactId>shedlock-core</artifactId>
+      <version>${shedlock.version}</version>
+      <optional>true</optional>
+    </dependency>
+    <dependency>
+      <groupId>org.hibernate.orm</groupId>
+      <artifactId>hibernate-core</artifactId>
+      <version>${hibernate.version}</version>
+      <optional>true</optional>
+    </dependency>
+    <dependency>
+      <groupId>org.springframework</groupId>
+      <artifactId>spring-orm</artifactId>
+      <version>${spring.version}</version>
+      <optional>true</optional>
     </dependency>
     <dependency>
       <groupId>org.springframework.boot</groupId>
@@ -75,6 +113,23 @@
       <scope>test</scope>
     </dependency>
     <dependency>
+      <groupId>com.h2database</groupId>
+      <artifactId>h2</artifactId>
+      <version>2.4.240</version>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>com.zaxxer</groupId>
+      <artifactId>HikariCP</artifactId>
+      <version>7.0.2</version>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.awaitility</groupId>
+      <artifactId>awaitility</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
       <groupId>dev.holdfast</groupId>
       <artifactId>holdfast-redlock</artifactId>
       <type>test-jar</type>
@@ -111,6 +166,17 @@
 
   <build>
     <plugins>
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-jar-plugin</artifactId>
+        <configuration>
+          <archive>
+            <manifestEntries>
+              <Automatic-Module-Name>holdfast.spring.boot.starter</Automatic-Module-Name>
+            </manifestEntries>
+          </archive>
+        </configuration>
+      </plugin>
       <!-- One class path cannot have both versions, so DistributedLocksTest starts a program with this copy. -->
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>

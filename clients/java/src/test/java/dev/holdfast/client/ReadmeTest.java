@@ -117,6 +117,7 @@ class ReadmeTest {
             assertThat(output.lines())
                     .containsExactly(
                             "paid order-7",
+                            "paid order-8",
                             "migrated",
                             "report 1",
                             "report 2",

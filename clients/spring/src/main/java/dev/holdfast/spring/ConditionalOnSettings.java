@@ -1,19 +1,26 @@
 package dev.holdfast.spring;
 
+import dev.holdfast.client.Holdfast;
+import dev.holdfast.client.InMemoryLocks;
 import java.lang.annotation.ElementType;
 import java.lang.annotation.Retention;
 import java.lang.annotation.RetentionPolicy;
 import java.lang.annotation.Target;
+import java.util.Objects;
+import java.util.stream.Stream;
+import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.boot.autoconfigure.condition.ConditionOutcome;
 import org.springframework.boot.autoconfigure.condition.SpringBootCondition;
 import org.springframework.context.annotation.ConditionContext;
 import org.springframework.context.annotation.Conditional;
+import org.springframework.context.annotation.ConfigurationCondition;
 import org.springframework.context.aot.AbstractAotProcessor;
 import org.springframework.core.type.AnnotatedTypeMetadata;
 
 /**
  * Matches if all these properties are set, and always in a build with Spring AOT. That build decides which beans exist,
  * but only the pod has the properties. So a bean with this condition must check them again, and be null without them.
+ * A bean that may have locks in memory takes the place of {@code holdfast.url}.
  */
 @Retention(RetentionPolicy.RUNTIME)
 @Target({ElementType.TYPE, ElementType.METHOD})
@@ -22,7 +29,12 @@ import org.springframework.core.type.AnnotatedTypeMetadata;
 
     String[] value();
 
-    final class Check extends SpringBootCondition {
+    final class Check extends SpringBootCondition implements ConfigurationCondition {
+
+        @Override
+        public ConfigurationPhase getConfigurationPhase() {
+            return ConfigurationPhase.REGISTER_BEAN;
+        }
 
         @Override
         public ConditionOutcome getMatchOutcome(ConditionContext context, AnnotatedTypeMetadata metadata) {
@@ -31,11 +43,24 @@ import org.springframework.core.type.AnnotatedTypeMetadata;
             }
             for (String property :
                     metadata.getAnnotations().get(ConditionalOnSettings.class).getStringArray("value")) {
-                if (StarterProperties.read(context.getEnvironment(), property).isEmpty()) {
+                if (StarterProperties.read(context.getEnvironment(), property).isPresent()) {
+                    continue;
+                }
+                if (!property.equals(StarterProperties.URL)) {
                     return ConditionOutcome.noMatch(property + " is not set");
+                }
+                if (!hasLocks(context)) {
+                    return ConditionOutcome.noMatch("neither HOLDFAST_URL nor holdfast.url is set");
                 }
             }
             return ConditionOutcome.match("the properties are set");
+        }
+
+        private static boolean hasLocks(ConditionContext context) {
+            ListableBeanFactory beans = Objects.requireNonNull(context.getBeanFactory());
+            return !StarterProperties.isSwitchedOff(context.getEnvironment())
+                    && Stream.of(Holdfast.class, InMemoryLocks.class)
+                            .anyMatch(type -> beans.getBeanNamesForType(type, true, false).length > 0);
         }
     }
 }

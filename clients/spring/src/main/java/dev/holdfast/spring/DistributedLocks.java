@@ -4,6 +4,7 @@ import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
 import java.time.Duration;
+import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Lock;
@@ -33,19 +34,27 @@ final class DistributedLocks {
         }
     }
 
-    /** Returns the lock itself with Spring Integration 6. */
-    static Lock of(Lock lock) {
+    /**
+     * Returns the lock itself with Spring Integration 6.
+     *
+     * @param onTimeToLive runs for each call that has one
+     */
+    static Lock of(Lock lock, Runnable onTimeToLive) {
         return TYPE == null
                 ? lock
-                : (Lock) Proxy.newProxyInstance(TYPE.getClassLoader(), new Class<?>[] {TYPE}, new Calls(lock));
+                : (Lock) Proxy.newProxyInstance(
+                        TYPE.getClassLoader(), new Class<?>[] {TYPE}, new Calls(lock, onTimeToLive));
     }
 
     /** Ignores each time to live. A lock is renewed until it is unlocked, and that of a dead pod ends with its lease. */
-    private record Calls(Lock lock) implements InvocationHandler {
+    private record Calls(Lock lock, Runnable onTimeToLive) implements InvocationHandler {
 
         @Override
         public @Nullable Object invoke(Object proxy, Method method, Object @Nullable [] given) throws Exception {
             Object[] arguments = Objects.requireNonNullElse(given, new Object[0]);
+            if (List.of(method.getParameterTypes()).contains(Duration.class)) {
+                onTimeToLive.run();
+            }
             switch (method.getName()) {
                 case "lock" -> lock.lock();
                 case "lockInterruptibly" -> lock.lockInterruptibly();

@@ -2,10 +2,13 @@ package dev.holdfast.spring;
 
 import dev.holdfast.client.Holdfast;
 import dev.holdfast.client.HoldfastException;
+import dev.holdfast.client.InMemoryLocks;
+import dev.holdfast.shedlock.HoldfastLockProvider;
 import java.net.URI;
-import java.util.Map;
 import java.util.Optional;
+import net.javacrumbs.shedlock.core.LockProvider;
 import org.jspecify.annotations.Nullable;
+import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
@@ -15,38 +18,90 @@ import org.springframework.context.ApplicationEventPublisher;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Conditional;
 import org.springframework.context.annotation.Configuration;
+import org.springframework.context.annotation.Import;
 import org.springframework.context.annotation.ImportRuntimeHints;
 import org.springframework.core.env.Environment;
 import org.springframework.integration.support.locks.LockRegistry;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /**
- * Creates a {@link Holdfast}, and the beans that connect it to Spring. It does nothing unless {@code holdfast.url} is
- * set. In a pod with a sidecar, the environment variable {@code HOLDFAST_URL} sets it.
+ * Creates a {@link Holdfast}, and the beans that connect it to Spring. It needs {@code holdfast.url}, or a bean of {@link
+ * InMemoryLocks} or of one of its clients. In a pod with a sidecar, the environment variable {@code HOLDFAST_URL} sets it.
  *
  * <p>A build with Spring AOT defines all beans. At the start, those whose properties are not set are null.
  */
 @AutoConfiguration
+@Import(GuardConfiguration.class)
 public class HoldfastAutoConfiguration {
 
     @Bean
-    MissingBeans holdfastMissingBeans(ApplicationContext application) {
-        return new MissingBeans(application);
+    MissingBeans holdfastMissingBeans(ApplicationContext application, Guards guards, Elections elections) {
+        return new MissingBeans(application, guards, elections);
+    }
+
+    @Bean
+    LockCheck holdfastLockCheck(
+            ObjectProvider<Holdfast> clients, Environment environment, Guards guards, Elections elections) {
+        return new LockCheck(clients, environment, guards, elections);
     }
 
     @Bean
     @ConditionalOnSettings(StarterProperties.URL)
     @ConditionalOnMissingBean
     @Nullable
-    Holdfast holdfast(Environment environment) {
-        return StarterProperties.read(environment, StarterProperties.URL)
-                .map(url -> Holdfast.connect(URI.create(url)))
-                .orElse(null);
+    Holdfast holdfast(Environment environment, ObjectProvider<InMemoryLocks> inMemory) {
+        InMemoryLocks locks = inMemory.getIfAvailable();
+        return locks != null
+                ? locks.pod()
+                : StarterProperties.read(environment, StarterProperties.URL)
+                        .map(url -> Holdfast.connect(URI.create(url)))
+                        .orElse(null);
     }
 
-    /** Returns the lock that a property names, if the application has a sidecar. */
-    private static Optional<String> lockOf(Environment environment, String property) {
-        return StarterProperties.read(environment, StarterProperties.URL)
-                .flatMap(url -> StarterProperties.read(environment, property));
+    /** Returns the lock that a property names, if the starter is to use this client. */
+    private static Optional<String> lockOf(@Nullable Holdfast holdfast, Environment environment, String property) {
+        return StarterProperties.isOn(environment, holdfast)
+                ? StarterProperties.read(environment, property)
+                : Optional.empty();
+    }
+
+    /** Warns of keys that do not cover their transactions. */
+    @Configuration(proxyBeanMethods = false)
+    @ConditionalOnClass(TransactionSynchronizationManager.class)
+    static class TransactionBeans {
+
+        @Bean
+        static KeyWarnings holdfastKeyWarnings() {
+            return new KeyWarnings();
+        }
+    }
+
+    /** Serves each {@link HoldfastLeaderInitiator}, also one that the application declares. */
+    @Configuration(proxyBeanMethods = false)
+    @ConditionalOnClass(LockRegistry.class)
+    @ImportRuntimeHints(TermEvents.Hints.class)
+    static class ListenerBeans {
+
+        @Bean
+        static AsyncListeners holdfastAsyncListeners() {
+            return new AsyncListeners();
+        }
+    }
+
+    /** Gives ShedLock a provider if {@code holdfast.shedlock} names a DistributedLock of mode Mutex, and it has none. */
+    @Configuration(proxyBeanMethods = false)
+    @ConditionalOnClass(LockProvider.class)
+    @ConditionalOnSettings({StarterProperties.URL, StarterProperties.SHEDLOCK})
+    static class ShedLockBeans {
+
+        @Bean
+        @ConditionalOnMissingBean(LockProvider.class)
+        @Nullable
+        HoldfastLockProvider holdfastLockProvider(
+                @Autowired(required = false) @Nullable Holdfast holdfast, Environment environment) {
+            Optional<String> lock = lockOf(holdfast, environment, StarterProperties.SHEDLOCK);
+            return holdfast == null || lock.isEmpty() ? null : new HoldfastLockProvider(holdfast, lock.get());
+        }
     }
 
     /** Creates a LockRegistry if {@code holdfast.lock} names a DistributedLock of mode Mutex. */
@@ -61,7 +116,7 @@ public class HoldfastAutoConfiguration {
         @Nullable
         HoldfastLockRegistry holdfastLockRegistry(
                 @Autowired(required = false) @Nullable Holdfast holdfast, Environment environment) {
-            Optional<String> lock = lockOf(environment, StarterProperties.LOCK);
+            Optional<String> lock = lockOf(holdfast, environment, StarterProperties.LOCK);
             return holdfast == null || lock.isEmpty() ? null : new HoldfastLockRegistry(holdfast, lock.get());
         }
     }
@@ -79,14 +134,14 @@ public class HoldfastAutoConfiguration {
                 @Autowired(required = false) @Nullable Holdfast holdfast,
                 Environment environment,
                 ApplicationEventPublisher events) {
-            Optional<String> lock = lockOf(environment, StarterProperties.LEADER);
+            Optional<String> lock = lockOf(holdfast, environment, StarterProperties.LEADER);
             return holdfast == null || lock.isEmpty()
                     ? null
                     : new HoldfastLeaderInitiator(holdfast, lock.get(), events);
         }
     }
 
-    /** Shows the state of each lock. Health is down if the sidecar does not answer, or if too few Redis nodes vote. */
+    /** Shows the state of each lock. Health is down if the sidecar does not answer or lacks a lock, or if too few Redis nodes vote. */
     @Configuration(proxyBeanMethods = false)
     @ConditionalOnClass(org.springframework.boot.actuate.health.HealthIndicator.class)
     @ConditionalOnSettings(StarterProperties.URL)
@@ -96,20 +151,17 @@ public class HoldfastAutoConfiguration {
         @Bean
         @ConditionalOnMissingBean(name = "holdfastHealthIndicator")
         org.springframework.boot.actuate.health.@Nullable HealthIndicator holdfastHealthIndicator(
-                @Autowired(required = false) @Nullable Holdfast holdfast, Environment environment) {
-            if (holdfast == null
-                    || StarterProperties.read(environment, StarterProperties.URL)
-                            .isEmpty()) {
+                @Autowired(required = false) @Nullable Holdfast holdfast, Environment environment, LockCheck locks) {
+            if (holdfast == null || !StarterProperties.isOn(environment, holdfast)) {
                 return null;
             }
             return () -> {
                 try {
-                    Map<String, String> states = holdfast.states();
-                    boolean isUp = !states.containsValue("NoQuorum");
-                    return (isUp
+                    LockCheck.Result result = locks.check(holdfast);
+                    return (result.isUp()
                                     ? org.springframework.boot.actuate.health.Health.up()
                                     : org.springframework.boot.actuate.health.Health.down())
-                            .withDetails(states)
+                            .withDetails(result.details())
                             .build();
                 } catch (HoldfastException e) {
                     return org.springframework.boot.actuate.health.Health.down(e)
@@ -129,20 +181,17 @@ public class HoldfastAutoConfiguration {
         @Bean
         @ConditionalOnMissingBean(name = "holdfastHealthIndicator")
         org.springframework.boot.health.contributor.@Nullable HealthIndicator holdfastHealthIndicator(
-                @Autowired(required = false) @Nullable Holdfast holdfast, Environment environment) {
-            if (holdfast == null
-                    || StarterProperties.read(environment, StarterProperties.URL)
-                            .isEmpty()) {
+                @Autowired(required = false) @Nullable Holdfast holdfast, Environment environment, LockCheck locks) {
+            if (holdfast == null || !StarterProperties.isOn(environment, holdfast)) {
                 return null;
             }
             return () -> {
                 try {
-                    Map<String, String> states = holdfast.states();
-                    boolean isUp = !states.containsValue("NoQuorum");
-                    return (isUp
+                    LockCheck.Result result = locks.check(holdfast);
+                    return (result.isUp()
                                     ? org.springframework.boot.health.contributor.Health.up()
                                     : org.springframework.boot.health.contributor.Health.down())
-                            .withDetails(states)
+                            .withDetails(result.details())
                             .build();
                 } catch (HoldfastException e) {
                     return org.springframework.boot.health.contributor.Health.down(e)

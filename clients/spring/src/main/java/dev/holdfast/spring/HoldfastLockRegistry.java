@@ -2,6 +2,8 @@ package dev.holdfast.spring;
 
 import dev.holdfast.client.Holdfast;
 import dev.holdfast.client.Lease;
+import java.lang.System.Logger;
+import java.lang.System.Logger.Level;
 import java.time.Duration;
 import java.util.ConcurrentModificationException;
 import java.util.Map;
@@ -9,6 +11,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.ReentrantLock;
@@ -26,11 +29,15 @@ import org.springframework.integration.support.locks.RenewableLockRegistry;
  */
 public final class HoldfastLockRegistry implements ExpirableLockRegistry, RenewableLockRegistry {
 
-    private static final long SHORTEST_WAIT = 1_000_000;
+    private static final Logger LOG = System.getLogger(HoldfastLockRegistry.class.getName());
+
     /** From this many locks on, {@link #obtain} forgets the unused ones. */
     private static final int MANY = 100_000;
 
     private static final long UNUSED_MILLISECONDS = 60_000;
+
+    /** A search reads all locks, and finds none while all are recent. */
+    private static final Duration EXPIRY_PERIOD = Duration.ofSeconds(10);
 
     /** Stands for the empty key, which Spring's registries accept and the sidecar does not. */
     private static final String EMPTY = "(empty)";
@@ -38,6 +45,8 @@ public final class HoldfastLockRegistry implements ExpirableLockRegistry, Renewa
     private final Holdfast holdfast;
     private final String lock;
     private final Map<String, KeyLock> locks = new ConcurrentHashMap<>();
+    private final AtomicBoolean hasWarned = new AtomicBoolean();
+    private volatile long expiredAt = System.nanoTime();
 
     /**
      * Creates a registry whose locks are keys of one DistributedLock.
@@ -58,7 +67,8 @@ public final class HoldfastLockRegistry implements ExpirableLockRegistry, Renewa
      */
     @Override
     public Lock obtain(Object lockKey) {
-        if (locks.size() >= MANY) {
+        if (locks.size() >= MANY && System.nanoTime() - expiredAt > EXPIRY_PERIOD.toNanos()) {
+            expiredAt = System.nanoTime();
             expireUnusedOlderThan(UNUSED_MILLISECONDS);
         }
         return locks.computeIfAbsent(lockKey.toString(), KeyLock::new).view;
@@ -82,7 +92,18 @@ public final class HoldfastLockRegistry implements ExpirableLockRegistry, Renewa
      * unlocked.
      */
     public void renewLock(Object lockKey, Duration ttl) {
+        ignoreTimeToLive();
         renewLock(lockKey);
+    }
+
+    private void ignoreTimeToLive() {
+        if (!hasWarned.getAndSet(true)) {
+            LOG.log(
+                    Level.WARNING,
+                    "a time to live has no effect on the keys of {0}, which are held until they are unlocked; to limit"
+                            + " that, set maxHold on the DistributedLock",
+                    lock);
+        }
     }
 
     @Override
@@ -95,7 +116,7 @@ public final class HoldfastLockRegistry implements ExpirableLockRegistry, Renewa
         private final String key;
 
         /** This lock as callers see it. */
-        private final Lock view = DistributedLocks.of(this);
+        private final Lock view = DistributedLocks.of(this, HoldfastLockRegistry.this::ignoreTimeToLive);
 
         /** Lets only one thread of this process use the lease, and makes the lock re-entrant. */
         private final ReentrantLock local = new ReentrantLock();
@@ -139,17 +160,19 @@ public final class HoldfastLockRegistry implements ExpirableLockRegistry, Renewa
             }
         }
 
-        /**
-         * If another process holds the lock, this waits until that process renews it, which takes up to a third of its
-         * lease.
-         */
+        /** Returns false at once while another process holds the lock. If that one has crashed, this may wait for one lease. */
         @Override
         public boolean tryLock() {
+            boolean wasInterrupted = Thread.interrupted(); // Lock.tryLock does not depend on it.
             try {
                 return tryLock(0, TimeUnit.NANOSECONDS);
             } catch (InterruptedException e) {
-                Thread.currentThread().interrupt();
+                wasInterrupted = true;
                 return false;
+            } finally {
+                if (wasInterrupted) {
+                    Thread.currentThread().interrupt();
+                }
             }
         }
 
@@ -161,10 +184,8 @@ public final class HoldfastLockRegistry implements ExpirableLockRegistry, Renewa
             }
             boolean isLocked = false;
             try {
-                long left = unit.toNanos(time) - (System.nanoTime() - begun);
-                // With a wait of zero, the sidecar waits for the next renewal, which can take longer than the caller's
-                // time.
-                isLocked = acquire(time > 0 ? Math.max(left, SHORTEST_WAIT) : 0);
+                // With a timeout of zero, the wait for a crashed holder could take longer than the caller's time.
+                isLocked = acquire(time > 0 ? Math.max(unit.toNanos(time) - (System.nanoTime() - begun), 1) : 0);
                 return isLocked;
             } finally {
                 if (!isLocked) {
@@ -180,11 +201,12 @@ public final class HoldfastLockRegistry implements ExpirableLockRegistry, Renewa
                 }
                 return true;
             }
-            Optional<Lease> acquired = holdfast.acquire(lock, key, Duration.ofNanos(waitNanos));
+            Optional<Lease> acquired = holdfast.tryAcquire(lock, key, Duration.ofNanos(waitNanos));
             acquired.ifPresent(held -> {
                 lease = held;
                 Thread owner = Thread.currentThread();
                 held.lost().thenRun(() -> interrupt(held, owner));
+                held.onClientClose(() -> interrupt(held, owner));
             });
             return acquired.isPresent();
         }

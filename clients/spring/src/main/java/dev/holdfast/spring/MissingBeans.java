@@ -1,7 +1,10 @@
 package dev.holdfast.spring;
 
+import dev.holdfast.client.Holdfast;
 import java.lang.System.Logger;
 import java.lang.System.Logger.Level;
+import java.util.List;
+import java.util.stream.Stream;
 import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.context.ApplicationContext;
 import org.springframework.util.ClassUtils;
@@ -16,8 +19,12 @@ final class MissingBeans implements SmartInitializingSingleton {
     private static final String INTEGRATION = "org.springframework.integration.support.locks.LockRegistry";
 
     private final ApplicationContext application;
+    private final Guards guards;
+    private final Elections elections;
 
-    MissingBeans(ApplicationContext application) {
+    MissingBeans(ApplicationContext application, Guards guards, Elections elections) {
+        this.guards = guards;
+        this.elections = elections;
         this.application = application;
     }
 
@@ -26,17 +33,38 @@ final class MissingBeans implements SmartInitializingSingleton {
         for (String name : StarterProperties.unknown(application.getEnvironment())) {
             LOG.log(
                     Level.WARNING,
-                    "the starter ignores {0}; it knows holdfast.url, holdfast.leader and holdfast.lock",
+                    "the starter ignores {0}; it knows holdfast.url, holdfast.leader, holdfast.lock and holdfast.shedlock",
                     name);
         }
-        boolean isWanted =
-                isSet(StarterProperties.URL) && (isSet(StarterProperties.LEADER) || isSet(StarterProperties.LOCK));
-        if (isWanted && !ClassUtils.isPresent(INTEGRATION, application.getClassLoader())) {
-            // Only a warning, because the application may read these properties itself.
+        List<String> named = Stream.of(StarterProperties.LEADER, StarterProperties.LOCK, StarterProperties.SHEDLOCK)
+                .filter(this::isSet)
+                .toList();
+        if (named.isEmpty() || StarterProperties.isSwitchedOff(application.getEnvironment())) {
+            return;
+        }
+        Holdfast holdfast = application.getBeanProvider(Holdfast.class).getIfUnique();
+        if (!StarterProperties.isOn(application.getEnvironment(), holdfast)) {
+            LOG.log(
+                    Level.WARNING,
+                    "the starter ignores {0}, because HOLDFAST_URL is not set; label the pod with holdfast.dev/inject, or"
+                            + " set holdfast.url=false if this process is not to lead or lock",
+                    named);
+            return;
+        }
+        // Only a warning, because the application may read these properties itself.
+        boolean isUnused = (isSet(StarterProperties.LEADER) && elections.locks().isEmpty())
+                || (isSet(StarterProperties.LOCK) && guards.mutexes().isEmpty());
+        if (isUnused && !ClassUtils.isPresent(INTEGRATION, application.getClassLoader())) {
             LOG.log(
                     Level.WARNING,
                     "holdfast.leader and holdfast.lock give no events and no LockRegistry;"
                             + " add spring-boot-starter-integration");
+        }
+        if (isSet(StarterProperties.SHEDLOCK) && !application.containsBean("holdfastLockProvider")) {
+            LOG.log(
+                    Level.WARNING,
+                    "the starter ignores {0}; add shedlock-spring, and remove any other LockProvider bean",
+                    StarterProperties.SHEDLOCK);
         }
     }
 

@@ -1,8 +1,10 @@
 package dev.holdfast.spring;
 
+import dev.holdfast.client.Holdfast;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.springframework.core.env.ConfigurableEnvironment;
 import org.springframework.core.env.EnumerablePropertySource;
 import org.springframework.core.env.Environment;
@@ -13,6 +15,7 @@ final class StarterProperties {
     static final String URL = "holdfast.url";
     static final String LEADER = "holdfast.leader";
     static final String LOCK = "holdfast.lock";
+    static final String SHEDLOCK = "holdfast.shedlock";
 
     private StarterProperties() {}
 
@@ -26,9 +29,19 @@ final class StarterProperties {
                         ? Stream.of(listed.getPropertyNames())
                         : Stream.empty())
                 .filter(name -> name.startsWith("holdfast.")
-                        && !List.of(URL, LEADER, LOCK).contains(name))
+                        && !List.of(URL, LEADER, LOCK, SHEDLOCK).contains(name))
                 .distinct()
                 .toList();
+    }
+
+    /** Returns whether the properties take effect. An application's own client of a sidecar is not enough for that. */
+    static boolean isOn(Environment environment, @Nullable Holdfast holdfast) {
+        return read(environment, URL).isPresent()
+                || (holdfast != null && holdfast.isInMemory() && !isSwitchedOff(environment));
+    }
+
+    static boolean isSwitchedOff(Environment environment) {
+        return environment.getProperty(URL, "").strip().equalsIgnoreCase("false");
     }
 
     /** Returns empty if the property is absent or blank, or if it is {@code false}, which switches its beans off. */

@@ -58,6 +58,8 @@ class DistributedLocksTest {
                         Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                         "-XX:-UsePerfData",
                         "-XX:TieredStopAtLevel=1",
+                        "-Djava.util.logging.SimpleFormatter.format=%4$s: %5$.28s%n",
+                        "-Duser.language=en",
                         "-cp",
                         "target/spring-integration-7/*" + File.pathSeparator + libraries,
                         Files.writeString(folder.resolve("Program.java"), PROGRAM)
@@ -68,6 +70,8 @@ class DistributedLocksTest {
         assertThat(new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8).lines())
                 .containsExactly(
                         "equal true false",
+                        "WARNING: a time to live has no effect",
+                        "WARNING: a time to live has no effect",
                         "while held false false false",
                         "when free true",
                         "executed",

@@ -1,16 +1,20 @@
 package dev.holdfast.spring;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.client.Holdfast;
 import dev.holdfast.client.InMemoryLocks;
 import dev.holdfast.redlock.redis.RedisCluster;
+import dev.holdfast.shedlock.HoldfastLockProvider;
 import dev.holdfast.sidecar.faults.SidecarProcess;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.logging.Logger;
+import net.javacrumbs.shedlock.core.LockProvider;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -18,7 +22,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.boot.actuate.health.Health;
 import org.springframework.boot.actuate.health.HealthIndicator;
 import org.springframework.boot.actuate.health.Status;
-import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.test.context.FilteredClassLoader;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.integration.support.locks.LockRegistry;
@@ -26,10 +29,7 @@ import org.springframework.integration.support.locks.LockRegistry;
 /** Tests the beans that the starter creates. */
 class HoldfastAutoConfigurationTest {
 
-    private final ApplicationContextRunner application = new ApplicationContextRunner()
-            .withConfiguration(AutoConfigurations.of(HoldfastAutoConfiguration.class))
-            // This tests Spring Boot 3. The example nightly-report uses Spring Boot 4.
-            .withClassLoader(new FilteredClassLoader("org.springframework.boot.health"));
+    private final ApplicationContextRunner application = Applications.withoutLocks();
 
     @Test
     void createsNoBeansWithoutASidecar() {
@@ -47,9 +47,52 @@ class HoldfastAutoConfigurationTest {
         try {
             application
                     .withPropertyValues("holdfast.leaders=reports", "holdfast.lock=orders", "HOLDFAST_SLOT=0")
+                    .withBean(InMemoryLocks.class)
                     .run(context -> assertThat(reported).containsExactly("holdfast.leaders"));
         } finally {
             logger.setFilter(null);
+        }
+    }
+
+    @Test
+    void lockWithoutAnAddressGetsAWarningAlsoBesideAnOwnClient() {
+        ApplicationContextRunner wrong = application.withPropertyValues("holdfast.leader=reports");
+        for (ApplicationContextRunner each : List.of(wrong, wrong.withBean(Holdfast.class, Holdfast::connect))) {
+            try (Warnings warnings = new Warnings()) {
+                each.run(context -> assertThat(context.getBeansOfType(HoldfastLeaderInitiator.class))
+                        .isEmpty());
+
+                assertThat(warnings.texts).singleElement().asString().contains("holdfast.leader", "HOLDFAST_URL");
+            }
+        }
+    }
+
+    @Test
+    void locksInMemoryAreAllThatATestNeeds() {
+        ApplicationContextRunner named = application.withPropertyValues(
+                "holdfast.leader=reports", "holdfast.lock=jobs", "holdfast.shedlock=jobs");
+        for (ApplicationContextRunner each : List.of(
+                named.withBean(InMemoryLocks.class), named.withBean(Holdfast.class, new InMemoryLocks()::pod))) {
+            each.run(context -> {
+                assertThat(context).hasSingleBean(LockRegistry.class).hasSingleBean(HoldfastLockProvider.class);
+                assertThat(context.getBean(HealthIndicator.class).health().getStatus())
+                        .isEqualTo(Status.UP);
+                await().until(context.getBean(LeaderStatus.class)::isLeader);
+            });
+        }
+    }
+
+    @Test
+    void shedLockGetsOurProviderOnlyOnRequestAndOnlyIfItHasNone() {
+        ApplicationContextRunner inMemory = application.withBean(InMemoryLocks.class);
+        inMemory.withPropertyValues("holdfast.lock=jobs")
+                .run(context -> assertThat(context).doesNotHaveBean(LockProvider.class));
+        try (Warnings warnings = new Warnings()) {
+            inMemory.withPropertyValues("holdfast.shedlock=jobs")
+                    .withBean(LockProvider.class, () -> _ -> Optional.empty())
+                    .run(context -> assertThat(context).doesNotHaveBean(HoldfastLockProvider.class));
+
+            assertThat(warnings.texts).singleElement().asString().contains("ignores holdfast.shedlock");
         }
     }
 
@@ -108,8 +151,27 @@ class HoldfastAutoConfigurationTest {
                                 .containsEntry("orders", "Serving")
                                 .containsKey("reports");
 
+                        assertWrongLocksAreReported(sidecar);
+
                         sidecar.kill();
                         assertThat(indicator.health().getStatus()).isEqualTo(Status.DOWN);
+                    });
+        }
+    }
+
+    private void assertWrongLocksAreReported(SidecarProcess sidecar) {
+        try (Warnings warnings = new Warnings()) {
+            application
+                    .withPropertyValues(
+                            "holdfast.url=" + sidecar.base(), "holdfast.lock=order", "holdfast.shedlock=reports")
+                    .run(context -> {
+                        Health health = context.getBean(HealthIndicator.class).health();
+                        assertThat(health.getStatus()).isEqualTo(Status.DOWN);
+                        assertThat(health.getDetails().get("order")).asString().contains("[orders, reports]");
+                        assertThat(health.getDetails().get("reports"))
+                                .asString()
+                                .contains("mode Mutex");
+                        await().until(() -> warnings.texts.size() == 2);
                     });
         }
     }

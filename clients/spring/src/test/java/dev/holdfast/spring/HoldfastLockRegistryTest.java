@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.holdfast.client.InMemoryLocks;
+import dev.holdfast.client.Lease;
 import java.time.Duration;
 import java.util.ConcurrentModificationException;
 import java.util.concurrent.CompletableFuture;
@@ -42,6 +43,28 @@ class HoldfastLockRegistryTest {
         assertThat(other.obtain("report").tryLock()).isTrue();
         assertThatThrownBy(() -> one.renewLock("report")).isInstanceOf(IllegalStateException.class);
         assertThatThrownBy(lock::unlock).isInstanceOf(IllegalMonitorStateException.class);
+    }
+
+    @Test
+    void tryLockDoesNotWaitForAReleaseAndIgnoresAnInterrupt() throws Exception {
+        Lease held = locks.pod().tryAcquire("jobs", "report").orElseThrow();
+        CompletableFuture.delayedExecutor(2, TimeUnit.SECONDS).execute(held::close);
+        assertThat(one.obtain("report").tryLock()).isFalse();
+
+        Thread.currentThread().interrupt();
+        assertThat(one.obtain("another").tryLock()).isTrue();
+        assertThat(Thread.interrupted()).isTrue();
+    }
+
+    @Test
+    void ignoredTimeToLiveGetsOneWarning() {
+        one.obtain("report").lock();
+        try (Warnings warnings = new Warnings()) {
+            one.renewLock("report", Duration.ofHours(1));
+            one.renewLock("report", Duration.ofHours(1));
+
+            assertThat(warnings.texts).singleElement().asString().contains("maxHold");
+        }
     }
 
     @Test

@@ -1,0 +1,43 @@
+package dev.holdfast.spring;
+
+import dev.holdfast.client.Lease;
+import org.aopalliance.intercept.MethodInvocation;
+import org.jspecify.annotations.Nullable;
+
+/** A bean that gives a {@link Locked} or {@link LeaderOnly} method its lease. Thread-safe. */
+public final class CurrentLease {
+
+    @SuppressWarnings("ThreadLocalUsage") // Each application has its own.
+    private final ThreadLocal<@Nullable Lease> current = new ThreadLocal<>();
+
+    CurrentLease() {}
+
+    /**
+     * Returns the lease of the innermost such method that this thread runs. It has the fencing token. Do not close it.
+     *
+     * @throws IllegalStateException if this thread runs none
+     */
+    public Lease get() {
+        Lease lease = current.get();
+        if (lease == null) {
+            throw new IllegalStateException("this thread runs no @Locked or @LeaderOnly method; get the lease in that"
+                    + " method, and pass it to other threads");
+        }
+        return lease;
+    }
+
+    @Nullable
+    Object proceed(MethodInvocation call, Lease lease) throws Throwable {
+        Lease outer = current.get();
+        current.set(lease);
+        try {
+            return call.proceed();
+        } finally {
+            if (outer == null) {
+                current.remove();
+            } else {
+                current.set(outer);
+            }
+        }
+    }
+}

@@ -1,0 +1,92 @@
+package dev.holdfast.spring;
+
+import dev.holdfast.client.Holdfast;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentSkipListSet;
+import java.util.concurrent.CopyOnWriteArrayList;
+import org.springframework.beans.factory.BeanFactory;
+import org.springframework.context.SmartLifecycle;
+
+/**
+ * The elections that {@link LeaderOnly} and {@link LeaderStatus} need. A client has one for each lock, so this shares that of a
+ * {@link HoldfastLeaderInitiator}, and runs the others itself. Thread-safe.
+ */
+final class Elections implements SmartLifecycle {
+
+    private final BeanFactory beans;
+    private final Set<String> locks = new ConcurrentSkipListSet<>();
+    private final Map<String, Election> elections = new ConcurrentHashMap<>();
+    private final List<Election> own = new CopyOnWriteArrayList<>();
+    private volatile boolean isStarted;
+
+    Elections(BeanFactory beans) {
+        this.beans = beans;
+    }
+
+    /** Takes part in an election, as soon as the application has started. */
+    void join(String lock) {
+        if (locks.add(lock) && isStarted) {
+            start();
+        }
+    }
+
+    Set<String> locks() {
+        return locks;
+    }
+
+    /** Returns the present or the last term of this process. */
+    Optional<Term> term(String lock) {
+        return Optional.ofNullable(elections.get(lock)).flatMap(Election::term);
+    }
+
+    @Override
+    public void start() {
+        isStarted = true;
+        if (locks.isEmpty()) {
+            return;
+        }
+        if (OptionalLibrary.INTEGRATION.isPresent()) {
+            beans.getBeanProvider(HoldfastLeaderInitiator.class)
+                    .forEach(initiator -> elections.putIfAbsent(initiator.election.lock, initiator.election));
+        }
+        beans.getBeanProvider(Holdfast.class)
+                .ifAvailable(holdfast -> locks.forEach(lock -> elections.computeIfAbsent(lock, absent -> {
+                    Election election = new Election(holdfast, lock, term -> new Election.Listener() {});
+                    own.add(election);
+                    return election;
+                })));
+        own.forEach(Election::start);
+    }
+
+    @Override
+    public void stop() {
+        stopAll().join();
+    }
+
+    @Override
+    public void stop(Runnable callback) {
+        stopAll().thenRun(callback);
+    }
+
+    private CompletableFuture<Void> stopAll() {
+        isStarted = false;
+        List<CompletableFuture<Boolean>> stops = new ArrayList<>();
+        for (Election election : own) {
+            CompletableFuture<Boolean> stopped = new CompletableFuture<>();
+            election.stop(() -> stopped.complete(true));
+            stops.add(stopped);
+        }
+        return CompletableFuture.allOf(stops.toArray(CompletableFuture<?>[]::new));
+    }
+
+    @Override
+    public boolean isRunning() {
+        return isStarted || own.stream().anyMatch(Election::isRunning);
+    }
+}

@@ -1,0 +1,39 @@
+package dev.holdfast.spring;
+
+import dev.holdfast.client.Lease;
+import dev.holdfast.client.Work;
+import dev.holdfast.jdbc.FencedDataSource;
+import java.sql.SQLException;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Set;
+import javax.sql.DataSource;
+
+/** Runs work under the fence of each DataSource that has one. Only an application with {@code holdfast-jdbc} loads this. */
+final class Fences {
+
+    private Fences() {}
+
+    static void run(List<DataSource> databases, Lease lease, Work<Exception> work) throws Exception {
+        Set<FencedDataSource> fenced = new LinkedHashSet<>();
+        for (DataSource database : databases) {
+            if (isFenced(database)) {
+                fenced.add(database.unwrap(FencedDataSource.class));
+            }
+        }
+        Work<Exception> all = work;
+        for (FencedDataSource database : fenced) {
+            Work<Exception> inner = all;
+            all = held -> database.run(held, () -> inner.run(held));
+        }
+        all.run(lease);
+    }
+
+    private static boolean isFenced(DataSource database) throws SQLException {
+        try {
+            return database.isWrapperFor(FencedDataSource.class);
+        } catch (IllegalStateException e) {
+            return false; // A routing DataSource has no target for this thread.
+        }
+    }
+}

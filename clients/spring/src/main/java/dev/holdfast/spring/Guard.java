@@ -1,0 +1,120 @@
+package dev.holdfast.spring;
+
+import java.lang.reflect.Method;
+import java.lang.reflect.Modifier;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Flow;
+import java.util.concurrent.Future;
+import java.util.stream.BaseStream;
+import java.util.stream.Stream;
+import org.springframework.boot.convert.DurationStyle;
+import org.springframework.core.KotlinDetector;
+import org.springframework.core.ReactiveAdapterRegistry;
+import org.springframework.core.ResolvableType;
+import org.springframework.core.annotation.AnnotatedElementUtils;
+import org.springframework.core.env.Environment;
+
+/**
+ * What the annotation of a method asks for.
+ *
+ * @param key empty for {@link LeaderOnly}
+ */
+record Guard(Method method, String lock, Optional<KeyExpression> key, Duration waitFor) {
+
+    private static final Set<String> ASYNC_RESPONSES =
+            Set.of("DeferredResult", "WebAsyncTask", "ResponseBodyEmitter", "SseEmitter", "StreamingResponseBody");
+
+    static boolean isOn(Method method) {
+        return AnnotatedElementUtils.hasAnnotation(method, Locked.class)
+                || AnnotatedElementUtils.hasAnnotation(method, LeaderOnly.class);
+    }
+
+    /** @throws IllegalStateException if no proxy can guard the method, or the annotation has a mistake */
+    static Guard of(Method method, Environment environment) {
+        LeaderOnly leader = AnnotatedElementUtils.findMergedAnnotation(method, LeaderOnly.class);
+        Locked locked = AnnotatedElementUtils.findMergedAnnotation(method, Locked.class);
+        try {
+            checkCallsPassTheProxy(method);
+            require(leader == null || locked == null, "it has both annotations; put one on a method of another bean");
+            require(
+                    !returnsBeforeItsWork(method),
+                    "its work goes on after it has returned; wait for the work in the method, and return a plain result");
+            if (locked != null) {
+                return new Guard(
+                        method,
+                        lock(locked.lock(), StarterProperties.LOCK, environment),
+                        Optional.of(new KeyExpression(locked.key(), method)),
+                        duration(environment.resolveRequiredPlaceholders(locked.waitFor())));
+            }
+            require(method.getReturnType() == void.class, "a standby would have no result; make the method void");
+            String name = leader == null ? "" : leader.value();
+            return new Guard(
+                    method, lock(name, StarterProperties.LEADER, environment), Optional.empty(), Duration.ZERO);
+        } catch (IllegalArgumentException e) {
+            throw refusal(method, String.valueOf(e.getMessage()));
+        }
+    }
+
+    static IllegalStateException refusal(Method method, String why) {
+        String annotation = AnnotatedElementUtils.hasAnnotation(method, Locked.class) ? "@Locked" : "@LeaderOnly";
+        return new IllegalStateException(annotation + " cannot guard "
+                + method.getDeclaringClass().getName() + '.' + method.getName() + ": " + why);
+    }
+
+    private static void checkCallsPassTheProxy(Method method) {
+        int modifiers = method.getModifiers() & (Modifier.PRIVATE | Modifier.STATIC | Modifier.FINAL);
+        require(
+                modifiers == 0,
+                "Spring's proxy does not see calls of it; remove \"" + Modifier.toString(modifiers) + '"');
+        boolean isCallback = Stream.of(method.getAnnotations())
+                        .map(annotation -> annotation.annotationType().getSimpleName())
+                        .anyMatch(Set.of("PostConstruct", "PreDestroy", "Autowired")::contains)
+                || method.getName().equals("afterPropertiesSet");
+        require(!isCallback, "Spring calls it without its proxy; call it from an ApplicationRunner");
+    }
+
+    static boolean returnsBeforeItsWork(Method method) {
+        Class<?> type = method.getReturnType();
+        if (type.getSimpleName().equals("ResponseEntity")) {
+            type = ResolvableType.forMethodReturnType(method).getGeneric().toClass();
+        }
+        Class<?> result = type;
+        return KotlinDetector.isSuspendingFunction(method)
+                || Stream.of(
+                                Future.class,
+                                CompletionStage.class,
+                                Flow.Publisher.class,
+                                Callable.class,
+                                BaseStream.class)
+                        .anyMatch(lazy -> lazy.isAssignableFrom(result))
+                || ASYNC_RESPONSES.contains(result.getSimpleName())
+                || ReactiveAdapterRegistry.getSharedInstance().getAdapter(result) != null;
+    }
+
+    private static String lock(String given, String property, Environment environment) {
+        String name = given.isEmpty()
+                ? StarterProperties.read(environment, property).orElse("")
+                : environment.resolveRequiredPlaceholders(given).strip();
+        require(!name.isEmpty(), "it names no lock; name one in the annotation, or set " + property);
+        return name;
+    }
+
+    private static Duration duration(String text) {
+        require(
+                text.equals("0") || !text.matches("\\d+"),
+                "waitFor has no unit; write " + text + "s or " + text + "ms");
+        Duration wait = DurationStyle.detectAndParse(text);
+        require(!wait.isNegative(), "waitFor is negative; write a duration such as 5s");
+        return wait;
+    }
+
+    private static void require(boolean condition, String otherwise) {
+        if (!condition) {
+            throw new IllegalArgumentException(otherwise);
+        }
+    }
+}

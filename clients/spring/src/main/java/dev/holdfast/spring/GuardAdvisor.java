@@ -1,0 +1,129 @@
+package dev.holdfast.spring;
+
+import dev.holdfast.client.Holdfast;
+import dev.holdfast.client.Lease;
+import java.lang.reflect.Method;
+import java.lang.reflect.UndeclaredThrowableException;
+import java.sql.SQLException;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.function.Supplier;
+import javax.sql.DataSource;
+import org.aopalliance.intercept.MethodInterceptor;
+import org.aopalliance.intercept.MethodInvocation;
+import org.jspecify.annotations.Nullable;
+import org.springframework.aop.support.AopUtils;
+import org.springframework.aop.support.StaticMethodMatcherPointcutAdvisor;
+import org.springframework.beans.factory.ListableBeanFactory;
+import org.springframework.core.annotation.AnnotationUtils;
+import org.springframework.util.function.SingletonSupplier;
+
+/**
+ * Guards each call of a {@link Locked} or {@link LeaderOnly} method. It comes before the advice of transactions. Spring puts
+ * that of {@code @Async} first, so this runs on the executor's thread. Thread-safe.
+ */
+final class GuardAdvisor extends StaticMethodMatcherPointcutAdvisor {
+
+    private final Guards guards;
+    private final Elections elections;
+    private final CurrentLease current;
+    private final Supplier<Holdfast> holdfast;
+    private final Supplier<List<DataSource>> databases;
+
+    GuardAdvisor(ListableBeanFactory beans, Guards guards, Elections elections, CurrentLease current) {
+        this.guards = guards;
+        this.elections = elections;
+        this.current = current;
+        // An advisor exists before ordinary beans do.
+        holdfast = SingletonSupplier.of(() -> beans.getBean(Holdfast.class));
+        databases = SingletonSupplier.of(
+                () -> List.copyOf(beans.getBeansOfType(DataSource.class).values()));
+        setOrder(HIGHEST_PRECEDENCE);
+        setClassFilter(type -> AnnotationUtils.isCandidateClass(type, Locked.class));
+        setAdvice((MethodInterceptor) this::invoke);
+    }
+
+    @Override
+    public boolean matches(Method method, Class<?> type) {
+        return Guard.isOn(AopUtils.getMostSpecificMethod(method, type));
+    }
+
+    private @Nullable Object invoke(MethodInvocation call) throws Throwable {
+        Class<?> type = AopUtils.getTargetClass(Objects.requireNonNull(call.getThis()));
+        Guard guard = guards.of(AopUtils.getMostSpecificMethod(call.getMethod(), type));
+        return guard.key().isEmpty()
+                ? lead(call, guard)
+                : lock(call, guard, guard.key().get().of(call.getArguments()));
+    }
+
+    private @Nullable Object lead(MethodInvocation call, Guard guard) throws Throwable {
+        Optional<Term> term = elections.term(guard.lock());
+        if (term.filter(Term::runsOnThisThread).isPresent()) {
+            return current.proceed(call, term.get().lease); // A hand-over must not skip the second half of a run.
+        }
+        if (term.isEmpty() || !term.get().enter()) {
+            return null;
+        }
+        try {
+            return current.proceed(call, term.get().lease);
+        } finally {
+            term.get().leave();
+        }
+    }
+
+    private @Nullable Object lock(MethodInvocation call, Guard guard, String key) throws Exception {
+        if (OptionalLibrary.TRANSACTIONS.isPresent()) {
+            KeyWarnings.refuseTransaction(guard.method());
+        }
+        if (OptionalLibrary.JPA.isPresent()) {
+            OpenSessions.reset(guard.method(), call.getArguments());
+        }
+        LockedCall locked = new LockedCall(call);
+        try {
+            if (!holdfast.get().tryWithKey(guard.lock(), key, guard.waitFor(), locked::fence)) {
+                throw new KeyHeldException("another caller has held " + guard.lock() + '/' + key
+                        + " for all of waitFor, " + guard.waitFor().toMillis() + " ms");
+            }
+        } catch (InterruptedException | SQLException e) {
+            if (locked.hasBegun) {
+                throw e; // The method has declared it.
+            }
+            if (e instanceof InterruptedException) {
+                Thread.currentThread().interrupt();
+            }
+            throw new IllegalStateException(guard.method().getName() + " has not run: " + e, e);
+        }
+        return locked.result;
+    }
+
+    private final class LockedCall {
+
+        private final MethodInvocation call;
+        private boolean hasBegun;
+        private @Nullable Object result;
+
+        LockedCall(MethodInvocation call) {
+            this.call = call;
+        }
+
+        void fence(Lease lease) throws Exception {
+            if (OptionalLibrary.FENCING.isPresent()) {
+                Fences.run(databases.get(), lease, this::run);
+            } else {
+                run(lease);
+            }
+        }
+
+        private void run(Lease lease) throws Exception {
+            hasBegun = true;
+            try {
+                result = current.proceed(call, lease);
+            } catch (Exception | Error e) {
+                throw e;
+            } catch (Throwable e) {
+                throw new UndeclaredThrowableException(e);
+            }
+        }
+    }
+}

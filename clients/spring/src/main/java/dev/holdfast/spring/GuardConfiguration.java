@@ -1,0 +1,61 @@
+package dev.holdfast.spring;
+
+import org.springframework.aop.config.AopConfigUtils;
+import org.springframework.beans.factory.config.BeanDefinition;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
+import org.springframework.beans.factory.support.BeanDefinitionRegistry;
+import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Configuration;
+import org.springframework.context.annotation.Import;
+import org.springframework.context.annotation.ImportBeanDefinitionRegistrar;
+import org.springframework.context.annotation.Lazy;
+import org.springframework.context.annotation.Role;
+import org.springframework.core.env.Environment;
+import org.springframework.core.type.AnnotationMetadata;
+
+/** The beans behind {@link Locked} and {@link LeaderOnly}. They exist without a sidecar too, so that no such method runs unguarded. */
+@Configuration(proxyBeanMethods = false)
+@Import(GuardConfiguration.Proxies.class)
+class GuardConfiguration {
+
+    @Bean
+    @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
+    static Elections holdfastElections(ConfigurableListableBeanFactory beans) {
+        return new Elections(beans);
+    }
+
+    @Bean
+    @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
+    static CurrentLease holdfastCurrentLease() {
+        return new CurrentLease();
+    }
+
+    @Bean
+    @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
+    static Guards holdfastGuards(ConfigurableListableBeanFactory beans, Environment environment, Elections elections) {
+        return new Guards(beans, environment, elections);
+    }
+
+    @Bean
+    @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
+    static GuardAdvisor holdfastGuardAdvisor(
+            ConfigurableListableBeanFactory beans, Guards guards, Elections elections, CurrentLease current) {
+        return new GuardAdvisor(beans, guards, elections, current);
+    }
+
+    /** Lazy, because an application that does not inject it may run the election of {@code holdfast.leader} itself. */
+    @Bean
+    @Lazy
+    LeaderStatus holdfastLeaderStatus(Elections elections, Environment environment) {
+        return new LeaderStatus(elections, StarterProperties.read(environment, StarterProperties.LEADER));
+    }
+
+    /** Spring Boot does this too, unless {@code spring.aop.auto} is false. */
+    static final class Proxies implements ImportBeanDefinitionRegistrar {
+
+        @Override
+        public void registerBeanDefinitions(AnnotationMetadata metadata, BeanDefinitionRegistry registry) {
+            AopConfigUtils.registerAutoProxyCreatorIfNecessary(registry);
+        }
+    }
+}

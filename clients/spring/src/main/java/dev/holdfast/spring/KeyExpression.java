@@ -1,0 +1,75 @@
+package dev.holdfast.spring;
+
+import java.lang.reflect.Method;
+import java.util.Collection;
+import java.util.List;
+import java.util.Objects;
+import org.springframework.context.expression.MethodBasedEvaluationContext;
+import org.springframework.core.DefaultParameterNameDiscoverer;
+import org.springframework.core.ParameterNameDiscoverer;
+import org.springframework.expression.ParseException;
+import org.springframework.expression.spel.SpelNode;
+import org.springframework.expression.spel.ast.CompoundExpression;
+import org.springframework.expression.spel.ast.PropertyOrFieldReference;
+import org.springframework.expression.spel.ast.VariableReference;
+import org.springframework.expression.spel.standard.SpelExpression;
+import org.springframework.expression.spel.standard.SpelExpressionParser;
+
+/** The {@link Locked#key} of a method. Thread-safe. */
+final class KeyExpression {
+
+    private final ParameterNameDiscoverer names = new DefaultParameterNameDiscoverer();
+    private final Method method;
+    private final SpelExpression expression;
+
+    /** @throws IllegalArgumentException if the text is no expression of the method's parameters */
+    KeyExpression(String text, Method method) {
+        this.method = method;
+        try {
+            expression = new SpelExpressionParser().parseRaw(text);
+        } catch (ParseException | IllegalStateException e) {
+            throw new IllegalArgumentException("the key " + text + " is no SpEL; write #id or 'order-' + #id", e);
+        }
+        check(expression.getAST());
+    }
+
+    /** SpEL reads an unknown variable as null, which would give all calls one key. */
+    private void check(SpelNode node) {
+        String text = node.toStringAST();
+        if (node instanceof PropertyOrFieldReference) {
+            throw new IllegalArgumentException("the key has the word " + text + "; write #" + text
+                    + " for a parameter, or '" + text + "' for a text");
+        }
+        if (node instanceof VariableReference && !isParameter(text.substring(1))) {
+            throw new IllegalArgumentException(
+                    "it has no parameter " + text + "; correct the key, compile with -parameters, or write #p0");
+        }
+        // The later parts of a.b.c refer to the earlier ones.
+        for (int i = 0; i < (node instanceof CompoundExpression ? 1 : node.getChildCount()); i++) {
+            check(node.getChild(i));
+        }
+    }
+
+    private boolean isParameter(String name) {
+        return List.of(Objects.requireNonNullElse(names.getParameterNames(method), new String[0]))
+                        .contains(name)
+                || (name.matches("[ap]\\d{1,3}") && Integer.parseInt(name.substring(1)) < method.getParameterCount());
+    }
+
+    /** @throws IllegalArgumentException if the value has no text that is the same in all pods */
+    String of(Object[] arguments) {
+        Object value = expression.getValue(new MethodBasedEvaluationContext(method, method, arguments, names));
+        String problem = "the key " + expression.getExpressionString() + " of " + method.getName();
+        if (value == null || value.toString().isEmpty()) {
+            throw new IllegalArgumentException(problem + " is null or empty");
+        }
+        if (value instanceof Collection || value.getClass().isArray()) {
+            throw new IllegalArgumentException(problem + " has several values; call Holdfast.withKeys");
+        }
+        String text = value.toString();
+        if (text.equals(value.getClass().getName() + '@' + Integer.toHexString(value.hashCode()))) {
+            throw new IllegalArgumentException(problem + " has no toString of its own; use its id");
+        }
+        return text;
+    }
+}

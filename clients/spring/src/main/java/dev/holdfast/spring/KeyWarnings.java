@@ -1,0 +1,74 @@
+package dev.holdfast.spring;
+
+import dev.holdfast.client.Holdfast;
+import dev.holdfast.client.KeyListener;
+import dev.holdfast.client.Lease;
+import java.lang.System.Logger;
+import java.lang.System.Logger.Level;
+import java.lang.reflect.Method;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import org.springframework.beans.factory.config.BeanPostProcessor;
+import org.springframework.transaction.support.TransactionSynchronization;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
+
+/** Warns, once for each lock, if a key of a {@link Holdfast} bean does not cover the reads and the commit of its work. */
+final class KeyWarnings implements BeanPostProcessor, KeyListener {
+
+    private static final Logger LOG = System.getLogger(KeyWarnings.class.getName());
+
+    private final Set<String> given = ConcurrentHashMap.newKeySet();
+
+    static void refuseTransaction(Method method) {
+        if (TransactionSynchronizationManager.isActualTransactionActive()) {
+            throw Guard.refusal(
+                    method,
+                    "the transaction " + TransactionSynchronizationManager.getCurrentTransactionName()
+                            + " is already open, and would commit after the release; put @Locked on the method that"
+                            + " begins it, or call this one outside it");
+        }
+    }
+
+    @Override
+    public Object postProcessAfterInitialization(Object bean, String name) {
+        if (bean instanceof Holdfast holdfast) {
+            holdfast.addKeyListener(this);
+        }
+        return bean;
+    }
+
+    @Override
+    public void acquired(Lease lease) {
+        if (OptionalLibrary.JPA.isPresent() && OpenSessions.haveEntities()) {
+            warn(
+                    lease,
+                    "{0} was acquired after this thread had read entities, which JPA does not read again, so an update can"
+                            + " be lost; write @Locked on the @Transactional method, or call EntityManager.clear() first");
+        }
+    }
+
+    /** Only the commit shows the mistake. A release in {@code afterCommit} also finds a transaction, and is right. */
+    @Override
+    public void releasing(Lease lease) {
+        if (TransactionSynchronizationManager.isActualTransactionActive()
+                && TransactionSynchronizationManager.isSynchronizationActive()) {
+            TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
+                @Override
+                public void beforeCommit(boolean isReadOnly) {
+                    if (!isReadOnly) {
+                        warn(
+                                lease,
+                                "{0} was released before its transaction committed, so an update can be lost; write @Locked"
+                                        + " on the @Transactional method, or begin the transaction inside withKey");
+                    }
+                }
+            });
+        }
+    }
+
+    private void warn(Lease lease, String message) {
+        if (given.add(lease.fence().split("/", 2)[0] + message)) {
+            LOG.log(Level.WARNING, message, lease.fence());
+        }
+    }
+}

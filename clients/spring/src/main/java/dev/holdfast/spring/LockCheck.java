@@ -1,0 +1,119 @@
+package dev.holdfast.spring;
+
+import dev.holdfast.client.Holdfast;
+import dev.holdfast.client.HoldfastException;
+import java.lang.System.Logger;
+import java.lang.System.Logger.Level;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.beans.factory.SmartInitializingSingleton;
+import org.springframework.core.env.Environment;
+
+/** Compares the locks that the application names with those of its sidecar, at the start and for the health. Thread-safe. */
+final class LockCheck implements SmartInitializingSingleton {
+
+    private static final Logger LOG = System.getLogger(LockCheck.class.getName());
+    private static final Set<String> OF_LEADERS = Set.of("Leading", "Following");
+    private static final int ATTEMPTS = 10;
+
+    private final ObjectProvider<Holdfast> clients;
+    private final Environment environment;
+    private final Guards guards;
+    private final Elections elections;
+
+    LockCheck(ObjectProvider<Holdfast> clients, Environment environment, Guards guards, Elections elections) {
+        this.clients = clients;
+        this.environment = environment;
+        this.guards = guards;
+        this.elections = elections;
+    }
+
+    /** @param details for each lock, its state or its mistake */
+    record Result(boolean isUp, Map<String, String> details) {}
+
+    /** @throws HoldfastException if the sidecar does not respond */
+    Result check(Holdfast holdfast) {
+        Map<String, String> details = new TreeMap<>(holdfast.states());
+        Map<String, String> mistakes = holdfast.isInMemory() ? Map.of() : mistakes(details);
+        details.putAll(mistakes);
+        return new Result(mistakes.isEmpty() && !details.containsValue("NoQuorum"), details);
+    }
+
+    private Map<String, String> mistakes(Map<String, String> states) {
+        Map<String, String> mistakes = new TreeMap<>();
+        String missing = "this pod has only the locks " + states.keySet()
+                + "; correct the name, or add it to the annotation holdfast.dev/locks";
+        for (String lock : leaders()) {
+            String state = states.get(lock);
+            if (state == null || !(OF_LEADERS.contains(state) || state.equals("NoQuorum"))) {
+                mistakes.put(lock, state == null ? missing : "it has no leader; name a lock of mode Leader");
+            }
+        }
+        for (String lock : mutexes()) {
+            String state = states.get(lock);
+            if (state == null || OF_LEADERS.contains(state)) {
+                mistakes.put(lock, state == null ? missing : "it has no keys; name a lock of mode Mutex");
+            }
+        }
+        return mistakes;
+    }
+
+    private List<String> leaders() {
+        return withProperty(List.copyOf(elections.locks()), StarterProperties.LEADER, OptionalLibrary.INTEGRATION);
+    }
+
+    private List<String> mutexes() {
+        return withProperty(
+                withProperty(guards.mutexes(), StarterProperties.LOCK, OptionalLibrary.INTEGRATION),
+                StarterProperties.SHEDLOCK,
+                OptionalLibrary.SHEDLOCK);
+    }
+
+    /** Without its library, the application may read the property itself, and mean something else. */
+    private List<String> withProperty(List<String> locks, String property, OptionalLibrary library) {
+        List<String> all = new ArrayList<>(locks);
+        if (library.isPresent()
+                && StarterProperties.read(environment, StarterProperties.URL).isPresent()) {
+            StarterProperties.read(environment, property).ifPresent(all::add);
+        }
+        return all;
+    }
+
+    @Override
+    public void afterSingletonsInstantiated() {
+        if (leaders().isEmpty() && mutexes().isEmpty()) {
+            return;
+        }
+        clients.ifUnique(holdfast -> {
+            if (!holdfast.isInMemory()) {
+                Thread thread = new Thread(() -> warn(holdfast), "holdfast-check");
+                thread.setDaemon(true);
+                thread.start();
+            }
+        });
+    }
+
+    private void warn(Holdfast holdfast) {
+        for (int attempt = 1; ; attempt++) {
+            try {
+                mistakes(holdfast.states())
+                        .forEach((lock, mistake) -> LOG.log(Level.WARNING, "{0} cannot be used: {1}", lock, mistake));
+                return;
+            } catch (HoldfastException e) {
+                if (attempt == ATTEMPTS) {
+                    LOG.log(Level.WARNING, "no lock can be used: {0}", e.getMessage());
+                    return;
+                }
+            }
+            try {
+                Thread.sleep(500);
+            } catch (InterruptedException e) {
+                return;
+            }
+        }
+    }
+}

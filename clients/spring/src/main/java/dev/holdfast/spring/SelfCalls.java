@@ -1,0 +1,120 @@
+package dev.holdfast.spring;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.UncheckedIOException;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import org.springframework.asm.ClassReader;
+import org.springframework.asm.ClassVisitor;
+import org.springframework.asm.Handle;
+import org.springframework.asm.MethodVisitor;
+import org.springframework.asm.Opcodes;
+import org.springframework.asm.SpringAsmInfo;
+import org.springframework.asm.Type;
+import org.springframework.util.ClassUtils;
+
+/**
+ * Finds calls that a bean makes to its own guarded methods, which do not pass its proxy. A call counts only if its method
+ * has no other object of that class, because that one could be the proxy.
+ */
+final class SelfCalls extends ClassVisitor {
+
+    private final String owner;
+    private final List<Guard> guards;
+
+    private SelfCalls(Class<?> type, List<Guard> guards) {
+        super(SpringAsmInfo.ASM_VERSION);
+        this.owner = Type.getInternalName(type);
+        this.guards = guards;
+    }
+
+    /** @throws IllegalStateException for the first such call */
+    static void refuse(Class<?> bean, List<Guard> guards) {
+        for (Class<?> type = bean; !guards.isEmpty() && type != Object.class; type = type.getSuperclass()) {
+            try (InputStream file = type.getResourceAsStream(ClassUtils.getClassFileName(type))) {
+                if (file != null) { // A native image has no class files.
+                    new ClassReader(file).accept(new SelfCalls(type, guards), ClassReader.SKIP_DEBUG);
+                }
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+        }
+    }
+
+    @Override
+    public @Nullable MethodVisitor visitMethod(
+            int access, String name, String descriptor, @Nullable String signature, String @Nullable [] exceptions) {
+        return (access & (Opcodes.ACC_BRIDGE | Opcodes.ACC_STATIC)) == 0 ? new Caller(name, descriptor) : null;
+    }
+
+    private List<Guard> guardsOf(String name, String descriptor) {
+        return guards.stream()
+                .filter(guard -> guard.method().getName().equals(name)
+                        && Type.getMethodDescriptor(guard.method()).equals(descriptor))
+                .toList();
+    }
+
+    private final class Caller extends MethodVisitor {
+
+        private final String name;
+        private final List<Guard> own;
+        private final List<Guard> called = new ArrayList<>();
+        private boolean hasOtherObject;
+
+        Caller(String name, String descriptor) {
+            super(SpringAsmInfo.ASM_VERSION);
+            this.name = name;
+            this.own = guardsOf(name, descriptor);
+            sees(descriptor);
+        }
+
+        private void sees(String descriptor) {
+            hasOtherObject |= descriptor.contains('L' + owner + ';');
+        }
+
+        @Override
+        public void visitFieldInsn(int opcode, String of, String field, String descriptor) {
+            sees(descriptor);
+        }
+
+        @Override
+        public void visitTypeInsn(int opcode, String type) {
+            sees('L' + type + ';');
+        }
+
+        @Override
+        public void visitMethodInsn(int opcode, String of, String method, String descriptor, boolean isInterface) {
+            sees(Type.getReturnType(descriptor).getDescriptor());
+            if (of.equals(owner)) {
+                called.addAll(guardsOf(method, descriptor));
+            }
+        }
+
+        /** Finds {@code this::method}. Such a reference is created from one object, unlike {@code Type::method}. */
+        @Override
+        public void visitInvokeDynamicInsn(String method, String descriptor, Handle factory, Object... arguments) {
+            for (Object argument : arguments) {
+                if (argument instanceof Handle target
+                        && target.getOwner().equals(owner)
+                        && Type.getArgumentTypes(descriptor).length == 1) {
+                    called.addAll(guardsOf(target.getName(), target.getDesc()));
+                }
+            }
+        }
+
+        @Override
+        public void visitEnd() {
+            for (Guard guard : called) {
+                boolean leadsAlready = guard.key().isEmpty()
+                        && own.stream().anyMatch(outer -> outer.lock().equals(guard.lock()));
+                if (!hasOtherObject && !leadsAlready) {
+                    throw Guard.refusal(
+                            guard.method(),
+                            name + " calls it on this, which does not pass Spring's proxy; move it to another bean");
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,164 @@
+package dev.holdfast.spring;
+
+import java.lang.System.Logger;
+import java.lang.System.Logger.Level;
+import java.lang.reflect.Method;
+import java.util.Collection;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.springframework.aot.hint.ExecutableMode;
+import org.springframework.aot.hint.RuntimeHints;
+import org.springframework.aot.hint.RuntimeHintsRegistrar;
+import org.springframework.context.ApplicationContext;
+import org.springframework.context.ApplicationEvent;
+import org.springframework.context.ApplicationEventPublisher;
+import org.springframework.context.ApplicationListener;
+import org.springframework.context.event.AbstractApplicationEventMulticaster;
+import org.springframework.context.event.SimpleApplicationEventMulticaster;
+import org.springframework.context.support.AbstractApplicationContext;
+import org.springframework.core.ResolvableType;
+import org.springframework.util.ReflectionUtils;
+
+/**
+ * Publishes the two events of one term. Spring's own publisher ends at the first listener that throws, and does not say when
+ * asynchronous ones have returned. So this asks the application's multicaster for its listeners, and calls them itself.
+ */
+final class TermEvents implements Election.Listener {
+
+    private static final Logger LOG = System.getLogger(HoldfastLeaderInitiator.class.getName());
+
+    // Spring offers these two only to subclasses, and the application chooses the multicaster.
+    private static final Method LISTENERS = method(
+            AbstractApplicationEventMulticaster.class,
+            "getApplicationListeners",
+            ApplicationEvent.class,
+            ResolvableType.class);
+    private static final Method EXECUTOR = method(SimpleApplicationEventMulticaster.class, "getTaskExecutor");
+
+    private final ApplicationEventPublisher publisher;
+    private final ApplicationEvent granted;
+    private final Supplier<ApplicationEvent> revoked;
+    private final List<AsyncCall> grants = new CopyOnWriteArrayList<>();
+    private final List<AsyncCall> revocations = new CopyOnWriteArrayList<>();
+
+    TermEvents(ApplicationEventPublisher publisher, ApplicationEvent granted, Supplier<ApplicationEvent> revoked) {
+        this.publisher = publisher;
+        this.granted = granted;
+        this.revoked = revoked;
+    }
+
+    private static Method method(Class<?> type, String name, Class<?>... parameters) {
+        Method method = Objects.requireNonNull(ReflectionUtils.findMethod(type, name, parameters), name);
+        ReflectionUtils.makeAccessible(method);
+        return method;
+    }
+
+    /** An error of a listener ends the term. */
+    @Override
+    public void granted() {
+        publish(publisher, granted, grants, Runnable::run);
+    }
+
+    @Override
+    public void revoked() {
+        long deadline = System.nanoTime() + Term.LONGEST_STOP.toNanos();
+        grants.forEach(AsyncCall::cancel);
+        boolean isGranting = !grants.stream().allMatch(AsyncCall::isDone);
+        revoke(deadline);
+        if (isGranting) { // Such a listener may start its work after the others have stopped it.
+            grants.forEach(call -> call.await(deadline));
+            revoke(deadline);
+        }
+    }
+
+    private void revoke(long deadline) {
+        publish(publisher, revoked.get(), revocations, TermEvents::logFailure);
+        for (int i = 0; i < revocations.size(); i++) { // A call may add another.
+            AsyncCall call = revocations.get(i);
+            logFailure(call::runUnlessStarted);
+            call.await(deadline);
+        }
+    }
+
+    private static void logFailure(Runnable listener) {
+        try {
+            listener.run();
+        } catch (RuntimeException | Error e) {
+            LOG.log(
+                    Level.ERROR,
+                    "a listener of OnRevokedEvent has failed, so its work may go on beside the next leader",
+                    e);
+        }
+    }
+
+    @Override
+    public boolean runsOnThisThread() {
+        return grants.stream().anyMatch(AsyncCall::runsOnThisThread)
+                || revocations.stream().anyMatch(AsyncCall::runsOnThisThread);
+    }
+
+    /**
+     * @param pending gets the calls that other threads make
+     * @param caller runs each listener that is not asynchronous
+     */
+    private static void publish(
+            ApplicationEventPublisher to, ApplicationEvent event, List<AsyncCall> pending, Consumer<Runnable> caller) {
+        if (!(to instanceof ApplicationContext context
+                && context.getBean(AbstractApplicationContext.APPLICATION_EVENT_MULTICASTER_BEAN_NAME)
+                        instanceof AbstractApplicationEventMulticaster multicaster)) {
+            caller.accept(() -> to.publishEvent(event));
+            return;
+        }
+        AsyncListeners methods = context.getBeanProvider(AsyncListeners.class).getIfAvailable(AsyncListeners::new);
+        Executor executor = multicaster instanceof SimpleApplicationEventMulticaster
+                ? (Executor) ReflectionUtils.invokeMethod(EXECUTOR, multicaster)
+                : null;
+        Invoker invoker = new Invoker();
+        Object found = ReflectionUtils.invokeMethod(LISTENERS, multicaster, event, ResolvableType.forInstance(event));
+        for (Object each : (Collection<?>) Objects.requireNonNull(found)) {
+            ApplicationListener<?> listener = (ApplicationListener<?>) each;
+            Runnable call = () -> methods.track(pending, () -> invoker.invoke(listener, event));
+            if (executor == null || !listener.supportsAsyncExecution()) {
+                caller.accept(call);
+            } else {
+                caller.accept(() -> submit(executor, new AsyncCall(call), pending));
+            }
+        }
+        if (context.getParent() != null) {
+            publish(context.getParent(), event, pending, caller);
+        }
+    }
+
+    private static void submit(Executor executor, AsyncCall call, List<AsyncCall> pending) {
+        pending.add(call);
+        try {
+            executor.execute(call);
+        } catch (RejectedExecutionException e) {
+            call.run(); // Spring does the same.
+        }
+    }
+
+    /** Calls a listener as Spring does, which skips a lambda of another type of event. */
+    private static final class Invoker extends SimpleApplicationEventMulticaster {
+
+        void invoke(ApplicationListener<?> listener, ApplicationEvent event) {
+            invokeListener(listener, event);
+        }
+    }
+
+    static final class Hints implements RuntimeHintsRegistrar {
+
+        @Override
+        public void registerHints(RuntimeHints hints, @Nullable ClassLoader loader) {
+            hints.reflection()
+                    .registerMethod(LISTENERS, ExecutableMode.INVOKE)
+                    .registerMethod(EXECUTOR, ExecutableMode.INVOKE);
+        }
+    }
+}

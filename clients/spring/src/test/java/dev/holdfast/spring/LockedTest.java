@@ -1,0 +1,249 @@
+package dev.holdfast.spring;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.zaxxer.hikari.HikariDataSource;
+import dev.holdfast.client.Holdfast;
+import dev.holdfast.client.InMemoryLocks;
+import dev.holdfast.client.Lease;
+import dev.holdfast.jdbc.FencedDataSource;
+import dev.holdfast.jdbc.StaleTokenException;
+import jakarta.persistence.Entity;
+import jakarta.persistence.EntityManager;
+import jakarta.persistence.EntityManagerFactory;
+import jakarta.persistence.Id;
+import jakarta.persistence.PersistenceContext;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.Objects;
+import java.util.UUID;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import javax.sql.DataSource;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.springframework.context.annotation.AnnotationConfigApplicationContext;
+import org.springframework.context.annotation.Bean;
+import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.orm.jpa.EntityManagerHolder;
+import org.springframework.orm.jpa.JpaTransactionManager;
+import org.springframework.orm.jpa.LocalContainerEntityManagerFactoryBean;
+import org.springframework.orm.jpa.persistenceunit.PersistenceManagedTypes;
+import org.springframework.orm.jpa.vendor.HibernateJpaVendorAdapter;
+import org.springframework.transaction.PlatformTransactionManager;
+import org.springframework.transaction.annotation.EnableTransactionManagement;
+import org.springframework.transaction.annotation.Transactional;
+import org.springframework.transaction.support.TransactionSynchronization;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
+import org.springframework.transaction.support.TransactionTemplate;
+
+/** Keys and transactions, with Hibernate, a small pool and a fence. */
+@Timeout(90)
+class LockedTest {
+
+    private final InMemoryLocks locks = new InMemoryLocks();
+    private final HikariDataSource pool = new HikariDataSource();
+    private final JdbcTemplate sql = new JdbcTemplate(pool);
+    private final AnnotationConfigApplicationContext context = new AnnotationConfigApplicationContext();
+    private final Warnings warnings = new Warnings();
+
+    @Entity(name = "account")
+    public static class Account {
+        @Id
+        long id;
+
+        long balance;
+    }
+
+    interface Step {
+        void run() throws Exception;
+    }
+
+    static class Accounts {
+        @PersistenceContext
+        @SuppressWarnings("NullAway.Init")
+        EntityManager entities;
+
+        @Locked(lock = "orders", key = "#id", waitFor = "${wait:30s}")
+        @Transactional
+        public long add(long id, Step beforeCommit) throws Exception {
+            long balance = ++entities.find(Account.class, id).balance;
+            beforeCommit.run();
+            return balance;
+        }
+
+        @Locked(lock = "orders", key = "#id", waitFor = "0s")
+        public void hold(long id, Step step) throws Exception {
+            step.run();
+        }
+
+        @Locked(lock = "orders", key = "1")
+        public void change(Account account) {}
+    }
+
+    @EnableTransactionManagement(order = 0)
+    static class Database {
+        @Bean
+        LocalContainerEntityManagerFactoryBean entityManagerFactory(DataSource database) {
+            LocalContainerEntityManagerFactoryBean factory = new LocalContainerEntityManagerFactoryBean();
+            factory.setDataSource(database);
+            factory.setJpaVendorAdapter(new HibernateJpaVendorAdapter());
+            factory.setManagedTypes(PersistenceManagedTypes.of(Account.class.getName()));
+            return factory;
+        }
+
+        @Bean
+        PlatformTransactionManager transactionManager(EntityManagerFactory factory) {
+            return new JpaTransactionManager(factory);
+        }
+    }
+
+    @BeforeEach
+    void start() {
+        pool.setJdbcUrl("jdbc:h2:mem:" + UUID.randomUUID());
+        pool.setMaximumPoolSize(3);
+        pool.setConnectionTimeout(10_000);
+        sql.execute("CREATE TABLE fence (lock VARCHAR(255) PRIMARY KEY, token BIGINT NOT NULL)");
+        sql.execute(
+                "CREATE TABLE account (id BIGINT PRIMARY KEY, balance BIGINT); INSERT INTO account VALUES (1, 0), (2, 0)");
+        context.registerBean(InMemoryLocks.class, () -> locks);
+        context.registerBean(DataSource.class, () -> new FencedDataSource(pool));
+        context.register(Database.class, Accounts.class, HoldfastAutoConfiguration.class);
+        context.refresh();
+    }
+
+    @AfterEach
+    void stop() {
+        warnings.close();
+        context.close();
+        pool.close();
+    }
+
+    private Accounts accounts() {
+        return context.getBean(Accounts.class);
+    }
+
+    private long balance(long id) {
+        return Objects.requireNonNull(sql.queryForObject("SELECT balance FROM account WHERE id = ?", Long.class, id));
+    }
+
+    private TransactionTemplate transactions() {
+        return new TransactionTemplate(context.getBean(PlatformTransactionManager.class));
+    }
+
+    interface Request {
+        void handle(Account readBefore) throws Exception;
+    }
+
+    /** Does what Spring's OpenEntityManagerInViewInterceptor does, for a request that first reads an account. */
+    private boolean openInView(Request request) throws Exception {
+        EntityManagerFactory factory = context.getBean(EntityManagerFactory.class);
+        try (EntityManager entities = factory.createEntityManager()) {
+            TransactionSynchronizationManager.bindResource(factory, new EntityManagerHolder(entities));
+            request.handle(entities.find(Account.class, 1L));
+            return true;
+        } finally {
+            TransactionSynchronizationManager.unbindResource(factory);
+        }
+    }
+
+    @Test
+    void requestsThatHaveReadBeforeLoseNoUpdateAndLeaveTheHolderAConnection() throws Exception {
+        Callable<Boolean> request = () -> openInView(_ -> accounts().add(1, () -> Thread.sleep(5)));
+        try (ExecutorService threads = Executors.newCachedThreadPool()) {
+            for (Future<Boolean> response : threads.invokeAll(Collections.nCopies(30, request))) {
+                response.get();
+            }
+        }
+
+        assertThat(balance(1)).isEqualTo(30);
+        assertThat(warnings.texts).isEmpty();
+    }
+
+    @Test
+    void entitiesWhoseChangesWouldBeLostAreRefused() {
+        assertThatThrownBy(() -> openInView(account -> {
+                    account.balance = 7;
+                    accounts().add(2, () -> {});
+                }))
+                .hasMessageContaining("save them first");
+        assertThatThrownBy(() -> openInView(accounts()::change)).hasMessageContaining("pass its id");
+    }
+
+    @Test
+    void newerHolderRollsTheTransactionBack() {
+        Step overtake = () -> sql.update("UPDATE fence SET token = token + 1 WHERE lock = 'orders/1'");
+
+        assertThatThrownBy(() -> accounts().hold(1, () -> accounts().add(2, overtake)))
+                .hasRootCauseInstanceOf(StaleTokenException.class);
+
+        assertThat(balance(2)).isZero();
+    }
+
+    @Test
+    void nestsForDifferentKeysAndKnowsEachLease() throws Exception {
+        CurrentLease current = context.getBean(CurrentLease.class);
+
+        accounts().hold(1, () -> {
+            accounts().add(2, () -> assertThat(current.get().fence()).isEqualTo("orders/2"));
+            assertThat(current.get().fence()).isEqualTo("orders/1");
+            assertThatThrownBy(() -> accounts().add(1, () -> {})).hasMessageContaining("already holds orders/1");
+        });
+
+        assertThat(balance(2)).isOne();
+    }
+
+    @Test
+    void openTransactionIsRefused() {
+        assertThatThrownBy(() -> accounts().add(1, () -> accounts().add(2, () -> {})))
+                .hasMessageContainingAll("Accounts.add is already open", "put @Locked on");
+
+        assertThat(balance(1) + balance(2)).isZero();
+    }
+
+    @Test
+    void heldKeyAndAFailureAreDifferentErrors() throws Exception {
+        Step fail = () -> {
+            throw new IOException("the bank is closed");
+        };
+        assertThatThrownBy(() -> accounts().hold(1, fail)).isInstanceOf(IOException.class);
+
+        locks.pod().tryAcquire("orders", "1").orElseThrow();
+
+        assertThatThrownBy(() -> accounts().hold(1, fail)).isInstanceOf(KeyHeldException.class);
+    }
+
+    @Test
+    void releaseBeforeTheCommitGetsOneWarning() throws Exception {
+        Holdfast holdfast = context.getBean(Holdfast.class);
+        Lease right = holdfast.tryAcquire("orders", "right").orElseThrow();
+        transactions()
+                .executeWithoutResult(_ ->
+                        TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
+                            @Override
+                            public void afterCommit() {
+                                right.close();
+                            }
+                        }));
+
+        for (String key : new String[] {"wrong", "again"}) {
+            Lease lease = holdfast.tryAcquire("orders", key).orElseThrow();
+            transactions().executeWithoutResult(_ -> lease.close());
+        }
+
+        assertThat(warnings.texts).singleElement().asString().contains("orders/wrong was released before", "@Locked");
+    }
+
+    @Test
+    void keyAfterAReadGetsAWarning() throws Exception {
+        openInView(_ -> context.getBean(Holdfast.class).withKey("orders", "1", Duration.ofSeconds(1), _ -> {}));
+
+        assertThat(warnings.texts).singleElement().asString().contains("JPA does not read again");
+    }
+}

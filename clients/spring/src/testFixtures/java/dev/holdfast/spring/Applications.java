@@ -1,0 +1,36 @@
+package dev.holdfast.spring;
+
+import dev.holdfast.client.InMemoryLocks;
+import org.springframework.boot.autoconfigure.AutoConfigurations;
+import org.springframework.boot.autoconfigure.aop.AopAutoConfiguration;
+import org.springframework.boot.test.context.FilteredClassLoader;
+import org.springframework.boot.test.context.runner.ApplicationContextRunner;
+
+/** Applications with the starter, on Spring Boot 3. */
+final class Applications {
+
+    private Applications() {}
+
+    static ApplicationContextRunner withoutLocks() {
+        return new ApplicationContextRunner()
+                .withConfiguration(AutoConfigurations.of(AopAutoConfiguration.class, HoldfastAutoConfiguration.class))
+                .withClassLoader(new Boot3());
+    }
+
+    static ApplicationContextRunner with(InMemoryLocks locks) {
+        return withoutLocks().withBean(InMemoryLocks.class, () -> locks);
+    }
+
+    private static final class Boot3 extends FilteredClassLoader {
+
+        Boot3() {
+            super("org.springframework.boot.health");
+        }
+
+        /** A proxy can extend a package-private class only in the loader of that class. */
+        @Override
+        public ClassLoader getOriginalClassLoader() {
+            return getParent();
+        }
+    }
+}
