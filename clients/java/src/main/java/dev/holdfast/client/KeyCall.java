@@ -79,11 +79,13 @@ final class KeyCall {
     /** Such a sidecar takes the key when its holder releases it. That shows as a key that comes before the lease is over. */
     private TimedAnswer tryOnOlderSidecar() throws InterruptedException {
         TimedAnswer first = send(Wait.atMost(Duration.ZERO));
-        while (first.answer() instanceof NotHeld refused && refused.isContended()) {
+        while (first.answer() instanceof NotHeld refused
+                && refused.isContended()
+                && System.nanoTime() - begun < Holdfast.PATIENCE.toNanos()) {
             Thread.sleep(ThreadLocalRandom.current().nextLong(Holdfast.RETRY.toMillis()));
             first = send(Wait.atMost(Duration.ZERO));
         }
-        if (!(first.answer() instanceof NotHeld refused) || refused.isKept()) {
+        if (!(first.answer() instanceof NotHeld refused) || refused.isKept() || refused.isContended()) {
             return first;
         }
         TimedAnswer second = send(Wait.forVanished());

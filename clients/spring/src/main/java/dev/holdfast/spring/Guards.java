@@ -2,6 +2,7 @@ package dev.holdfast.spring;
 
 import dev.holdfast.client.Holdfast;
 import java.lang.reflect.Method;
+import java.lang.reflect.Modifier;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
@@ -75,6 +76,13 @@ final class Guards implements BeanPostProcessor, PriorityOrdered, SmartInitializ
                 .filter(Guard::isOn)
                 .map(this::of)
                 .toList();
+        for (Guard guard : guards) {
+            Method method = guard.method();
+            if ((method.getModifiers() & (Modifier.PUBLIC | Modifier.PROTECTED)) == 0
+                    && !method.getDeclaringClass().getPackageName().equals(type.getPackageName())) {
+                throw Guard.refusal(method, "the proxy of " + type.getName() + " cannot override it; make it public");
+            }
+        }
         SelfCalls.refuse(type, guards);
         return guards;
     }

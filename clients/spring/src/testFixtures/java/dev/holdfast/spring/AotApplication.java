@@ -7,12 +7,34 @@ import org.springframework.boot.SpringApplication;
 import org.springframework.boot.SpringBootConfiguration;
 import org.springframework.boot.autoconfigure.ImportAutoConfiguration;
 import org.springframework.context.ApplicationContext;
+import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Lazy;
 import org.springframework.integration.leader.event.OnGrantedEvent;
 
 /** An application for {@link AotTest}. It ends when it leads. */
 @SpringBootConfiguration(proxyBeanMethods = false)
 @ImportAutoConfiguration(HoldfastAutoConfiguration.class)
 public class AotApplication {
+
+    /** Lazy, because the application must also start without a sidecar. */
+    @Bean
+    @Lazy
+    Orders orders(CurrentLease current) {
+        return new Orders(current);
+    }
+
+    public static class Orders {
+        private final CurrentLease current;
+
+        Orders(CurrentLease current) {
+            this.current = current;
+        }
+
+        @Locked(lock = "orders", key = "#id")
+        public String pay(long id) {
+            return current.get().fence();
+        }
+    }
 
     public static void main(String[] arguments) {
         SpringApplication application = new SpringApplication(AotApplication.class);
@@ -30,5 +52,8 @@ public class AotApplication {
                 .filter(existing::contains)
                 .toList();
         System.out.println("has started with " + beans);
+        if (beans.contains("holdfastLockRegistry")) {
+            System.out.println("pays under " + context.getBean(Orders.class).pay(7));
+        }
     }
 }
