@@ -14,7 +14,7 @@ import (
 
 // Test for these errors with [errors.Is].
 var (
-	// ErrHeld means that another caller held a key for the whole wait. The work has not run.
+	// ErrHeld means that another caller held a key for the whole wait, or when it was tried. The work has not run.
 	ErrHeld = errors.New("holdfast: another caller holds the key")
 	// ErrLost means that the lease was lost before the work had ended. Another pod may do the same work.
 	ErrLost = errors.New("holdfast: the lease was lost")

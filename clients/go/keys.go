@@ -12,6 +12,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/holdfast-dev/holdfast/clients/go/internal/clock"
 )
 
 const (
@@ -26,7 +28,7 @@ type Option func(*keyRequest)
 
 // Wait sets how long to wait while another caller holds a key. Without it, [Client.WithKey] waits only until that
 // holder shows that it lives, for a third of its lease at most, and takes the key if that holder releases it or has
-// crashed.
+// crashed. [Client.TryWithKey] does not wait for a holder that lives.
 func Wait(duration time.Duration) Option {
 	return func(r *keyRequest) { r.longest = duration }
 }
@@ -76,6 +78,15 @@ func (c *Client) WithKey(ctx context.Context, lock, key string, work func(contex
 	})
 }
 
+// TryWithKey is like [Client.WithKey], but returns [ErrHeld] at once while another caller holds the key, and never takes
+// the key on that holder's release. A holder that has crashed counts as holding until its lease is over. A later call
+// waits for up to one lease and the lock's lockDelay, and gets the key.
+//
+// With a sidecar of an earlier release, ErrHeld may take a third of a lease. With [Wait], it returns [ErrRefused].
+func (c *Client) TryWithKey(ctx context.Context, lock, key string, work func(context.Context, Lease) error, options ...Option) error {
+	return c.WithKey(ctx, lock, key, work, append(slices.Clip(options), func(r *keyRequest) { r.isTry = true })...)
+}
+
 // WithKeys is like [Client.WithKey] for all of 1 to 16 keys, or none. The work gets a lease for each key.
 // Such calls never deadlock, whatever the order of their keys. To get the keys of a holder that has crashed,
 // [Wait] for longer than a lease.
@@ -114,8 +125,15 @@ func (c *Client) hold(ctx context.Context, lock string, names []string, k keyReq
 	if k.keepFor != nil && (*k.keepFor < time.Second || *k.keepFor > longestKept || k.Keys != nil) {
 		return fmt.Errorf("%w: keepFor is %v; use one second to 24 hours, and only one key", ErrRefused, *k.keepFor)
 	}
+	if k.isTry && k.longest > 0 {
+		return fmt.Errorf("%w: TryWithKey does not wait; remove Wait, or call WithKey", ErrRefused)
+	}
 	k.name = lock + "/" + strings.Join(names, ",")
-	t, r, err := c.acquire(ctx, k)
+	acquire := c.acquire
+	if k.isTry {
+		acquire = c.tryAcquire
+	}
+	t, r, err := acquire(ctx, k)
 	if err != nil {
 		return err
 	}
@@ -158,6 +176,38 @@ type keyRequest struct {
 	path, name string
 	keepFor    *time.Duration
 	longest    time.Duration
+	isTry      bool // Then tryAcquire sets Wait and WaitFor.
+}
+
+// tryAcquire takes a key that is free, or whose holder has crashed.
+func (c *Client) tryAcquire(ctx context.Context, k keyRequest) (*term, response, error) {
+	k.WaitFor = "overdue"
+	t, r, err := c.acquire(ctx, k)
+	if r.status != http.StatusBadRequest {
+		return t, r, err
+	}
+	// The sidecar is too old for "overdue". It may be upgraded at any time, so the next call asks again.
+	k.Wait, k.WaitFor = "0ms", ""
+	for begun := time.Now(); ; sleep(ctx, rand.N(retryDelay), nil) {
+		t, r, err = c.acquire(ctx, k)
+		if !errors.Is(err, ErrHeld) || r.KeptForMs > 0 {
+			return t, r, err
+		}
+		if string(r.Holder) != "null" {
+			break
+		}
+		// After split votes nobody may hold the key, and simultaneous callers must not all give up.
+		if time.Since(begun) >= requestTimeout {
+			return nil, r, err
+		}
+	}
+	held, expiresAt := err, r.sentAt+time.Duration(r.RetryAfterMs)*time.Millisecond
+	k.Wait, k.WaitFor = "", "vanished"
+	if t, r, err = c.acquire(ctx, k); err == nil && clock.Now() < expiresAt {
+		c.release(t, r.deletion()) // The holder's lease cannot have expired yet, so it has released the key.
+		return nil, r, held
+	}
+	return t, r, err
 }
 
 func (c *Client) acquire(ctx context.Context, k keyRequest) (*term, response, error) {
@@ -165,19 +215,24 @@ func (c *Client) acquire(ctx context.Context, k keyRequest) (*term, response, er
 	for ctx.Err() == nil {
 		var r response
 		var err error
-		if isPending {
+		if isPending && k.isTry {
+			r, err = c.sendWhileAlive(ctx, 0, k)
+		} else if isPending {
 			r, err = c.findLease(ctx, k)
 		} else {
 			left := min(max(k.longest-time.Since(begun), 0), longestWait)
 			k.RequestID = strconv.FormatUint(rand.Uint64(), 36) + strconv.FormatUint(rand.Uint64(), 36)
-			if k.longest <= 0 && k.Keys == nil {
+			switch {
+			case k.isTry:
+			case k.longest <= 0 && k.Keys == nil:
 				k.WaitFor = "vanished"
-			} else {
+			default:
 				k.Wait = strconv.FormatInt(left.Milliseconds(), 10) + "ms"
 			}
 			r, err = c.sendWhileAlive(ctx, left, k)
 		}
-		hasWaited := !isPending && time.Since(begun) >= k.longest
+		// A refusal of a repeated try is final, because a new request could take the key on its holder's release.
+		hasWaited := (!isPending || (k.isTry && !r.isKnownRequest())) && time.Since(begun) >= k.longest
 		isPending = r.status == 0
 		switch {
 		case errors.Is(err, ErrUnavailable) && (ctx.Err() != nil || time.Since(begun) < max(k.longest, requestTimeout)):

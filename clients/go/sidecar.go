@@ -56,6 +56,7 @@ type response struct {
 	Shards        []grant          `json:"shards"`
 	Leaving       []grant          `json:"leaving"`
 	KeptForMs     int64            `json:"keptForMs"`
+	RetryAfterMs  int64            `json:"retryAfterMs"`
 	Holder        json.RawMessage  `json:"holder"`
 	Detail        string           `json:"detail"`
 	Code          string           `json:"code"`

@@ -22,7 +22,7 @@ import (
 
 const (
 	lease       = 10 * time.Second // A sidecar's default, so that a slow test does not lose its lock.
-	watch       = 3 * time.Second  // For that long, a sidecar watches the holder of a key for a caller that does not wait.
+	watch       = 3 * time.Second  // For that long, a sidecar watches the holder of a key for "vanished".
 	mostKeys    = 16
 	pollAfterMs = 20
 )
@@ -157,7 +157,7 @@ func (l *Locks) acquire(ctx context.Context, pod int, name string, keys []string
 			other, kept = cmp.Or(other, wanted.holders[key]), max(kept, wanted.keptUntil[key]-clock.Now())
 		}
 		wait, _ := time.ParseDuration(b.Wait)
-		if b.WaitFor != "" && other != nil && other.id != "" {
+		if b.WaitFor == "vanished" && other != nil && other.id != "" {
 			wait = watch
 		}
 		switch {

@@ -39,8 +39,11 @@ export function checked(call: string, known: Name[], options: KeyOptions | undef
   // A number from the environment is a string.
   const [waitMs, keepForMs] = [Number(wait), keepFor === undefined ? undefined : Number(keepFor)];
   if (!(waitMs >= 0)) throw new HoldfastError(`waitMs is ${wait}; use 0 or more milliseconds`);
+  const ifAvailable = get("ifAvailable") ?? false;
+  if (typeof ifAvailable !== "boolean") throw new HoldfastError("ifAvailable is no boolean; use true or false");
+  if (ifAvailable && waitMs > 0) throw new HoldfastError(`waitMs is ${wait}, but ifAvailable does not wait; pass only one of them`);
   if (keepForMs === undefined ? call === "once" : !(keepForMs >= 1000 && keepForMs <= LONGEST_KEPT_MS)) {
     throw new HoldfastError(`keepForMs is ${keepFor}; use one second to 24 hours, in milliseconds`);
   }
-  return { signal: signal ? follow(signal) : undefined, waitMs, keepForMs };
+  return { signal: signal ? follow(signal) : undefined, waitMs, ifAvailable, keepForMs };
 }

@@ -3,7 +3,7 @@ export class HoldfastError extends Error {
   override name = "HoldfastError";
 }
 
-/** Another caller held a key for the whole wait. The work has not run. */
+/** Another caller held a key for the whole wait, or when a call with `ifAvailable` asked. The work has not run. */
 export class HeldError extends HoldfastError {
   override name = "HeldError";
 }

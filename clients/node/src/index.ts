@@ -32,7 +32,7 @@ export class Holdfast {
    * `UnavailableError`.
    */
   async withKey<T>(lock: string, key: Key, ...rest: Arguments<KeyOptions, Work<Lease, T>>): Promise<T> {
-    const [options, work] = split("withKey", ["waitMs", "keepForMs", "signal"], rest);
+    const [options, work] = split("withKey", ["waitMs", "ifAvailable", "keepForMs", "signal"], rest);
     const name = keyName(key);
     return await new KeyCall(this.#sidecar, lock, name).run(options, (term, { slot }) => work(term.lease(lock, name, slot)));
   }
@@ -44,7 +44,7 @@ export class Holdfast {
   async withKeys<const K extends readonly Key[], T>(
     lock: string,
     keys: K,
-    ...rest: Arguments<Omit<KeyOptions, "keepForMs">, Work<{ [I in keyof K]: Lease }, T>>
+    ...rest: Arguments<Omit<KeyOptions, "ifAvailable" | "keepForMs">, Work<{ [I in keyof K]: Lease }, T>>
   ): Promise<T> {
     const [options, work] = split("withKeys", ["waitMs", "signal"], rest);
     if (typeof keys !== "object" || !keys?.[Symbol.iterator]) throw new HoldfastError("keys is no list; pass an array of keys");

@@ -29,8 +29,7 @@ export class KeyCall {
   readonly #keys: string[] | undefined;
   #requestId = "";
   #body = {};
-  /** By the last refusal. */
-  #isKept = false;
+  #last: Response = { status: 0, sentAt: 0 };
 
   constructor(sidecar: Sidecar, lock: string, names: string | string[]) {
     const isOne = typeof names === "string";
@@ -42,7 +41,7 @@ export class KeyCall {
   }
 
   async run<T>(options: KeyOptions, work: KeyWork<T>): Promise<T> {
-    return await this.#hold(await this.#acquire(options), options, work);
+    return await this.#hold(await (options.ifAvailable ? this.#try(options) : this.#acquire(options)), options, work);
   }
 
   /** Waits while another caller holds the key. Returns false if that caller has done the work. */
@@ -55,7 +54,7 @@ export class KeyCall {
         await this.#hold(acquired, options, work);
         return true;
       }
-      if (this.#isKept) return false;
+      if (this.#last.keptForMs) return false;
     }
   }
 
@@ -78,16 +77,46 @@ export class KeyCall {
     }
   }
 
-  async #acquire({ waitMs = 0, signal }: KeyOptions): Promise<[Term, Response]> {
+  /** Takes a key that is free, or whose holder has crashed. */
+  async #try(options: KeyOptions): Promise<[Term, Response]> {
+    try {
+      return await this.#acquire(options, { waitFor: "overdue" });
+    } catch (error) {
+      if (this.#last.status !== 400) throw error;
+    }
+    // The sidecar is too old for "overdue". It may be upgraded at any time, so the next call asks again.
+    for (const begun = now(); ; await new Sleeper().sleep(Math.random() * RETRY_MS, options.signal)) {
+      try {
+        return await this.#acquire(options, { wait: "0ms" });
+      } catch (error) {
+        if (!(error instanceof HeldError) || this.#last.keptForMs) throw error;
+        if (this.#last.holder) break;
+        // After split votes nobody may hold the key, and simultaneous callers must not all give up.
+        if (now() - begun >= TIMEOUT_MS) throw error;
+      }
+    }
+    const { sentAt, retryAfterMs = 0, detail } = this.#last;
+    const [term, response] = await this.#acquire(options, { waitFor: "vanished" });
+    if (now() >= sentAt + retryAfterMs) return [term, response];
+    // The holder's lease cannot have expired yet, so it has released the key.
+    await term.release(["DELETE", `/v1/leases/${response.leaseId}`]);
+    throw new HeldError(detail);
+  }
+
+  /** @param step of `#try`, which replaces the wait */
+  async #acquire({ waitMs = 0, signal }: KeyOptions, step?: object): Promise<[Term, Response]> {
     const nested = this.#ids.find((id) => outerKeys().some(({ ids }) => ids.includes(id)));
     if (nested) throw new NestedError(`the caller holds ${nested}; pass its lease to the inner work`);
     const begun = now();
     let late = 0;
     let isPending = false;
     while (!signal?.aborted) {
-      const response: Response = await (isPending ? this.#findLease(signal) : this.#request(waitMs, begun, signal));
+      if (isPending) this.#last = await (step ? this.#send(this.#body, 0, signal) : this.#findLease(signal));
+      else this.#last = await this.#request(waitMs, begun, signal, step);
+      const response = this.#last;
       const elapsed = now() - begun;
-      const hasWaited = !isPending && elapsed >= waitMs;
+      // A refusal of a repeated step is final, because a new request could take the key on its holder's release.
+      const hasWaited = (!isPending || (step && "holder" in response)) && elapsed >= waitMs;
       isPending = response.status === 0;
       if (response.leaseId) {
         const term = new Term(this.#sidecar, this.#name, response, response.sentAt, signal);
@@ -97,7 +126,6 @@ export class KeyCall {
           throw new UnavailableError("each lease was over when its response came; raise leaseDuration");
         }
       } else if (response.status === 409) {
-        this.#isKept = Boolean(response.keptForMs);
         if (hasWaited) throw new HeldError(response.detail);
       } else if (mayRetry(response) && (signal?.aborted || elapsed < Math.max(waitMs, TIMEOUT_MS))) {
         await new Sleeper().sleep(RETRY_MS, signal);
@@ -109,11 +137,11 @@ export class KeyCall {
     throw signal.reason;
   }
 
-  #request(waitMs: number, begun: number, signal?: AbortSignal): Promise<Response> {
+  #request(waitMs: number, begun: number, signal?: AbortSignal, step?: object): Promise<Response> {
     const left = Math.ceil(Math.min(Math.max(begun + waitMs - now(), 0), LONGEST_WAIT_MS));
     const requestId = (this.#requestId = randomUUID());
     const keys = this.#keys;
-    this.#body = waitMs === 0 && !keys ? { requestId, waitFor: "vanished" } : { requestId, keys, wait: `${left}ms` };
+    this.#body = { requestId, keys, ...(step ?? (waitMs === 0 && !keys ? { waitFor: "vanished" } : { wait: `${left}ms` })) };
     return this.#send(this.#body, left, signal);
   }
 

@@ -6,7 +6,7 @@ import { Sleeper } from "./sleeper.js";
 
 /** A sidecar's default, so that a slow test does not lose its lock. */
 const LEASE_MS = 10_000;
-/** For that long, a sidecar watches the holder of a key for a caller that does not wait. */
+/** For that long, a sidecar watches the holder of a key for "vanished". */
 const WATCH_MS = 3000;
 /** For a worker that no longer polls. */
 const PATIENCE_MS = { Leader: 1000, Shards: LEASE_MS };
@@ -142,7 +142,7 @@ export class Locks {
       const keptForMs = Math.ceil(Math.max(0, ...keys.map((key) => (keptUntil.get(key) ?? 0) - now())));
       if (!holder && keptForMs === 0) {
         for (const key of keys) holders.set(key, new Holder(id, pod));
-      } else if (now() - begun >= (waitFor && holder?.id ? WATCH_MS : Math.min(parseInt(wait), WATCH_MS))) {
+      } else if (now() - begun >= (waitFor === "vanished" && holder?.id ? WATCH_MS : Math.min(parseInt(wait), WATCH_MS))) {
         this.#ended.add(id);
         return [409, { detail: "another caller holds the key", holder: null, keptForMs }];
       } else {

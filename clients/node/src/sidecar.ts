@@ -36,6 +36,7 @@ export interface Response extends Grant {
   fencingTokens?: Record<string, number>;
   holder?: unknown;
   keptForMs?: number;
+  retryAfterMs?: number;
   mode?: string;
   pollAfterMs?: number;
   of?: number;

@@ -46,6 +46,13 @@ export interface KeyOptions extends Options {
    * lives, for a third of its lease at most, and takes the key if that holder releases it or has crashed.
    */
   waitMs?: number | undefined;
+  /**
+   * Only for one key, and without `waitMs`. The call rejects with a `HeldError` at once while another caller holds the
+   * key, and never takes the key on that holder's release. With a sidecar of an earlier release, that error may take a
+   * third of a lease. A holder that has crashed counts as holding until its lease is over. A later call waits for up to
+   * one lease and the lock's `lockDelay`, and gets the key.
+   */
+  ifAvailable?: boolean | undefined;
   /** Only for one key. No caller gets it for this long after work that has succeeded, from one second to 24 hours. */
   keepForMs?: number | undefined;
 }

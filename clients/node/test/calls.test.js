@@ -30,6 +30,7 @@ test("wrong calls say what to do, and hold nothing", async () => {
     () => client.withKey("orders", "a", () => {}, { waitMs: 5 }),
     () => client.withKey("orders", "a", { waitMs: "5s" }, assert.fail),
     () => client.withKey("orders", "a", { signal: new AbortController() }, assert.fail),
+    () => client.withKey("orders", "a", { ifAvailable: "false" }, assert.fail),
     () => client.withKey("orders", "a", async function* () {}),
     () => client.withKeys("orders", "ab", assert.fail),
     () => client.once("orders", "a", assert.fail),
@@ -51,8 +52,8 @@ test("an unknown option gets one warning", async (t) => {
   assert.deepEqual(
     warn.mock.calls.map((call) => call.arguments[0]),
     [
-      "holdfast: withKey ignores the option wait; write { waitMs, keepForMs, signal }",
-      "holdfast: withKey ignores its options; write { waitMs, keepForMs, signal }",
+      "holdfast: withKey ignores the option wait; write { waitMs, ifAvailable, keepForMs, signal }",
+      "holdfast: withKey ignores its options; write { waitMs, ifAvailable, keepForMs, signal }",
       "holdfast: withKeys ignores the option keepForMs; write { waitMs, signal }",
     ],
   );

@@ -20,6 +20,7 @@ async function run(call) {
   const { id, kind, lock, keys, waitMs, signal } = call;
   const client = new Holdfast();
   if (kind === "key") return client.withKey(lock, keys[0], { waitMs, signal }, (lease) => work(call, [lease]));
+  if (kind === "try") return client.withKey(lock, keys[0], { ifAvailable: true, waitMs, signal }, (lease) => work(call, [lease]));
   if (kind === "once") return client.once(lock, keys[0], { keepForMs: waitMs, signal }, (lease) => work(call, [lease]));
   if (kind === "keys") {
     const distinct = (leases) => leases.filter((_, i) => keys.indexOf(keys[i]) === i);

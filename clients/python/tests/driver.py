@@ -27,6 +27,7 @@ class Call:
     def __init__(self, words):
         self.id, self.kind, self.lock, self.behavior, millis, *self.keys = words
         self.wait = int(millis) / 1000
+        self.options = {"blocking": False} if self.kind == "try" else {}
 
     def log(self, *words):
         line = " ".join(quote(str(word), safe="") for word in (time.time_ns() // 10**6, self.id, *words))
@@ -65,8 +66,8 @@ class ThreadCall(Call):
         return self.client.close
 
     def run(self):
-        if self.kind == "key":
-            with self.client.key(self.lock, self.keys[0], wait=self.wait) as lease:
+        if self.kind in ("key", "try"):
+            with self.client.key(self.lock, self.keys[0], wait=self.wait, **self.options) as lease:
                 self.work(lease)
         elif self.kind == "keys":
             with self.client.keys(self.lock, self.keys, wait=self.wait) as leases:
@@ -102,8 +103,8 @@ class TaskCall(Call):
 
     async def run(self):
         client = holdfast.AsyncClient()
-        if self.kind == "key":
-            async with client.key(self.lock, self.keys[0], wait=self.wait) as lease:
+        if self.kind in ("key", "try"):
+            async with client.key(self.lock, self.keys[0], wait=self.wait, **self.options) as lease:
                 await self.work(lease)
         elif self.kind == "keys":
             async with client.keys(self.lock, self.keys, wait=self.wait) as leases:

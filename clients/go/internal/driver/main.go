@@ -65,6 +65,8 @@ func (c call) run(ctx context.Context) error {
 	switch c.kind {
 	case "key":
 		return client.WithKey(ctx, c.lock, c.keys[0], work, holdfast.Wait(c.wait))
+	case "try":
+		return client.TryWithKey(ctx, c.lock, c.keys[0], work, holdfast.Wait(c.wait))
 	case "once":
 		hasRun, err := client.Once(ctx, c.lock, c.keys[0], c.wait, work)
 		if !hasRun && err == nil {

@@ -34,18 +34,25 @@ class Client:
         self._sidecar = Sidecar(url, THREADS)
 
     @block
-    def key(self, lock: str, key: Key, *, wait: Duration = 0, keep_for: Duration | None = None) -> Iterator[Lease]:
+    def key(
+        self, lock: str, key: Key, *, wait: Duration = 0, keep_for: Duration | None = None, blocking: bool = True
+    ) -> Iterator[Lease]:
         """Holds a key of a lock of mode Mutex, or raises ``HeldError`` or ``UnavailableError``.
 
         It waits for ``wait`` seconds while another caller holds the key. With 0, it waits only until that holder shows
         that it lives, for a third of its lease at most, and takes the key if that holder releases it or has crashed.
         So it does not skip a job that runs elsewhere; ``once`` does.
 
+        With ``blocking=False``, which excludes a wait, it raises ``HeldError`` at once while another caller holds the
+        key, and never takes the key on that holder's release. With a sidecar of an earlier release, that error may take
+        a third of a lease. A holder that has crashed counts as holding until its lease is over. A later call waits for
+        up to one lease and the lock's ``lockDelay``, and gets the key.
+
         With ``keep_for``, from one second to 24 hours, no caller gets the key for that long after a block that has
         succeeded.
         """
         name = key_name(key)
-        with _hold(run_blocking(KeyCall(self._sidecar, lock, name, wait, keep_for).acquire())) as term:
+        with _hold(run_blocking(KeyCall(self._sidecar, lock, name, wait, keep_for, blocking).acquire())) as term:
             yield lease_of(term, lock, name)
 
     @block
@@ -142,11 +149,11 @@ class AsyncClient:
 
     @asynccontextmanager
     async def key(
-        self, lock: str, key: Key, *, wait: Duration = 0, keep_for: Duration | None = None
+        self, lock: str, key: Key, *, wait: Duration = 0, keep_for: Duration | None = None, blocking: bool = True
     ) -> AsyncIterator[Lease]:
         """Holds a key, as ``Client.key`` does."""
         name = key_name(key)
-        async with _hold_async(await KeyCall(self._sidecar, lock, name, wait, keep_for).acquire()) as term:
+        async with _hold_async(await KeyCall(self._sidecar, lock, name, wait, keep_for, blocking).acquire()) as term:
             yield lease_of(term, lock, name)
 
     @asynccontextmanager

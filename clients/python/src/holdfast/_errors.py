@@ -3,7 +3,7 @@ class HoldfastError(Exception):
 
 
 class HeldError(HoldfastError):
-    """Another caller held a key for the whole wait. The block has not run."""
+    """Another caller held a key for the whole wait, or at a call with ``blocking=False``. The block has not run."""
 
 
 class LeaseLostError(HoldfastError):

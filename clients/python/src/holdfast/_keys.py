@@ -1,6 +1,7 @@
 import contextlib
 import math
 import os
+import random
 from contextvars import ContextVar
 from urllib.parse import quote
 
@@ -12,6 +13,7 @@ from ._term import Term
 _LONGEST_WAIT = 300
 _LONGEST_KEPT = 24 * 3600
 _MOST_LATE_RESPONSES = 3
+_random = random.SystemRandom()  # Applications seed the global generator, perhaps alike in all pods.
 
 # The keys of the blocks from which a call comes.
 _outer: ContextVar[tuple[tuple[str, Term], ...]] = ContextVar("holdfast", default=())
@@ -21,16 +23,25 @@ class KeyCall:
     """One call for a key, or for a list of keys."""
 
     def __init__(
-        self, sidecar: Sidecar, lock: str, names: str | list[str], wait: Duration, keep_for: Duration | None = None
+        self,
+        sidecar: Sidecar,
+        lock: str,
+        names: str | list[str],
+        wait: Duration,
+        keep_for: Duration | None = None,
+        blocking: bool = True,
     ) -> None:
         self._wait = to_seconds("wait", wait)
         if not self._wait >= 0:
             raise HoldfastError(f"wait is {wait!r}; use a number of seconds, from 0 to math.inf")
+        if self._wait and not blocking:
+            raise HoldfastError(f"wait is {wait!r}, but blocking=False does not wait; pass only one of them")
+        self._blocking = blocking
         self._keep_for = None if keep_for is None else to_seconds("keep_for", keep_for)
         if self._keep_for is not None and not 1 <= self._keep_for <= _LONGEST_KEPT:
             raise HoldfastError(f"keep_for is {keep_for!r}; use one second to 24 hours")
         self._sidecar = sidecar
-        self._is_kept = False  # By the last refusal.
+        self._last = Response(0, {}, 0)
         self._path = lock_path(lock) + "/acquire"
         self._body: Json = {"keys": [*dict.fromkeys(names)]}
         if isinstance(names, str):
@@ -45,7 +56,7 @@ class KeyCall:
             if key in self._ids:
                 raise NestedError(f"the caller holds {key}; pass its lease to the inner work")
         try:
-            term = await self._retry()
+            term = await (self._retry() if self._blocking else self._try())
         except BaseException:
             if pending := self._pending:
                 self._sidecar.runtime.start(lambda: self._abandon(pending))
@@ -65,17 +76,46 @@ class KeyCall:
         while True:
             with contextlib.suppress(HeldError):
                 return await self.acquire()
-            if self._is_kept:
+            if self._last.body.get("keptForMs"):
                 return None
             await self._sidecar.sleep(2 * RETRY_DELAY)
 
-    async def _retry(self) -> Term:
+    async def _try(self) -> Term:
+        """Takes a key that is free, or whose holder has crashed."""
+        try:
+            return await self._retry({"waitFor": "overdue"})
+        except HoldfastError:
+            if self._last.status != 400:
+                raise
+        # The sidecar is too old for "overdue". It may be upgraded at any time, so the next call asks again.
+        begun = now()
+        while True:
+            try:
+                return await self._retry({"wait": "0ms"})
+            except HeldError:
+                if (refusal := self._last).body.get("holder"):
+                    break
+                if refusal.body.get("keptForMs") or now() - begun >= TIMEOUT:
+                    raise
+            # After split votes nobody may hold the key, and simultaneous callers must not all give up.
+            await self._sidecar.sleep(_random.uniform(0, RETRY_DELAY))
+        term = await self._retry({"waitFor": "vanished"})
+        if now() < refusal.sent_at + refusal.body["retryAfterMs"] / 1000:
+            await term.release()  # The holder's lease cannot have expired yet, so it has released the key.
+            raise HeldError(refusal.body.get("detail"))
+        return term
+
+    async def _retry(self, step: Json | None = None) -> Term:
+        """A step of ``_try`` replaces the wait."""
         begun, late = now(), 0
         while late < _MOST_LATE_RESPONSES:
             self._sidecar.require_open()
             earlier = self._pending
-            response = await (self._find_lease(earlier, waits=True) if earlier else self._request(begun))
-            elapsed = now() - begun
+            if earlier and step:
+                response = await self._sidecar.send(Request("POST", self._path, earlier), PING_TIMEOUT, waits=True)
+            else:
+                response = await (self._find_lease(earlier, waits=True) if earlier else self._request(begun, step))
+            self._last, elapsed = response, now() - begun
             if response.status:
                 self._pending = None
             if "leaseId" in response.body:
@@ -85,8 +125,8 @@ class KeyCall:
                 await term.release()
                 late += 1
             elif response.status == 409:
-                self._is_kept = bool(response.body.get("keptForMs"))
-                if not earlier and elapsed >= self._wait:
+                # A refusal of a repeated step is final, because a new request could take the key on its release.
+                if (not earlier or (step and "holder" in response.body)) and elapsed >= self._wait:
                     raise HeldError(response.body.get("detail"))
             elif not response.may_retry() or elapsed >= max(self._wait, TIMEOUT):
                 raise response.error()
@@ -94,9 +134,9 @@ class KeyCall:
                 await self._sidecar.sleep(RETRY_DELAY)
         raise UnavailableError("each lease was over when its response came; raise leaseDuration")
 
-    async def _request(self, begun: float) -> Response:
+    async def _request(self, begun: float, step: Json | None) -> Response:
         left = min(max(begun + self._wait - now(), 0), _LONGEST_WAIT)
-        wait = (
+        wait = step or (
             {"wait": f"{math.ceil(left * 1000)}ms"} if self._wait or "keys" in self._body else {"waitFor": "vanished"}
         )
         self._body["requestId"] = os.urandom(16).hex()

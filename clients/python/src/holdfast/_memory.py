@@ -13,7 +13,7 @@ from ._errors import HoldfastError
 from ._sidecar import Json
 
 _LEASE = 10  # A sidecar's default, so that a slow test does not lose its lock.
-_WATCH = 3  # For that long, a sidecar watches the holder of a key for a caller that does not wait.
+_WATCH = 3  # For that long, a sidecar watches the holder of a key for "vanished".
 _PATIENCE = {"Leader": 1, "Shards": _LEASE}  # For a worker that no longer polls.
 _MOST_KEYS = 16
 _POLL_AFTER: Json = {"pollAfterMs": 20}
@@ -117,7 +117,7 @@ class Locks:
         while lease not in self._ended and not self._places(lease):
             holders = [self._holders[lock, key] for key in keys if (lock, key) in self._holders]
             kept = max(0, *(self._kept.get((lock, key), 0) - now() for key in keys))
-            watches = "waitFor" in body and holders and holders[0].id
+            watches = body.get("waitFor") == "vanished" and holders and holders[0].id
             if not holders and not kept:
                 self._holders |= {(lock, key): _Holder(lease, pod, next(_tokens), math.inf) for key in keys}
             elif now() - begun >= (_WATCH if watches else min(_seconds(body.get("wait", "0")), _WATCH)):
