@@ -17,7 +17,7 @@ import (
 	"time"
 )
 
-const usage = `usage: holdfast-run [--key KEY [--keep-for 1h]] [--once] [--grace 2s] [--stop-signal TERM] LOCK -- PROGRAM [ARGUMENT]...
+const usage = `usage: holdfast-run [--key KEY [--keep-for 1h | --no-wait]] [--once] [--grace 2s] [--stop-signal TERM] LOCK -- PROGRAM [ARGUMENT]...
        holdfast-run [--key KEY] --ready LOCK
        holdfast-run [--key KEY] --live-after 30s LOCK -- CHECK [ARGUMENT]...
        holdfast-run --install FILE
@@ -26,6 +26,7 @@ Runs PROGRAM only while this pod holds LOCK, with HOLDFAST_FENCING_TOKEN and HOL
 
   --key          the key, for a lock of mode Mutex
   --keep-for     after PROGRAM has succeeded in one pod, the others exit with 0 for this long, from 1s to 24h
+  --no-wait      exit with 73 if another caller holds the key, instead of waiting for it; implies --once
   --once         exit with 75 if PROGRAM had to stop, instead of waiting for the lock again
   --grace        the time from SIGTERM to SIGKILL when the lease runs out, from 0s to 6s
   --stop-signal  the image's STOPSIGNAL, which then replaces SIGTERM
@@ -36,6 +37,7 @@ Runs PROGRAM only while this pod holds LOCK, with HOLDFAST_FENCING_TOKEN and HOL
 
 // The exit codes follow sysexits.h and timeout(1).
 const (
+	exitHeld        = 73
 	exitInterrupted = 75
 	exitOwnFailure  = 125
 	exitCannotStart = 126
@@ -49,6 +51,7 @@ var version = "0.1.0-SNAPSHOT"
 type options struct {
 	lock, key, install   string
 	once, ready, version bool
+	noWait               bool
 	grace                time.Duration
 	liveAfter, keepFor   *time.Duration
 	stopSignal           syscall.Signal
@@ -105,6 +108,7 @@ func parse(arguments []string) (o options, err error) {
 	flags.StringVar(&o.key, "key", "", "")
 	flags.StringVar(&o.install, "install", "", "")
 	flags.BoolVar(&o.once, "once", false, "")
+	flags.BoolVar(&o.noWait, "no-wait", false, "")
 	flags.BoolVar(&o.ready, "ready", false, "")
 	flags.BoolVar(&o.version, "version", false, "")
 	flags.DurationVar(&o.grace, "grace", 2*time.Second, "")
@@ -139,9 +143,14 @@ func parse(arguments []string) (o options, err error) {
 		return o, errors.New("write the options first, then the lock, then -- and the program")
 	case o.keepFor != nil && o.key == "":
 		return o, errors.New("--keep-for needs --key, and a lock of mode Mutex")
+	case o.noWait && o.key == "":
+		return o, errors.New("--no-wait needs --key, and a lock of mode Mutex")
+	case o.noWait && o.keepFor != nil:
+		return o, errors.New("--keep-for waits until the work is done, so it excludes --no-wait; remove one of them")
 	case o.grace < 0 || o.grace > longestGrace:
 		return o, errors.New("--grace must be from 0s to 6s, because a sidecar promises 10s at most")
 	}
+	o.once = o.once || o.noWait // After an interrupted run, exitHeld would claim that the program has not started.
 	o.command = flags.Args()[2:]
 	return o, nil
 }

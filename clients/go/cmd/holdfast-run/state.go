@@ -43,6 +43,8 @@ func readState(o options) (*state, error) {
 	return s, json.Unmarshal(text, s)
 }
 
+var errSecondSupervisor = errors.New("another holdfast-run of this pod")
+
 // claimState admits one supervisor for each lock and pod. A second would resign while the first one's program works.
 func claimState(o options) (*state, error) {
 	file, err := os.OpenFile(o.statePath(), os.O_RDWR|os.O_CREATE|syscall.O_NOFOLLOW, 0o644)
@@ -51,7 +53,7 @@ func claimState(o options) (*state, error) {
 	}
 	s, readErr := readState(o)
 	if errors.Is(err, syscall.EWOULDBLOCK) || (errors.Is(err, fs.ErrPermission) && readErr == nil) {
-		return nil, fmt.Errorf("another holdfast-run of this pod uses %s; give each program its own lock or key", o.lock)
+		return nil, fmt.Errorf("%w uses %s; give each program its own lock or key", errSecondSupervisor, o.lock)
 	}
 	if s.StartedAt != 0 { // The last supervisor was killed with its program.
 		*s = state{Token: s.Token, HasFailed: s.IsStarting, WasKilled: true}

@@ -58,7 +58,9 @@ func supervise(o options, path string, abort func(int, error)) (int, error) {
 	if s.state, err = claimState(o); err == nil {
 		err = adoptOrphans()
 	}
-	if err != nil {
+	if o.noWait && errors.Is(err, errSecondSupervisor) {
+		return exitHeld, fmt.Errorf("the program does not start, because %w uses the key %s of %s", errSecondSupervisor, o.key, o.lock)
+	} else if err != nil {
 		return exitOwnFailure, err
 	}
 	if os.Getpid() != 1 {
@@ -70,7 +72,9 @@ func supervise(o options, path string, abort func(int, error)) (int, error) {
 	signal.Notify(ignored, others...)
 	go s.reportInStandby(ignored)
 	for len(s.endings) == 0 {
-		log.Printf("waiting for the lock %s", o.lock)
+		if !o.noWait {
+			log.Printf("waiting for the lock %s", o.lock)
+		}
 		result, err := s.holdOnce(ctx)
 		switch {
 		case result != nil && !result.isInterrupted:
@@ -79,6 +83,10 @@ func supervise(o options, path string, abort func(int, error)) (int, error) {
 			return exitInterrupted, nil
 		case errors.Is(err, holdfast.ErrRefused):
 			return exitOwnFailure, fmt.Errorf("%w (mode Leader takes no --key, and mode Mutex needs one)", err)
+		case o.noWait && errors.Is(err, holdfast.ErrHeld):
+			return exitHeld, fmt.Errorf("the program does not start, because another caller holds the key %s of %s", o.key, o.lock)
+		case o.noWait && ctx.Err() == nil:
+			return exitOwnFailure, err // Without an error, the log already says why the program has not started.
 		case errors.Is(err, holdfast.ErrUnavailable):
 			log.Print(err)
 		}
@@ -135,6 +143,8 @@ func (s *supervisor) holdOnce(ctx context.Context) (r *result, err error) {
 	switch {
 	case s.key == "":
 		err = holdfast.New().Lead(ctx, s.lock, work)
+	case s.noWait:
+		err = holdfast.New().TryWithKey(ctx, s.lock, s.key, work)
 	case s.keepFor == nil:
 		err = holdfast.New().WithKey(ctx, s.lock, s.key, work, holdfast.Wait(5*time.Minute))
 	default:

@@ -179,11 +179,27 @@ func TestExitCodes(t *testing.T) {
 		"unknown -- true": 125, "--ready other": 1, "--help": 0, "--version": 0, "--install copy": 0, "--install no/copy": 125,
 		"--stop-signal KILL beat -- true": 125, "--stop-signal sigquit beat -- true": 0, "--stop-signal 28 beat -- true": 0,
 		"--keep-for 1h beat -- true": 125, "--key k --keep-for 25h beat -- true": 125,
+		"--no-wait beat -- true": 125, "--key k --no-wait --keep-for 1h beat -- true": 125, "--key k --no-wait beat -- true": 0,
 	} {
 		p.token.Add(1)
 		p.expectExit(p.command(strings.Fields(arguments)...), code)
 	}
 	os.Remove(statePath(p.url, "unknown", ""))
+}
+
+func TestNoWaitNeverWaitsForTheKeyAgain(t *testing.T) {
+	t.Run("interrupted", func(t *testing.T) {
+		p := newPod(t)
+		run := p.start(p.script("work", "--key", "k", "--no-wait"), "working")
+		p.isHandingOver.Store(true)
+		p.expectExit(run, exitInterrupted)
+	})
+	t.Run("unavailable", func(t *testing.T) {
+		p := newPod(t)
+		p.breakSidecar(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
+		p.expectExit(p.script("work", "--key", "k", "--no-wait"), exitOwnFailure)
+		p.awaitLog("the sidecar is unavailable")
+	})
 }
 
 func TestSecondSupervisorIsRefused(t *testing.T) {

@@ -136,6 +136,27 @@ class SupervisorTest {
     }
 
     @Test
+    void noWaitSkipsAHeldKey() throws Exception {
+        start("lockDelay", "0s");
+        String job = "--key refresh --no-wait orders";
+        Process first = run(job, "echo working; read line");
+        assertThat(first.inputReader(UTF_8).readLine()).isEqualTo("working");
+        try (var other = sidecar("other")) {
+            assertThat(run(other, "--key warm orders", "true").waitFor()).isZero();
+            for (SidecarProcess pod : List.of(sidecar, other)) {
+                Process second = run(pod, job, "exit 4");
+                assertThat(second.waitFor()).isEqualTo(73);
+                assertThat(second.errorReader(UTF_8).lines()).anyMatch(line -> line.contains("does not start"));
+            }
+
+            first.getOutputStream().close();
+            first.waitFor();
+
+            assertThat(run(other, job, "exit 4").waitFor()).isEqualTo(4);
+        }
+    }
+
+    @Test
     void lockDelayAppliesIfTheSupervisorWasKilledAndItsPodEnds() throws Exception {
         start("lockDelay", "5m");
         for (String lock : List.of("reports", "--key k orders")) {
