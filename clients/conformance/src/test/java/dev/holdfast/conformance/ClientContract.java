@@ -16,9 +16,12 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.Stream;
 import org.awaitility.Awaitility;
+import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -33,6 +36,11 @@ abstract class ClientContract extends Scenarios implements FaultlessContract {
                         .isEqualTo("refused");
             }
         });
+    }
+
+    @TestFactory
+    Stream<DynamicTest> triesWithFaults() {
+        return hasCurrentClients() ? TryScenarios.withFaults(bed) : Stream.empty();
     }
 
     @Test

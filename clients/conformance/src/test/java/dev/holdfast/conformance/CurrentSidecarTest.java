@@ -48,6 +48,16 @@ class CurrentSidecarTest extends ClientContract implements CurrentClientsContrac
         });
     }
 
+    /** Released sidecars run only in one slice. */
+    @Test
+    void triesFallBackIfTheSidecarRefusesOverdue() {
+        bed.run(each -> {
+            each.proxy().requests = TryScenarios.WITHOUT_OVERDUE;
+            TryScenarios.heldKeyIsRefusedDespiteItsRelease(each);
+            TryScenarios.splitVotesAreRepeatedButAKeptKeyIsNot(each);
+        });
+    }
+
     @Test
     void standbyPausesAfterALateResponse() {
         bed.run(each -> {

@@ -25,7 +25,9 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.awaitility.Awaitility;
+import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestFactory;
 
 /** The scenarios that need no faults, so the locks in memory must pass them too. */
 interface FaultlessContract {
@@ -33,6 +35,8 @@ interface FaultlessContract {
     Duration SHORT = LEASE.dividedBy(2);
 
     Languages languages();
+
+    boolean hasCurrentClients();
 
     /** The calls for keys that pod a's sidecar knows. */
     default List<String> keyKinds() {
@@ -87,6 +91,11 @@ interface FaultlessContract {
                 }
             }
         });
+    }
+
+    @TestFactory
+    default Stream<DynamicTest> tries() {
+        return hasCurrentClients() ? TryScenarios.withoutFaults(languages()) : Stream.empty();
     }
 
     @Test

@@ -48,4 +48,9 @@ class InMemoryTest implements CurrentClientsContract {
     public Languages languages() {
         return pods;
     }
+
+    @Override
+    public boolean hasCurrentClients() {
+        return true;
+    }
 }

@@ -72,6 +72,9 @@ record JavaDriver(Holdfast client, String id, String kind, String lock, Duration
             case "key" -> {
                 return client.withKey(lock, keys.getFirst(), longest, lease -> work(behavior, List.of(lease)));
             }
+            case "try" -> {
+                return client.tryWithKey(lock, keys.getFirst(), lease -> work(behavior, List.of(lease)));
+            }
             case "once" -> {
                 return client.once(lock, keys.getFirst(), longest, lease -> work(behavior, List.of(lease)));
             }

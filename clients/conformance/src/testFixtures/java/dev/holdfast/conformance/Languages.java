@@ -55,7 +55,7 @@ abstract class Languages implements AutoCloseable {
         }
 
         String lock(String kind) {
-            return name + '-' + kind.replaceAll("keys|once", "key");
+            return name + '-' + kind.replaceAll("keys|once|try", "key");
         }
 
         Driver.Call inA(String kind, String behavior, Duration wait, String... keys) {

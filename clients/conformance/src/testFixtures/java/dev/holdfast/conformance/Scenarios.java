@@ -43,15 +43,21 @@ abstract class Scenarios {
     List<String> options;
     private Map<String, List<String>> drivers;
     private Path folder;
+    private boolean hasCurrentClients;
 
     /** The options of the JVM of pod a's sidecar. Pod b always has the current one. */
     List<String> sidecarOptions(Path scratch) throws Exception {
         return List.of();
     }
 
-    /** The command of each language's driver. */
+    /** The command of each language's driver. A test of released clients overrides it. */
     Map<String, List<String>> drivers(Path scratch) throws Exception {
+        hasCurrentClients = true;
         return Driver.build();
+    }
+
+    public boolean hasCurrentClients() {
+        return hasCurrentClients;
     }
 
     Duration lease() {
