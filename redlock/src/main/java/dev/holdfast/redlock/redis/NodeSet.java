@@ -45,11 +45,23 @@ public record NodeSet(
     private static final Duration MAX_LEASE = Duration.ofMinutes(1);
     private static final Pattern UID = Pattern.compile("[A-Za-z0-9._-]{1,253}");
 
+    private static final String IPV6 = "(\\p{XDigit}*:){2,8}[\\p{XDigit}.]*(%[\\w.-]+)?";
+
+    /** A name, or an IP address. Names may be anything that a resolver could know, such as {@code redis_1}. */
+    private static final Pattern HOST =
+            Pattern.compile("[^\\s\\p{Cntrl}:/\\\\@?#,;=%\"'\\[\\]]+|" + IPV6 + "|\\[" + IPV6 + "]");
+
+    /** A text that cannot be a URL or contain a password. */
+    private static final Pattern HARMLESS = Pattern.compile("[\\w .-]*|[\\w.-]+:\\d{0,5}");
+
+    private static final String USE_HOST_AND_PORT = ": use host:port, without a scheme, a user, a password or a path";
+
     public NodeSet {
         nodes = List.copyOf(nodes);
         clusters = List.copyOf(clusters);
         if (!UID.matcher(uid).matches()) {
-            throw new IllegalArgumentException("node set uid \"" + uid + "\": use letters, digits, '.', '_' and '-'");
+            throw new IllegalArgumentException(
+                    "node set uid" + quoted(uid) + ": use letters, digits, '.', '_' and '-'");
         }
         if (external && functions) {
             throw new IllegalArgumentException("external nodes run scripts, not functions");
@@ -104,11 +116,25 @@ public record NodeSet(
      *
      * @param name also part of every key. Use another name for another set on the same servers
      * @param addresses {@code host:port} each; 1, 3, 5, 7 or 9
-     * @throws IllegalArgumentException if an address has another form
+     * @throws IllegalArgumentException if an address has another form, such as a URL. For a password or TLS, pass a
+     *     {@link Security} to a constructor
      */
     public static NodeSet of(String name, String... addresses) {
         List<Endpoint> nodes = Stream.of(addresses).map(Endpoint::parse).toList();
+        // Endpoint.parse lets such a host pass, because running pods must outlast one bad address in their set.
+        for (int node = 0; node < nodes.size(); node++) {
+            if (!HOST.matcher(nodes.get(node).host()).matches()) {
+                throw new IllegalArgumentException(
+                        "node address " + (node + 1) + " of " + nodes.size() + USE_HOST_AND_PORT
+                                + "; for a password or TLS, pass a NodeSet.Security to the constructor of NodeSet");
+            }
+        }
         return new NodeSet(name, name, nodes, MAX_LEASE, false, Security.none());
+    }
+
+    /** Returns a wrong text for a message, or nothing if it might contain a password. */
+    private static String quoted(String text) {
+        return HARMLESS.matcher(text).matches() ? " \"" + text + "\"" : "";
     }
 
     /**
@@ -187,7 +213,7 @@ public record NodeSet(
             } catch (NumberFormatException _) {
                 // Reported below.
             }
-            throw new IllegalArgumentException("node address \"" + text + "\": use host:port");
+            throw new IllegalArgumentException("node address" + quoted(text) + USE_HOST_AND_PORT);
         }
 
         @Override
