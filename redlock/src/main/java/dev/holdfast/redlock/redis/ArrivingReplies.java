@@ -8,9 +8,6 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.function.Consumer;
 import redis.clients.jedis.Protocol;
-import redis.clients.jedis.PushConsumer;
-import redis.clients.jedis.PushConsumerChain;
-import redis.clients.jedis.PushMessage;
 import redis.clients.jedis.exceptions.JedisDataException;
 import redis.clients.jedis.util.RedisInputStream;
 
@@ -19,19 +16,6 @@ final class ArrivingReplies {
 
     /** In bytes. The answers to a full call fit, unless they are refusals. */
     private static final int USUAL = 4096;
-
-    /** Makes Jedis return a notification. After one that a consumer drops, it would go on to the next reply. */
-    private static final PushConsumerChain KEEP_ALL = new PushConsumerChain() {
-        @Override
-        public PushMessage process(PushMessage message) {
-            return message;
-        }
-
-        @Override
-        public List<PushConsumer> getConsumers() {
-            return List.of();
-        }
-    };
 
     private final BoundedReplies node;
     private final Consumer<Object> onAnswer;
@@ -83,11 +67,12 @@ final class ArrivingReplies {
         }
     }
 
+    @SuppressWarnings("deprecation") // Jedis 6 and 7 lack its successor.
     private void parse() {
         boolean isNotification = parser.peek(Protocol.GREATER_THAN_BYTE);
         Object reply;
         try {
-            reply = Protocol.read(parser, KEEP_ALL);
+            reply = Protocol.read(parser);
         } catch (JedisDataException error) {
             reply = error;
         }

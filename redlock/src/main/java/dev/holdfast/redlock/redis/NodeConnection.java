@@ -10,24 +10,24 @@ import java.security.cert.Certificate;
 import java.security.cert.CertificateFactory;
 import java.util.Optional;
 import javax.net.ssl.SSLSocket;
-import org.jspecify.annotations.Nullable;
 import redis.clients.jedis.ClientSetInfoConfig;
 import redis.clients.jedis.CommandArguments;
 import redis.clients.jedis.Connection;
 import redis.clients.jedis.DefaultJedisClientConfig;
 import redis.clients.jedis.JedisClientConfig;
-import redis.clients.jedis.JedisSocketFactory;
 import redis.clients.jedis.Protocol;
-import redis.clients.jedis.PushConsumerChain;
 import redis.clients.jedis.SslOptions;
 import redis.clients.jedis.SslVerifyMode;
 import redis.clients.jedis.exceptions.JedisConnectionException;
+import redis.clients.jedis.exceptions.JedisDataException;
 import redis.clients.jedis.exceptions.JedisException;
 import redis.clients.jedis.util.RedisInputStream;
 
 /**
  * One RESP3 connection to one node. A TCP connection never outlives the
  * server process at its other end. So what the handshake learned about that process is true for the whole connection.
+ *
+ * <p>Spring Boot chooses an application's version of Jedis, so this package uses only what Jedis 6, 7 and 8 all have.
  */
 final class NodeConnection extends Connection {
 
@@ -37,13 +37,14 @@ final class NodeConnection extends Connection {
     /** Each connection writes and reads one. With PKCS12, deriving its keys would take 60 ms of processor time. */
     private static final String TRUST_STORE = "JKS";
 
-    // These fields have no initializers. The superclass's constructor connects and reads, and initializers would reset
-    // the fields after that.
+    private final Socket socket;
+    private final RedisInputStream replies;
     private boolean opened;
-    private @Nullable RedisInputStream replies;
 
-    private NodeConnection(JedisSocketFactory sockets, JedisClientConfig config) {
-        super(sockets, config);
+    private NodeConnection(Socket socket) throws IOException {
+        super(() -> socket);
+        this.socket = socket;
+        this.replies = new RedisInputStream(new BoundedReplies(socket.getInputStream()));
     }
 
     /** Connects and logs in. */
@@ -64,7 +65,7 @@ final class NodeConnection extends Connection {
                     PolledSocket.open(node, config.getConnectionTimeoutMillis(), config.getSocketTimeoutMillis());
             try {
                 Socket plain = config.getSslOptions() == null ? socket : secure(socket, node, config.getSslOptions());
-                return opened.take(socket, plain, open(() -> plain, config));
+                return opened.take(socket, plain, logIn(plain, config));
             } catch (IOException | GeneralSecurityException | RuntimeException | Error e) {
                 socket.close();
                 throw e;
@@ -83,8 +84,9 @@ final class NodeConnection extends Connection {
         return secured;
     }
 
-    private static NodeConnection open(JedisSocketFactory sockets, JedisClientConfig config) {
-        NodeConnection connection = new NodeConnection(sockets, config);
+    private static NodeConnection logIn(Socket socket, JedisClientConfig config) throws IOException {
+        NodeConnection connection = new NodeConnection(socket);
+        connection.initializeFromClientConfig(config);
         connection.opened = true;
         return connection;
     }
@@ -134,18 +136,26 @@ final class NodeConnection extends Connection {
         }
     }
 
-    /** Limits every reply here, and not on the socket's own stream, because Jedis replaces the socket for TLS. */
+    /** Limits every reply. The narrower {@code protocolRead} has other parameters in each version of Jedis. */
     @Override
-    protected Object protocolRead(RedisInputStream unbounded, PushConsumerChain consumers) {
-        if (replies == null) {
-            replies = new RedisInputStream(new BoundedReplies(unbounded));
+    @SuppressWarnings("deprecation") // Jedis 6 and 7 lack the successor of Protocol.read.
+    protected Object readProtocolWithCheckingBroken() {
+        if (isBroken()) {
+            throw new JedisConnectionException("Attempting to read from a broken connection.");
         }
-        return super.protocolRead(replies, consumers);
+        try {
+            return Protocol.read(replies);
+        } catch (JedisDataException refusal) {
+            throw refusal;
+        } catch (RuntimeException | Error e) {
+            setBroken();
+            throw e;
+        }
     }
 
     /** Whether Jedis or TLS has received bytes that no call has read. */
     boolean hasUnread() throws IOException {
-        return replies != null && replies.available() > 0;
+        return replies.available() > 0;
     }
 
     void write(CommandArguments command) {
@@ -178,8 +188,9 @@ final class NodeConnection extends Connection {
 
     /** Ends the connection, from any thread. The reader and a blocked writer notice at once. */
     void abort() {
+        setBroken();
         try {
-            forceDisconnect();
+            socket.close();
         } catch (IOException _) {
             // The connection is unusable in any case.
         }
