@@ -68,6 +68,8 @@
     <!-- Tests that hang fail before a CI gives up. The last line of the log is then the name of their class. -->
     <test.timeout.seconds>1800</test.timeout.seconds>
     <exec.executable>java</exec.executable>
+    <!-- The artifacts that applications depend on, as a regular expression. -->
+    <libraries>holdfast-(client|jdbc|redlock|shedlock|spring-boot-starter)</libraries>
     <!-- Only the two modules that are images say false. -->
     <jib.skip>true</jib.skip>
     <image.base>docker.io/library/eclipse-temurin:25-jre</image.base>
@@ -478,6 +480,32 @@
               <skipAddTestSourceIfMissing>true</skipAddTestSourceIfMissing>
             </configuration>
           </execution>
+          <!-- To install the libraries, Maven also builds the modules that their tests use. Those need no sources or Javadoc. -->
+          <execution>
+            <id>only-libraries</id>
+            <goals>
+              <goal>regex-properties</goal>
+            </goals>
+            <phase>install</phase>
+            <configuration>
+              <regexPropertySettings>
+                <regexPropertySetting>
+                  <name>maven.source.skip</name>
+                  <value>${project.artifactId}</value>
+                  <regex>^(?!${libraries}$).+</regex>
+                  <replacement>true</replacement>
+                  <failIfNoMatch>false</failIfNoMatch>
+                </regexPropertySetting>
+                <regexPropertySetting>
+                  <name>maven.javadoc.skip</name>
+                  <value>${project.artifactId}</value>
+                  <regex>^(?!${libraries}$).+</regex>
+                  <replacement>true</replacement>
+                  <failIfNoMatch>false</failIfNoMatch>
+                </regexPropertySetting>
+              </regexPropertySettings>
+            </configuration>
+          </execution>
         </executions>
       </plugin>
       <plugin>
@@ -486,10 +514,12 @@
         <version>3.15.0</version>
         <configuration>
           <parameters>true</parameters>
+          <!-- Tests share packages with the fixtures of other modules, so they use the class path. -->
+          <useModulePath>false</useModulePath>
           <showWarnings>true</showWarnings>
           <failOnWarning>true</failOnWarning>
           <compilerArgs>
-            <arg>-Xlint:all,-processing,-serial,-classfile,-requires-automatic,-exports,-restricted</arg>
+            <arg>-Xlint:all,-processing,-serial,-classfile,-requires-automatic,-exports,-missing-explicit-ctor,-restricted</arg>
             <!-- The compiler ends before Java's optimizer would pay off. .mvn/jvm.config says the same for Maven. -->
             <arg>-J-XX:TieredStopAtLevel=1</arg>
             <arg>-J-XX:+UseSerialGC</arg>
@@ -511,10 +541,64 @@
             <!-- These two write a line for each key and each pod, and some tests have a thousand. -->
             <HOLDFAST_LOG_LEVEL>mutex=WARN,dev.holdfast.operator.webhook.AdmissionHandler=WARN</HOLDFAST_LOG_LEVEL>
           </environmentVariables>
+          <useModulePath>false</useModulePath>
           <trimStackTrace>false</trimStackTrace>
           <excludedGroups>${test.excluded}</excludedGroups>
           <forkedProcessTimeoutInSeconds>${test.timeout.seconds}</forkedProcessTimeoutInSeconds>
         </configuration>
+      </plugin>
+      <!-- Sources and Javadoc are made only to be installed, so that other builds take no longer. -->
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-source-plugin</artifactId>
+        <version>3.4.0</version>
+        <executions>
+          <execution>
+            <id>sources</id>
+            <goals>
+              <goal>jar-no-fork</goal>
+            </goals>
+            <phase>install</phase>
+          </execution>
+        </executions>
+      </plugin>
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-javadoc-plugin</artifactId>
+        <version>3.12.0</version>
+        <configuration>
+          <!-- A flaw in a comment stops a release, but not a user's installation. -->
+          <doclint>none</doclint>
+          <quiet>true</quiet>
+          <!-- Otherwise it starts another Maven for each module that this one depends on. -->
+          <detectOfflineLinks>false</detectOfflineLinks>
+        </configuration>
+        <executions>
+          <execution>
+            <id>javadoc</id>
+            <goals>
+              <goal>jar</goal>
+            </goals>
+            <phase>install</phase>
+          </execution>
+        </executions>
+      </plugin>
+      <!-- The default execution would come first in its phase, before those two. -->
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-install-plugin</artifactId>
+        <executions>
+          <execution>
+            <id>default-install</id>
+            <phase>none</phase>
+          </execution>
+          <execution>
+            <id>with-sources-and-javadoc</id>
+            <goals>
+              <goal>install</goal>
+            </goals>
+          </execution>
+        </executions>
       </plugin>
     </plugins>
   </build>
@@ -649,28 +733,24 @@
           <plugin>
             <groupId>org.apache.maven.plugins</groupId>
             <artifactId>maven-source-plugin</artifactId>
-            <version>3.4.0</version>
             <executions>
               <execution>
-                <goals>
-                  <goal>jar-no-fork</goal>
-                </goals>
+                <id>sources</id>
+                <phase>package</phase>
               </execution>
             </executions>
           </plugin>
           <plugin>
             <groupId>org.apache.maven.plugins</groupId>
             <artifactId>maven-javadoc-plugin</artifactId>
-            <version>3.12.0</version>
             <configuration>
               <!-- A component of a record whose name says it all needs no @param. -->
               <doclint>all,-missing</doclint>
             </configuration>
             <executions>
               <execution>
-                <goals>
-                  <goal>jar</goal>
-                </goals>
+                <id>javadoc</id>
+                <phase>package</phase>
               </execution>
             </executions>
           </plugin>

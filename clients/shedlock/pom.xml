@@ -29,9 +29,9 @@
       <version>${shedlock.version}</version>
     </dependency>
     <dependency>
+      <!-- ShedLock's module needs it when an application compiles, but does not bring it. -->
       <groupId>org.jspecify</groupId>
       <artifactId>jspecify</artifactId>
-      <scope>provided</scope>
     </dependency>
     <dependency>
       <groupId>com.github.codemonstur</groupId>
