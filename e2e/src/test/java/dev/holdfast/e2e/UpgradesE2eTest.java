@@ -1,9 +1,11 @@
 package dev.holdfast.e2e;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import dev.holdfast.e2e.Leaders.Leader;
 import io.fabric8.kubernetes.api.model.ContainerStatus;
 import io.fabric8.kubernetes.api.model.Pod;
@@ -14,6 +16,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Base64;
 import java.util.List;
 import java.util.stream.Gatherers;
 import java.util.stream.IntStream;
@@ -59,6 +62,9 @@ class UpgradesE2eTest {
 
     /** Its sidecars resume only from a volume, which the pods of later versions lack. */
     private final boolean isFormat2 = commit.equals("538a5c76");
+
+    /** The record of the installation and the bounds of quarantines came with format 4. */
+    private final boolean isBeforeFormat4 = isBeforeFormat2 || isFormat2 || commit.equals("fe749976");
 
     private final Measurements gaps = new Measurements();
     private final Version newer = Version.ofThisBuild();
@@ -193,7 +199,7 @@ class UpgradesE2eTest {
         assertThat(operator.resource("coordination.k8s.io/v1", "Lease", "holdfast-installation")
                         .at("/metadata/annotations/holdfast.dev~1upgraded")
                         .asText())
-                .isEqualTo("true");
+                .isEqualTo(Boolean.toString(isBeforeFormat4));
     }
 
     /** Sidecars of format 1 do not know {@code suspend}, so only the nodes keep them from the lock. */
@@ -242,9 +248,10 @@ class UpgradesE2eTest {
         });
     }
 
+    /** An operator before format 4 would not raise the bounds of quarantines, so it must erase them. */
     @Test
     @Order(5)
-    void rollbackKeepsTheHoldersAndErasesTheBoundsOfQuarantines() {
+    void rollbackKeepsTheHoldersAndOnlyBoundsThatTheOperatorKnows() {
         Kube fresh = installation.namespace("bounds");
         fresh.apply("""
                 apiVersion: holdfast.dev/v1alpha1
@@ -252,23 +259,35 @@ class UpgradesE2eTest {
                 metadata: {name: short}
                 spec: {leaseDuration: 3s}
                 """);
-        await("a bound").atMost(PATIENCE).until(this::hasBounds);
+        List<String> bounded = await("a bound").atMost(PATIENCE).until(this::setsWithBounds, sets -> !sets.isEmpty());
 
         assertHoldersStay("helm rollback", () -> {
             helm("rollback", "holdfast", "--wait");
             awaitOperator(older);
             if (!isFormat0) { // Its operator cannot manage the sets of a later one; see compatibility/UPGRADING.md.
                 nodeSets.forEach(RedisPods::awaitWell);
-                await("no bounds").atMost(PATIENCE).until(() -> !hasBounds());
+            }
+            if (isBeforeFormat4 && !isFormat0) {
+                await("no bounds").atMost(PATIENCE).until(() -> bounds().isMissingNode());
             }
         });
+        if (!isBeforeFormat4) {
+            assertThat(setsWithBounds()).containsAll(bounded);
+        }
         fresh.end();
     }
 
-    private boolean hasBounds() {
-        return operator.resource("v1", "Secret", "holdfast-cluster-nodes")
-                .path("data")
-                .has("lease-bounds");
+    private JsonNode bounds() {
+        return operator.resource("v1", "Secret", "holdfast-cluster-nodes").at("/data/lease-bounds");
+    }
+
+    /** Returns their uids. The first line is a header. */
+    private List<String> setsWithBounds() {
+        return new String(Base64.getDecoder().decode(bounds().asText()), UTF_8)
+                .lines()
+                .skip(1)
+                .map(line -> line.substring(0, line.indexOf(' ')))
+                .toList();
     }
 
     @Test

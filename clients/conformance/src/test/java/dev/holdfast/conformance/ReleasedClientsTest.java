@@ -5,11 +5,11 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Tag;
 
-/** Both pods run the clients of fe749976, which send no id, with the current sidecar. */
-@Tag("slice-3")
+/** Both pods run the clients of eaf571bc, with the current sidecar. */
+@Tag("slice-14")
 class ReleasedClientsTest extends ClientContract {
     @Override
     Map<String, List<String>> drivers(Path scratch) throws Exception {
-        return Released.drivers("fe749976", scratch);
+        return Released.drivers("eaf571bc", scratch);
     }
 }

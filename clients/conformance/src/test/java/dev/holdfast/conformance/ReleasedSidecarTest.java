@@ -1,91 +1,14 @@
 package dev.holdfast.conformance;
 
-import static dev.holdfast.conformance.Languages.LONG;
-import static org.assertj.core.api.Assertions.assertThat;
-
-import dev.holdfast.contract.LockFile;
-import dev.holdfast.contract.PodContract;
-import dev.holdfast.redlock.redis.NodeSet;
-import dev.holdfast.sidecar.faults.SidecarProcess;
-import io.vertx.core.json.JsonObject;
-import java.net.URI;
-import java.net.http.HttpClient;
-import java.net.http.HttpRequest;
-import java.net.http.HttpResponse.BodyHandlers;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
-import java.util.Optional;
-import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
 
-/** Pod a runs the sidecar from the image of fe749976. Slice 10 starts this test by its name, when it has built that image. */
+/** Pod a runs the sidecar from the image of eaf571bc. One slice of CI starts this test by its name. */
 @Tag("alone")
-class ReleasedSidecarTest extends ClientContract {
+class ReleasedSidecarTest extends RollbackContract {
     @Override
     List<String> sidecarOptions(Path scratch) throws Exception {
-        return Released.sidecar("fe749976", scratch);
-    }
-
-    @Test
-    void clientWarnsOnceThatTheSidecarIgnoresIds() {
-        bed.run(each -> {
-            Driver process = each.startInA();
-            for (int call = 0; call < 2; call++) {
-                Holder holder = holder(each, process, "leader", "hold");
-                Thread.sleep(LEASE.dividedBy(4));
-                holder.call().cancel().result();
-            }
-            assertThat(process.errors())
-                    .filteredOn(line -> line.contains("too old to tell processes apart"))
-                    .hasSize(1);
-        });
-    }
-
-    /** It would ignore the limit, on which a short quarantine relies. */
-    @Test
-    void sidecarRefusesALockThatRequiresItsMaxLeaseDuration(@TempDir Path folder) throws Exception {
-        NodeSet set = bed.nodes.set();
-        String plain = SidecarProcess.config("orders", "Mutex", LEASE, set, set.nodes())
-                .encode();
-        LockFile file = LockFile.ofJson(new JsonObject(plain).getMap())
-                .withLeaseLimit(Optional.of(new LockFile.LeaseLimit(LEASE, true)));
-        Files.writeString(
-                Files.createDirectories(folder.resolve("locks")).resolve("orders.json"),
-                new JsonObject(file.toJson()).encode());
-
-        try (var sidecar = new SidecarProcess(
-                "c", "orders", LEASE, set, set.nodes(), Map.of("HOLDFAST_CONFIG", folder.toString()), options)) {
-            assertThat(sidecar.awaitExit(Duration.ofMinutes(1))).isEqualTo(PodContract.EXIT_BAD_CONFIGURATION);
-            assertThat(sidecar.log()).contains("needs a newer sidecar");
-        }
-    }
-
-    /** Each sidecar is killed, and the next one finds its saved leases. */
-    @Test
-    void termOfAWorkerOutlastsARollbackAndAnUpgrade(@TempDir Path state) throws Exception {
-        List<Long> tokens = new ArrayList<>();
-        NodeSet set = bed.nodes.set();
-        Map<String, String> environment = Map.of("HOLDFAST_STATE", state.toString());
-        for (List<String> version : List.of(List.<String>of(), options, List.<String>of())) {
-            try (var sidecar = new SidecarProcess("c", "saved", LONG, set, set.nodes(), environment, version);
-                    HttpClient client = HttpClient.newHttpClient()) {
-                HttpRequest poll = HttpRequest.newBuilder(URI.create(sidecar.base() + "/v1/locks/saved/held"))
-                        .header("Holdfast-Worker", "only")
-                        .build();
-                String response = Awaitility.await()
-                        .atMost(LONG)
-                        .ignoreExceptions()
-                        .until(() -> client.send(poll, BodyHandlers.ofString()), it -> it.statusCode() == 200)
-                        .body();
-                tokens.add(new JsonObject(response).getLong("fencingToken"));
-            }
-        }
-        assertThat(tokens).containsOnly(tokens.getFirst());
+        return Released.sidecar("eaf571bc", scratch);
     }
 }

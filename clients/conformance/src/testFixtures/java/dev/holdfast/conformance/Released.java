@@ -26,7 +26,8 @@ final class Released {
                 "node/build; git archive %s go java node python | tar -x -C '%s'".formatted(commit, scratch));
         Shell.run(scratch, """
                 ln -s '%s/node/node_modules' node/
-                (cd node && node_modules/.bin/tsc)
+                touch -t 200001010000 node/package-lock.json # So the build takes today's compiler, and installs none.
+                node/build
                 '%s/bin/javac' -proc:none -cp '%s' -d classes $(find java/src/main -name '*.java')""".formatted(Shell.CLIENTS, System.getProperty("java.home"), Driver.classPath()));
         return Driver.commands(scratch, scratch.resolve("classes") + File.pathSeparator + Driver.classPath());
     }
