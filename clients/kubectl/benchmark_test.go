@@ -17,7 +17,7 @@ func BenchmarkStatus(b *testing.B) {
 	s := startAPIServer(b)
 	s.create(b, "/api/v1/namespaces", object{"metadata": object{"name": "shop"}})
 	released := func(path string) object {
-		return edited[any](json.RawMessage(must(os.ReadFile("../../compatibility/fe749976/" + path)))).(object)
+		return edited[any](json.RawMessage(must(os.ReadFile("../../compatibility/eaf571bc/" + path)))).(object)
 	}
 	lock, pod := released("resources/DistributedLock.payments.json"), released("pods/injected-holder.json")
 	for i := range 1000 {

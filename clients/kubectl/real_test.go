@@ -30,7 +30,7 @@ func (s *apiServer) compareWithReleases(t *testing.T) {
 	for i, name := range []string{"Mutex", sharded, ranked, passive, "all slots are held", "the image of the holder cannot be pulled", "the history wins over Events"} {
 		s.createExample(t, fmt.Sprint("team", i), name)
 	}
-	for _, commit := range []string{"538a5c76", "fe749976"} {
+	for _, commit := range []string{"538a5c76", "fe749976", "eaf571bc"} {
 		t.Run(commit, func(t *testing.T) { s.compareWithRelease(t, commit) })
 	}
 }

@@ -63,6 +63,17 @@ class InstallationTest {
     }
 
     @Test
+    void installationThatAReleasedVersionRecordedAsNewStaysNew() {
+        Lease record = Released.version("eaf571bc").object(Lease.class, "holdfast-installation");
+        record.getMetadata().setNamespace(namespace);
+        record.getMetadata().setResourceVersion(null);
+        client.resource(record).create();
+        client.resource(election()).create();
+
+        assertThat(startReplica()).isFalse();
+    }
+
+    @Test
     void upgradedInstallationStaysUpgradedWithoutItsOldElection() {
         client.resource(election()).create();
         assertThat(startReplica()).isTrue();

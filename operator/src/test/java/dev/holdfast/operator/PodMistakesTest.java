@@ -333,7 +333,7 @@ class PodMistakesTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"538a5c76", "fe749976"})
+    @CsvSource({"538a5c76", "fe749976", "eaf571bc"})
     void aDebugCopyWithASidecarSinceFormat2IsCreated(String commit) throws Exception {
         Pod pod = Released.version(commit).list(Pod.class).getFirst();
 

@@ -85,7 +85,8 @@ class ReleasedObjectsTest {
     @CsvSource({
         "6b8e1d52, orders reports solo workers",
         "538a5c76, jobs nightly orders parts payments reports solo workers",
-        "fe749976, jobs nightly orders parts payments reports solo workers"
+        "fe749976, jobs nightly orders parts payments reports solo workers",
+        "eaf571bc, jobs nightly orders parts payments reports solo tickets workers"
     })
     void aSidecarReadsTheLockFilesOfAReleasedVersion(String commit, String names, @TempDir Path mounted)
             throws Exception {

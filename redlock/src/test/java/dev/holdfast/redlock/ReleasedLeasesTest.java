@@ -51,9 +51,28 @@ class ReleasedLeasesTest {
                         tuple("orders/order-7", 1798665484475286L, attemptOfFormat3("w"), 600L, false));
     }
 
+    @Test
+    void everyLeaseOfFormat4OpensWithItsTokenAndItsLength() throws IOException {
+        assertThat(new ReleasedLeases("eaf571bc").leases())
+                .extracting(
+                        SavedLease::lock,
+                        SavedLease::token,
+                        SavedLease::attempt,
+                        lease -> Duration.ofNanos(lease.renewedLease()).toSeconds(),
+                        SavedLease::permanent)
+                .containsExactlyInAnyOrder(
+                        tuple("workers", 1798797422215867L, attemptOfFormat4("8"), 30L, true),
+                        tuple("reports", 1798797422177587L, attemptOfFormat4("7"), 30L, true),
+                        tuple("parts", 1798797425321472L, attemptOfFormat4("c"), 30L, true),
+                        tuple("parts#1", 1798797425322210L, attemptOfFormat4("f"), 30L, true),
+                        tuple("orders/order-11", 1798797492055643L, attemptOfFormat4("t"), 600L, false),
+                        tuple("orders/order-12", 1798797492059230L, attemptOfFormat4("u"), 600L, false),
+                        tuple("orders/order-7", 1798797495547570L, attemptOfFormat4("x"), 600L, false));
+    }
+
     /** A rollback in place gives the released sidecar what today's has written. */
     @ParameterizedTest
-    @CsvSource({"538a5c76, 5", "fe749976, 7"})
+    @CsvSource({"538a5c76, 5", "fe749976, 7", "eaf571bc, 7"})
     void everyLeaseIsWrittenAgainWithTheSameBytes(String version, int leases) throws IOException {
         assertThat(new ReleasedLeases(version).records())
                 .hasSize(leases)
@@ -67,5 +86,9 @@ class ReleasedLeasesTest {
 
     private static String attemptOfFormat3(String number) {
         return "dJ6pdkzl4zLqFPy5j6cjbg." + number + "@keeper-5ffd6f98f9-qsdnq";
+    }
+
+    private static String attemptOfFormat4(String number) {
+        return "0X6IKOTPIJoT9ibnbjfNlA." + number + "@keeper-7674f75d97-hb8nk";
     }
 }

@@ -36,6 +36,13 @@ class SeenWorkersTest {
     }
 
     @Test
+    void fileOfAReleasedSidecarOpens() throws IOException {
+        Files.copy(Path.of("../compatibility/eaf571bc/saved-leases/workers"), file);
+
+        assertThat(start().locks()).containsOnly("reports", "workers");
+    }
+
+    @Test
     void onlyTheBeginningOfALargeFileIsRead() throws IOException {
         Files.writeString(file, "payments\n".repeat(10_000) + "reports\n");
 

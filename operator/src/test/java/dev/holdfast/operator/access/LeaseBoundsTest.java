@@ -2,7 +2,10 @@ package dev.holdfast.operator.access;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.holdfast.operator.Released;
 import dev.holdfast.operator.access.LeaseBounds.Bound;
+import dev.holdfast.operator.api.SecretStore;
+import io.fabric8.kubernetes.api.model.Secret;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.HashMap;
@@ -40,6 +43,16 @@ class LeaseBoundsTest {
             assertThat(LeaseBounds.parse(bounds.text("a"), "a")).isEqualTo(bounds);
             assertThat(LeaseBounds.parse(bounds.text("a"), "b")).isEqualTo(LeaseBounds.NONE);
         }
+    }
+
+    @Test
+    void boundsOfAReleasedVersionOpen() {
+        Secret stored = Released.version("eaf571bc").object(Secret.class, "holdfast-cluster-nodes");
+        String header = "secret " + stored.getMetadata().getUid() + " version 2";
+
+        LeaseBounds bounds = LeaseBounds.parse(SecretStore.value(stored, "lease-bounds"), header);
+
+        assertThat(bounds.of("e9a5e1c1-3a9d-4278-8dd9-360ee39cecc1")).hasValue(Duration.ofSeconds(20));
     }
 
     @Test

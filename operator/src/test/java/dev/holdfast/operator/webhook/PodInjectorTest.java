@@ -94,6 +94,12 @@ class PodInjectorTest {
     }
 
     @Test
+    void aPodOfFormat4GetsNoSecondSidecar() {
+        assertThat(decideAboutPodsOf(Released.version("eaf571bc")))
+                .containsOnly(new Skip(Skip.Reason.ALREADY_INJECTED));
+    }
+
+    @Test
     void theRefusalOfACopiedPodOfFormat0SaysWhatToRemove() {
         assertThat(decideAboutPodsOf(Released.version("8c2a253")))
                 .isNotEmpty()

@@ -3,8 +3,10 @@ package dev.holdfast.redlock.election;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.redlock.ReleasedLeases;
+import dev.holdfast.redlock.Tick;
 import java.io.IOException;
 import java.time.Instant;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -13,17 +15,33 @@ class ReleasedTermNoteTest {
 
     @ParameterizedTest
     @CsvSource({
-        "538a5c76, reports, 2026-12-28T01:31:09.048421Z, 0",
-        "fe749976, reports, 2026-12-30T21:17:01.154970Z, 0",
-        "fe749976, parts#1, 2026-12-30T21:17:03.471190Z, 4"
+        "538a5c76, reports, 2026-12-28T01:31:09.048421Z, 0, ''",
+        "fe749976, reports, 2026-12-30T21:17:01.154970Z, 0, ''",
+        "fe749976, parts#1, 2026-12-30T21:17:03.471190Z, 4, ''",
+        "eaf571bc, reports, 2027-01-01T09:57:02.251306Z, 0, reports-1",
+        "eaf571bc, workers, 2027-01-01T09:57:02.319989Z, 0, workers-1",
+        "eaf571bc, parts#1, 2027-01-01T09:57:05.455661Z, 4, parts-1"
     })
-    void noteOpensAndIsWrittenAgainAsItWas(String version, String lock, Instant since, int shards) throws IOException {
+    void noteOpensAndIsWrittenAgainAsItWas(String version, String lock, Instant since, int shards, String worker)
+            throws IOException {
         String text = new ReleasedLeases(version).note(lock);
 
         Term.Note note = Term.Note.parse(text).orElseThrow();
 
         assertThat(note.since()).isEqualTo(since);
         assertThat(note.shards()).isEqualTo(shards);
+        assertThat(note.worker()).isEqualTo(worker);
         assertThat(note.toText()).isEqualTo(text);
+    }
+
+    /** The time limits how long the hand-over waits for a worker that is still stopping. */
+    @Test
+    void noteOfAHandOverSaysWhenItBegan() throws IOException {
+        Term.Note note =
+                Term.Note.parse(new ReleasedLeases("eaf571bc").note("workers")).orElseThrow();
+
+        assertThat(note.reason()).map(Enum::name).hasValue("RESIGNED");
+        assertThat(note.successor()).isEmpty();
+        assertThat(note.leavingSince()).hasValue(new Tick(1_197_972_315_758L, 1_197_972_316_100L, 1_197_814_333_661L));
     }
 }

@@ -76,7 +76,7 @@ class ReleasedNodeDataTest {
     }
 
     static List<NodeData> versions() {
-        return List.of(format1(), format2(), format3());
+        return List.of(format1(), format2(), format3(), format4());
     }
 
     private static NodeData format1() {
@@ -143,6 +143,30 @@ class ReleasedNodeDataTest {
                         entry(1798665421022641L, keeper + "8@keeper-5ffd6f98f9-qsdnq", 7, 30_000),
                         entry(1798665421011838L, keeper + "7@keeper-5ffd6f98f9-qsdnq", 7, 30_000),
                         entry(1798665423420054L, other + "7@keeper-5ffd6f98f9-qtrn4", 7, 30_000)));
+    }
+
+    private static NodeData format4() {
+        String keeper = "0X6IKOTPIJoT9ibnbjfNlA.";
+        String other = "JEIXaI8nWFt1wyeXg2Ldpw.";
+        return new NodeData(
+                "eaf571bc",
+                "ccc10fb7-5251-4930-8ff4-a4d4653cd33f",
+                1_798_809_495_549L - 11_994_273,
+                "keeper-7674f75d97-hb8nk",
+                List.of(
+                        entry(1798797492599754L, "!", 1798883893249L, 86_400_000),
+                        entry(1798797443108307L, "-", 0, 0),
+                        entry(1798797492055643L, keeper + "t@keeper-7674f75d97-hb8nk", 1, 600_000),
+                        entry(1798797492059230L, keeper + "u@keeper-7674f75d97-hb8nk", 1, 600_000),
+                        entry(1798797495547570L, keeper + "x@keeper-7674f75d97-hb8nk", 1, 600_000),
+                        entry(1798797493990976L, "-", 0, 0),
+                        entry(1798797425321472L, keeper + "c@keeper-7674f75d97-hb8nk", 8, 30_000),
+                        entry(1798797425322210L, keeper + "f@keeper-7674f75d97-hb8nk", 8, 30_000),
+                        entry(1798797451303152L, other + "m@keeper-7674f75d97-mbv7b", 5, 30_000),
+                        entry(1798797451302469L, other + "l@keeper-7674f75d97-mbv7b", 5, 30_000),
+                        entry(1798797422177587L, keeper + "7@keeper-7674f75d97-hb8nk", 8, 30_000),
+                        entry(1798797431833951L, other + "7@keeper-7674f75d97-mbv7b", 7, 30_000),
+                        entry(1798797422215867L, keeper + "8@keeper-7674f75d97-hb8nk", 8, 30_000)));
     }
 
     static boolean canReadTheData() throws IOException, InterruptedException {

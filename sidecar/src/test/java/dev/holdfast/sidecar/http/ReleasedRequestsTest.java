@@ -27,7 +27,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 class ReleasedRequestsTest {
 
     private static final Set<String> EXACT_FIELDS =
-            Set.of("held", "reason", "renewed", "success", "here", "mode", "of");
+            Set.of("held", "reason", "renewed", "success", "here", "mode", "of", "code");
 
     private ApiFixture pods;
     private ShardedPod sharded;
@@ -82,10 +82,13 @@ class ReleasedRequestsTest {
                     .getFirst();
         }
         String body = call.getValue("body", "").toString().replace("\"TOKEN\"", Long.toString(tokenOfShard0));
-        HttpRequest request = HttpRequest.newBuilder(ApiFixture.uri(isForShards ? sharded.port : pods.portOfA, path))
-                .method(call.getString("method"), BodyPublishers.ofString(body))
-                .build();
-        HttpResponse<Stream<String>> response = pods.client.send(request, BodyHandlers.ofLines());
+        HttpRequest.Builder request = HttpRequest.newBuilder(
+                        ApiFixture.uri(isForShards ? sharded.port : pods.portOfA, path))
+                .method(call.getString("method"), BodyPublishers.ofString(body));
+        call.getJsonObject("headers", new JsonObject())
+                .forEach(header ->
+                        request.header(header.getKey(), header.getValue().toString()));
+        HttpResponse<Stream<String>> response = pods.client.send(request.build(), BodyHandlers.ofLines());
         try (Stream<String> lines = response.body()) {
             assertThat(response.statusCode()).as("%s", call).isEqualTo(expected.getInteger("status"));
             if (expected.containsKey("firstEvent")) {

@@ -134,7 +134,7 @@ class PodConditionsOnApiServerTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"6b8e1d52, false", "538a5c76, true", "fe749976, true"})
+    @CsvSource({"6b8e1d52, false", "538a5c76, true", "fe749976, true", "eaf571bc, true"})
     void releasedPolicyAcceptsTheTokenAndTheShardsThatItKnows(String version, boolean knowsShards) throws Exception {
         ShardReport shards = new ShardReport(4, List.of(new ShardReport.OwnedShard(1, 9, Instant.EPOCH)));
         try (ReleasedPolicy _ = ReleasedPolicy.apply(version, pod)) {

@@ -43,4 +43,19 @@ class ReleasedKeyNoteTest {
                         Optional.empty(),
                         Optional.of(new KeyNote.Group("pBNdLI07ZmHTy_QtUgv0gg", 2))));
     }
+
+    @Test
+    void noteOfSeveralKeysOfFormat4OpensWhole() throws IOException {
+        assertThat(KeyNote.parse(new ReleasedLeases("eaf571bc").note("orders/order-11")))
+                .isEqualTo(new KeyNote(
+                        "f-wF91jXV0YXTJR5Wn3rLw",
+                        new Terms(Duration.ofMinutes(10), Duration.ZERO, false),
+                        Caller.PLAIN,
+                        Instant.ofEpochMilli(1_798_797_492_062L),
+                        Duration.ofMinutes(10),
+                        new Tick(1_193_753_413_689L, 1_193_753_413_840L, 1_193_595_431_326L),
+                        true,
+                        Optional.empty(),
+                        Optional.of(new KeyNote.Group("echLpj8UOvlBllagNOr1SQ", 2))));
+    }
 }

@@ -1,0 +1,3550 @@
+---
+# Source: holdfast/templates/operator/poddisruptionbudget.yaml
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: holdfast-operator
+  namespace: holdfast-system
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "0.1.0-SNAPSHOT"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+spec:
+  maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: holdfast
+      app.kubernetes.io/component: operator
+
+---
+# Source: holdfast/templates/operator/serviceaccount.yaml
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: holdfast-operator
+  namespace: holdfast-system
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "0.1.0-SNAPSHOT"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+
+---
+# Source: holdfast/templates/crds.yaml
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  annotations:
+    helm.sh/resource-policy: keep
+  labels:
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/version: 0.1.0-SNAPSHOT
+    helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+  name: distributedlocks.holdfast.dev
+spec:
+  group: holdfast.dev
+  names:
+    categories:
+    - holdfast
+    kind: DistributedLock
+    plural: distributedlocks
+    shortNames:
+    - dlock
+    singular: distributedlock
+  scope: Namespaced
+  versions:
+  - additionalPrinterColumns:
+    - jsonPath: .spec.mode
+      name: Mode
+      priority: 0
+      type: string
+    - jsonPath: .status.heldBy
+      name: Holder
+      priority: 0
+      type: string
+    - jsonPath: .status.holder.fencingToken
+      name: Token
+      priority: 0
+      type: integer
+    - jsonPath: .status.holder.since
+      name: Since
+      priority: 0
+      type: date
+    - jsonPath: .status.candidates
+      name: Candidates
+      priority: 0
+      type: integer
+    - jsonPath: .status.conditions[?(@.type=="Ready")].status
+      name: Ready
+      priority: 0
+      type: string
+    - jsonPath: .metadata.creationTimestamp
+      name: Age
+      priority: 0
+      type: date
+    name: v1alpha1
+    schema:
+      openAPIV3Schema:
+        properties:
+          spec:
+            default: {}
+            description: The desired state. Every field has a default.
+            properties:
+              appHealth:
+                description: 'A health check of the application. A pod campaigns after
+                  the check has succeeded, and hands over when it fails. With holdfast.dev/start:
+                  WhenHeld, a pod campaigns at once, and after a refused connection,
+                  failures do not count until the next success. Only for mode Leader.'
+                properties:
+                  failureThreshold:
+                    default: 3
+                    description: How many failures in a row make the application unhealthy.
+                    format: int64
+                    maximum: 100
+                    minimum: 1
+                    type: integer
+                  httpGet:
+                    description: The request to which a healthy application responds
+                      with a status from 200 to 399.
+                    properties:
+                      path:
+                        description: The path, such as /healthz.
+                        maxLength: 1024
+                        type: string
+                        x-kubernetes-validations:
+                        - message: write only the path, in one line and with its first
+                            slash, such as /healthz
+                          rule: self.matches('^/.*$')
+                      port:
+                        description: The application's port on 127.0.0.1.
+                        format: int64
+                        maximum: 65535
+                        minimum: 1
+                        type: integer
+                    required:
+                    - path
+                    - port
+                    type: object
+                  periodSeconds:
+                    default: 5
+                    description: Seconds from one request to the next.
+                    format: int64
+                    maximum: 3600
+                    minimum: 1
+                    type: integer
+                required:
+                - httpGet
+                type: object
+              exposure:
+                description: How Kubernetes shows which pod holds the lock. Only for
+                  mode Leader.
+                properties:
+                  readinessGate:
+                    default: "Off"
+                    description: 'Holder: pods get a readiness gate, and only holders
+                      are Ready. Disabled: they get none. "Off" is the older name
+                      of Disabled.'
+                    enum:
+                    - Disabled
+                    - Holder
+                    - "Off"
+                    type: string
+                  service:
+                    description: A Service whose only endpoints are holders.
+                    properties:
+                      name:
+                        description: The Service's name. The default is the lock's
+                          name.
+                        maxLength: 63
+                        type: string
+                        x-kubernetes-validations:
+                        - message: use lower-case letters, digits and '-'; begin with
+                            a letter, and do not end with '-'
+                          rule: self.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
+                      ports:
+                        description: The Service's ports.
+                        items:
+                          properties:
+                            name:
+                              description: The port's name. Required if there are
+                                several ports.
+                              maxLength: 63
+                              type: string
+                              x-kubernetes-validations:
+                              - message: use lower-case letters, digits and, between
+                                  them, '-'
+                                rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')
+                            port:
+                              description: The Service's port.
+                              format: int64
+                              maximum: 65535
+                              minimum: 1
+                              type: integer
+                            targetPort:
+                              anyOf:
+                              - type: integer
+                              - type: string
+                              description: The container's port or its name. The default
+                                is the Service's port.
+                              maxLength: 15
+                              x-kubernetes-int-or-string: true
+                          required:
+                          - port
+                          type: object
+                        maxItems: 20
+                        minItems: 1
+                        type: array
+                        x-kubernetes-validations:
+                        - message: each port needs a name if there are several
+                          rule: size(self) == 1 || self.all(port, has(port.name))
+                    required:
+                    - ports
+                    type: object
+                type: object
+              holders:
+                default: 1
+                description: How many pods may hold the lock at once. In mode Mutex,
+                  how many callers may hold each key at once. Each holder has a slot
+                  with its own lease and fencing tokens. If you lower the number,
+                  the surplus holders hand over within a minute or two.
+                format: int64
+                maximum: 50
+                minimum: 1
+                type: integer
+              leaseDuration:
+                default: 10s
+                description: How long the lock stays held after its holder vanishes.
+                  From 1s to 10m, and at most maxLeaseDuration of the node set. Holders
+                  renew their lease every third of this time.
+                maxLength: 24
+                type: string
+                x-kubernetes-validations:
+                - message: not a duration; write numbers with the units h, m, s or
+                    ms and no spaces, such as 10s, 1.5s or 1m30s
+                  rule: self.matches('^(0|(([0-9]+[.]?[0-9]*|[.][0-9]+)(ns|us|µs|ms|s|m|h))+)$')
+                - message: leaseDuration must be from 1s to 10m
+                  rule: '!self.matches(''^(0|(([0-9]+[.]?[0-9]*|[.][0-9]+)(ns|us|µs|ms|s|m|h))+)$'')
+                    || (duration(self) >= duration(''1s'') && duration(self) <= duration(''10m''))'
+              lockDelay:
+                default: 0s
+                description: Extra time without a holder after the last one vanished,
+                  became unhealthy, or ended with its pod before its validity.
+                maxLength: 24
+                type: string
+                x-kubernetes-validations:
+                - message: not a duration; write numbers with the units h, m, s or
+                    ms and no spaces, such as 10s, 1.5s or 1m30s
+                  rule: self.matches('^(0|(([0-9]+[.]?[0-9]*|[.][0-9]+)(ns|us|µs|ms|s|m|h))+)$')
+                - message: lockDelay must be at most 10m
+                  rule: '!self.matches(''^(0|(([0-9]+[.]?[0-9]*|[.][0-9]+)(ns|us|µs|ms|s|m|h))+)$'')
+                    || (duration(self) <= duration(''10m''))'
+              maxHold:
+                description: 'Leader: the holder hands over after this time. Mutex:
+                  the sidecar releases a key after this time.'
+                maxLength: 24
+                type: string
+                x-kubernetes-validations:
+                - message: not a duration; write numbers with the units h, m, s or
+                    ms and no spaces, such as 10s, 1.5s or 1m30s
+                  rule: self.matches('^(0|(([0-9]+[.]?[0-9]*|[.][0-9]+)(ns|us|µs|ms|s|m|h))+)$')
+                - message: maxHold must be at least 1s; leave it out for no limit
+                  rule: '!self.matches(''^(0|(([0-9]+[.]?[0-9]*|[.][0-9]+)(ns|us|µs|ms|s|m|h))+)$'')
+                    || (duration(self) >= duration(''1s''))'
+              maxLeaseDuration:
+                description: The longest lease that a caller gets for a key. By default
+                  that is maxLeaseDuration of the node set, and all locks of the namespace
+                  then wait for so long after a restart of most Redis nodes. Only
+                  for mode Mutex.
+                maxLength: 24
+                type: string
+                x-kubernetes-validations:
+                - message: not a duration; write numbers with the units h, m, s or
+                    ms and no spaces, such as 10s, 1.5s or 1m30s
+                  rule: self.matches('^(0|(([0-9]+[.]?[0-9]*|[.][0-9]+)(ns|us|µs|ms|s|m|h))+)$')
+                - message: maxLeaseDuration must be at most 10m
+                  rule: '!self.matches(''^(0|(([0-9]+[.]?[0-9]*|[.][0-9]+)(ns|us|µs|ms|s|m|h))+)$'')
+                    || (duration(self) <= duration(''10m''))'
+              mode:
+                default: Leader
+                description: 'Leader: the sidecars campaign for the lock, and one
+                  pod holds it. Mutex: applications acquire keys of the lock on demand.
+                  Shards: the pods divide the lock''s shards among them.'
+                enum:
+                - Leader
+                - Mutex
+                - Shards
+                type: string
+                x-kubernetes-validations:
+                - message: mode never changes; make a new lock
+                  rule: self == oldSelf
+              nodeSet:
+                description: The RedisNodeSet of the lock's namespace whose nodes
+                  vote on the lock. Leave it out to use the cluster's Redis. It never
+                  changes. To move the lock, delete it and apply it again.
+                maxLength: 40
+                minLength: 1
+                type: string
+                x-kubernetes-validations:
+                - message: nodeSet never changes, because running pods keep voting
+                    on the old nodes; delete the lock and apply it again to move it
+                  rule: self == oldSelf
+                - message: leave nodeSet out to use the cluster's Redis; it names
+                    a RedisNodeSet of the lock's own namespace
+                  rule: self != 'cluster'
+                - message: write the name of a RedisNodeSet, without a namespace;
+                    it has only lower-case letters, digits and '-'
+                  optionalOldSelf: true
+                  rule: oldSelf.hasValue() || self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')
+              prefer:
+                description: Labels of the pods that should hold the lock, the best
+                  first. A pod has the rank of the first entry that it fully matches.
+                  Other pods come last, and are never excluded. The lock moves back
+                  to a better pod that has been ready for 5 minutes. Only for mode
+                  Leader with one holder.
+                items:
+                  additionalProperties:
+                    maxLength: 317
+                    type: string
+                  maxProperties: 50
+                  type: object
+                  x-kubernetes-validations:
+                  - message: a name has at most 317 characters
+                    rule: self.all(name, size(name) <= 317)
+                maxItems: 4
+                type: array
+                x-kubernetes-validations:
+                - message: 'each entry of prefer needs a label, such as size: large'
+                  rule: self.all(labels, size(labels) > 0)
+                - message: 'no pod can have a label of this name; write each label
+                    as name: value, such as topology.kubernetes.io/zone: eu-west-1a'
+                  rule: self.all(labels, labels.all(name, name.matches('^([a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')))
+                - message: a label's value has at most 63 letters, digits and, between
+                    them, '-', '_' and '.'; write an entry for each value, without
+                    wildcards
+                  rule: self.all(labels, labels.all(name, labels[name].matches('^([A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?$')))
+              shards:
+                description: How many shards the pods divide among them. Choose about
+                  four for each pod. Another number pauses the lock for some seconds,
+                  and restarts no pod. Required in mode Shards, and only for it.
+                format: int64
+                maximum: 64
+                minimum: 2
+                type: integer
+              suspend:
+                description: 'Pauses the lock: its holders hand over, and no pod acquires
+                  it until you remove this field. The condition Suspended says when
+                  that is certain. Not for mode Mutex.'
+                type: boolean
+            type: object
+            x-kubernetes-validations:
+            - message: exposure is only for locks of mode Leader; remove it
+              rule: self.mode == 'Leader' || !has(self.exposure) || (self.exposure.readinessGate
+                != 'Holder' && !has(self.exposure.service))
+            - message: nodeSet cannot be added or removed, because running pods keep
+                voting on the old nodes; delete the lock and apply it again to move
+                it
+              rule: has(self.nodeSet) == has(oldSelf.nodeSet)
+            - message: appHealth is only for locks of mode Leader; remove it
+              rule: '!has(self.appHealth) || self.mode == ''Leader'''
+            - message: suspend is only for locks of mode Leader or Shards; remove
+                it, and stop the callers of this lock instead
+              rule: '!has(self.suspend) || !self.suspend || self.mode != ''Mutex'''
+            - message: 'mode Shards needs shards; take 4 times as many as you will
+                ever have pods, such as shards: 16'
+              rule: has(self.shards) || !has(self.mode) || self.mode != 'Shards'
+            - message: 'shards is only for locks of mode Shards; set mode: Shards
+                in a new lock, or remove it'
+              rule: self.mode == 'Shards' || !has(self.shards)
+            - message: each shard has one holder; remove holders
+              rule: '!has(self.shards) || self.holders == 1'
+            - message: maxHold is not for locks of mode Shards, whose shards move
+                with their pods; remove it
+              rule: self.mode != 'Shards' || !has(self.maxHold)
+            - message: prefer is only for locks of mode Leader with one holder; remove
+                it
+              rule: '!has(self.prefer) || size(self.prefer) == 0 || (self.mode ==
+                ''Leader'' && self.holders == 1)'
+            - message: maxLeaseDuration is only for locks of mode Mutex, whose callers
+                choose their leases; remove it
+              rule: '!has(self.maxLeaseDuration) || self.mode == ''Mutex'''
+            - message: maxLeaseDuration is below leaseDuration, which is 10s by default;
+                raise it, or lower leaseDuration
+              rule: '!has(self.maxLeaseDuration) || !has(self.leaseDuration) || [self.maxLeaseDuration,
+                self.leaseDuration].exists(text, !text.matches(''^(0|(([0-9]+[.]?[0-9]*|[.][0-9]+)(ns|us|µs|ms|s|m|h))+)$''))
+                || duration(self.maxLeaseDuration) >= duration(self.leaseDuration)'
+          status:
+            description: The observed state, written by the operator.
+            properties:
+              barred:
+                description: True from a pause until every Redis node has confirmed
+                  its end. Otherwise absent.
+                type: boolean
+              candidates:
+                description: How many pods of the lock have a running sidecar, including
+                  the holder.
+                format: int64
+                type: integer
+              cluster:
+                description: The name of this cluster. Absent unless clusters share
+                  the lock.
+                maxLength: 63
+                type: string
+              clusters:
+                description: The clusters that share the lock, as its nodes show them.
+                  Absent while too few Redis nodes respond.
+                items:
+                  properties:
+                    candidates:
+                      description: How many of its pods hold the lock or could take
+                        it over.
+                      format: int64
+                      type: integer
+                    name:
+                      description: The cluster's name.
+                      maxLength: 63
+                      type: string
+                    suspended:
+                      description: True if the lock has spec.suspend there, which
+                        pauses it in all clusters.
+                      type: boolean
+                  type: object
+                maxItems: 9
+                type: array
+              conditions:
+                description: Ready, NodeSetReady and Held. With spec.suspend, also
+                  Suspended. With spec.prefer, also Preferred. Across clusters, also
+                  StandbyReady. With the annotation holdfast.dev/hand-over, also HandedOver.
+                items:
+                  properties:
+                    lastTransitionTime:
+                      maxLength: 317
+                      type: string
+                    message:
+                      maxLength: 32768
+                      type: string
+                    observedGeneration:
+                      format: int64
+                      type: integer
+                    reason:
+                      maxLength: 1024
+                      type: string
+                    status:
+                      maxLength: 317
+                      type: string
+                    type:
+                      maxLength: 317
+                      type: string
+                  required:
+                  - type
+                  - status
+                  - lastTransitionTime
+                  - reason
+                  - message
+                  type: object
+                maxItems: 32
+                type: array
+                x-kubernetes-list-map-keys:
+                - type
+                x-kubernetes-list-type: map
+              handOver:
+                description: How far the request in the annotation holdfast.dev/hand-over
+                  has come.
+                properties:
+                  fencingToken:
+                    description: The fencing token of the holder that was asked. Absent
+                      before that.
+                    format: int64
+                    type: integer
+                  request:
+                    description: The value of the annotation.
+                    maxLength: 320
+                    type: string
+                type: object
+              heldBy:
+                description: The names of the pods that hold the lock, for kubectl
+                  get. A pod of another cluster is pod.cluster. In mode Shards, each
+                  with its number of shards.
+                maxLength: 2048
+                type: string
+              history:
+                description: The last 20 terms, newest last. A lock with many holders
+                  keeps all terms that still run, and 10 that have ended; in mode
+                  Shards, 32. Absent in mode Mutex.
+                items:
+                  properties:
+                    ended:
+                      description: 'How the term ended: Released, HandedOver, Suspended,
+                        PodDeleted, Unhealthy, LostQuorum, Vanished or Unknown. Later
+                        versions may add words. Absent while the pod holds.'
+                      maxLength: 64
+                      type: string
+                    fencingToken:
+                      description: Its fencing token.
+                      format: int64
+                      type: integer
+                    message:
+                      description: More about the end, for people.
+                      maxLength: 256
+                      type: string
+                    pod:
+                      description: The pod that held the lock. A pod of another cluster
+                        is pod.cluster.
+                      maxLength: 320
+                      type: string
+                    since:
+                      description: When the pod acquired the lock, by the clock of
+                        its Kubernetes node.
+                      maxLength: 64
+                      type: string
+                    slot:
+                      description: Its slot or shard, from 0. Absent if the lock had
+                        one holder.
+                      format: int64
+                      type: integer
+                    until:
+                      description: When the term ended, or when the end was noticed.
+                        Absent while the pod holds.
+                      maxLength: 64
+                      type: string
+                  type: object
+                maxItems: 96
+                type: array
+              holder:
+                description: The first of holders, or the holder in another cluster.
+                  Absent if no pod holds the lock, and in mode Shards.
+                properties:
+                  cluster:
+                    description: The pod's cluster. Absent unless clusters share the
+                      lock.
+                    maxLength: 63
+                    type: string
+                  fencingToken:
+                    description: The holder's fencing token. It is greater than every
+                      earlier one of the slot.
+                    format: int64
+                    type: integer
+                  pod:
+                    description: The holder's pod.
+                    maxLength: 317
+                    type: string
+                  since:
+                    description: When the pod acquired the lock, by the clock of its
+                      Kubernetes node.
+                    maxLength: 317
+                    type: string
+                  slot:
+                    description: The holder's slot or shard, from 0. Absent if the
+                      lock has one holder.
+                    format: int64
+                    type: integer
+                  uid:
+                    description: The pod's uid. Absent for a pod of another cluster.
+                    maxLength: 317
+                    type: string
+                type: object
+              holders:
+                description: The pods of this cluster that hold the lock, by slot.
+                  In mode Shards, an entry for each shard that has an owner. Always
+                  empty in mode Mutex.
+                items:
+                  properties:
+                    cluster:
+                      description: The pod's cluster. Absent unless clusters share
+                        the lock.
+                      maxLength: 63
+                      type: string
+                    fencingToken:
+                      description: The holder's fencing token. It is greater than
+                        every earlier one of the slot.
+                      format: int64
+                      type: integer
+                    pod:
+                      description: The holder's pod.
+                      maxLength: 317
+                      type: string
+                    since:
+                      description: When the pod acquired the lock, by the clock of
+                        its Kubernetes node.
+                      maxLength: 317
+                      type: string
+                    slot:
+                      description: The holder's slot or shard, from 0. Absent if the
+                        lock has one holder.
+                      format: int64
+                      type: integer
+                    uid:
+                      description: The pod's uid. Absent for a pod of another cluster.
+                      maxLength: 317
+                      type: string
+                  type: object
+                maxItems: 1000
+                type: array
+              observedGeneration:
+                description: The generation of the spec that this status describes.
+                format: int64
+                type: integer
+              shards:
+                description: The number of shards that the pods divide. It differs
+                  from spec.shards while pods with an older number live. Only in mode
+                  Shards.
+                format: int64
+                type: integer
+              transitions:
+                description: How often a pod has acquired the lock, or one of its
+                  shards.
+                format: int64
+                type: integer
+            type: object
+        type: object
+        x-kubernetes-validations:
+        - message: a lock's name is part of labels and conditions; use at most 63
+            lower-case letters, digits and '-'
+          rule: self.metadata.name.matches('^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$')
+        - message: pods would mistake a Service of this name for the API server; set
+            exposure.service.name to another
+          rule: '!has(self.spec.exposure) || !has(self.spec.exposure.service) || !(has(self.spec.exposure.service.name)
+            ? self.spec.exposure.service.name : self.metadata.name).matches(''^kubernetes(-service)?$'')'
+    served: true
+    storage: true
+    subresources:
+      status: {}
+---
+# Source: holdfast/templates/crds.yaml
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  annotations:
+    helm.sh/resource-policy: keep
+  labels:
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/version: 0.1.0-SNAPSHOT
+    helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+  name: redisnodesets.holdfast.dev
+spec:
+  group: holdfast.dev
+  names:
+    categories:
+    - holdfast
+    kind: RedisNodeSet
+    plural: redisnodesets
+    shortNames:
+    - rns
+    singular: redisnodeset
+  scope: Namespaced
+  versions:
+  - additionalPrinterColumns:
+    - jsonPath: .spec.nodes
+      name: Nodes
+      priority: 0
+      type: integer
+    - jsonPath: .status.voting
+      name: Voting
+      priority: 0
+      type: integer
+    - jsonPath: .status.quorum
+      name: Quorum
+      priority: 0
+      type: integer
+    - jsonPath: .status.conditions[?(@.type=="Ready")].status
+      name: Ready
+      priority: 0
+      type: string
+    - jsonPath: .metadata.creationTimestamp
+      name: Age
+      priority: 0
+      type: date
+    name: v1alpha1
+    schema:
+      openAPIV3Schema:
+        properties:
+          spec:
+            default: {}
+            description: The desired state. Every field has a default.
+            properties:
+              external:
+                description: Redis nodes that exist already, or that several clusters
+                  share.
+                properties:
+                  clusters:
+                    description: The clusters that share the locks of this set, by
+                      the chart's clusterName. Apply the same set in each, with the
+                      same namespace and name. Do not list witness sites. Remove a
+                      cluster that is gone for good.
+                    items:
+                      maxLength: 317
+                      type: string
+                    maxItems: 9
+                    minItems: 1
+                    type: array
+                    x-kubernetes-validations:
+                    - message: a cluster's name has at most 63 lower-case letters,
+                        digits and, between them, '-'
+                      rule: self.all(name, name.matches('^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$'))
+                    - message: a cluster is listed twice
+                      rule: self.all(name, self.exists_one(other, other == name))
+                  credentialsSecret:
+                    description: A Secret with the keys username, password and, for
+                      TLS, ca.crt. To run a node with TLS, the operator also needs
+                      ca.key.
+                    maxLength: 253
+                    minLength: 1
+                    type: string
+                  durable:
+                    description: 'Whether each Redis node keeps everything through
+                      a restart: appendonly yes, appendfsync always, and a volume.
+                      It then votes again at once. Holdfast can check only appendonly.
+                      A set with storage is durable anyway if the operators run all
+                      its nodes.'
+                    type: boolean
+                  endpoints:
+                    description: The nodes as host:port, without redis://. List 1,
+                      3, 5, 7 or 9. Each must be a server of its own. Write either
+                      this or nodes.
+                    items:
+                      maxLength: 317
+                      type: string
+                    maxItems: 9
+                    minItems: 1
+                    type: array
+                    x-kubernetes-validations:
+                    - message: list 1, 3, 5, 7 or 9 endpoints
+                      rule: size(self) in [1, 3, 5, 7, 9]
+                    - message: endpoints never changes, because running sidecars stay
+                        on the old nodes; make a new node set
+                      rule: self == oldSelf
+                    - message: write an endpoint as host:port, without redis://; instead
+                        of rediss://, set external.tls to Enabled
+                      optionalOldSelf: true
+                      rule: oldSelf.hasValue() || self.all(e, !e.contains('://'))
+                    - message: write an endpoint as host:port; user and password belong
+                        in the Secret that credentialsSecret names
+                      optionalOldSelf: true
+                      rule: oldSelf.hasValue() || self.all(e, !e.contains('@'))
+                    - message: write one host:port in each entry of the list, without
+                        commas, semicolons and options
+                      optionalOldSelf: true
+                      rule: oldSelf.hasValue() || self.all(e, !e.matches('[,;]'))
+                    - message: write one host:port in each entry of the list, without
+                        spaces and line breaks
+                      optionalOldSelf: true
+                      rule: oldSelf.hasValue() || self.all(e, !e.matches('[[:space:]]'))
+                    - message: write an endpoint as host:port, such as redis-a.example.com:6379
+                        or [fd00::1]:6379, with a port from 1 to 65535 and no database
+                      optionalOldSelf: true
+                      rule: oldSelf.hasValue() || self.all(e, e.matches('://|[@,;[:space:]]')
+                        || e.matches(r'^([A-Za-z0-9._-]+|\[[A-Za-z0-9.:%_-]+\]|[0-9A-Fa-f]*:[0-9A-Fa-f:]*:[0-9A-Fa-f.]+):0*([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5])$'))
+                    - message: an endpoint is listed twice; each node must be a server
+                        of its own
+                      optionalOldSelf: true
+                      rule: oldSelf.hasValue() || self.all(e, self.exists_one(other,
+                        other == e))
+                  nodes:
+                    additionalProperties:
+                      properties:
+                        address:
+                          description: Where all clusters reach the node, as host:port.
+                          maxLength: 317
+                          type: string
+                          x-kubernetes-validations:
+                          - message: an address never changes, because running sidecars
+                              stay on the old nodes; make a new node set
+                            rule: self == oldSelf
+                          - message: write an address as host:port, without redis://;
+                              instead of rediss://, set external.tls to Enabled
+                            rule: '!self.contains(''://'')'
+                          - message: write an address as host:port; user and password
+                              belong in the Secret that credentialsSecret names
+                            rule: '!self.contains(''@'')'
+                          - message: write one address as host:port, such as redis.fra.example.com:6379
+                              or [fd00::1]:6379, with a port from 1 to 65535 and no
+                              database
+                            rule: self.matches('://|@') || self.matches(r'^([A-Za-z0-9._-]+|\[[A-Za-z0-9.:%_-]+\]|[0-9A-Fa-f]*:[0-9A-Fa-f:]*:[0-9A-Fa-f.]+):0*([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5])$')
+                        run:
+                          default: false
+                          description: Whether the operator of the cluster with this
+                            name runs the node. Otherwise somebody else does.
+                          type: boolean
+                          x-kubernetes-validations:
+                          - message: run never changes; make a new node set
+                            rule: self == oldSelf
+                        serviceAnnotations:
+                          additionalProperties:
+                            maxLength: 317
+                            type: string
+                          description: Annotations of the node's Service, for a cloud's
+                            load balancer or for ExternalDNS.
+                          maxProperties: 20
+                          type: object
+                          x-kubernetes-validations:
+                          - message: a name has at most 317 characters
+                            rule: self.all(name, size(name) <= 317)
+                        serviceType:
+                          default: LoadBalancer
+                          description: The type of the node's Service. The address
+                            has the port of a LoadBalancer, or the nodePort of a NodePort.
+                          enum:
+                          - LoadBalancer
+                          - NodePort
+                          type: string
+                      required:
+                      - address
+                      type: object
+                      x-kubernetes-validations:
+                      - message: 'only a node that the operator runs has a Service;
+                          add run: true, or remove serviceType and serviceAnnotations'
+                        rule: self.run || !has(self.serviceAnnotations) && self.serviceType
+                          == 'LoadBalancer'
+                    description: 'Instead of endpoints: 1, 3, 5, 7 or 9 nodes, each
+                      under the clusterName of its cluster. Each must be a server
+                      of its own. It needs clusters.'
+                    maxProperties: 9
+                    minProperties: 1
+                    type: object
+                    x-kubernetes-validations:
+                    - message: list 1, 3, 5, 7 or 9 nodes
+                      rule: size(self) in [1, 3, 5, 7, 9]
+                    - message: 'a node has its cluster''s name: at most 63 lower-case
+                        letters, digits and, between them, ''-'''
+                      rule: self.all(name, name.matches('^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$'))
+                    - message: the names of nodes never change; make a new node set
+                      rule: size(self) == size(oldSelf) && self.all(name, name in
+                        oldSelf)
+                    - message: an address is listed twice; each node must be a server
+                        of its own
+                      rule: self.all(a, self.exists_one(b, self[a].address == self[b].address))
+                    - message: a name has at most 317 characters
+                      rule: self.all(name, size(name) <= 317)
+                  tls:
+                    default: "Off"
+                    description: 'Whether connections to the nodes use TLS: Enabled
+                      or Disabled. "On" and "Off" are their older names.'
+                    enum:
+                    - Disabled
+                    - Enabled
+                    - "Off"
+                    - "On"
+                    type: string
+                type: object
+                x-kubernetes-validations:
+                - message: write either endpoints or nodes
+                  rule: has(self.endpoints) != has(self.nodes)
+                - message: endpoints and nodes cannot replace each other; make a new
+                    node set
+                  rule: has(self.nodes) == has(oldSelf.nodes)
+                - message: nodes needs clusters; list the clusters whose pods use
+                    the locks
+                  rule: '!has(self.nodes) || has(self.clusters)'
+                - message: a node that the operator runs needs credentialsSecret;
+                    name a Secret with username and password
+                  rule: has(self.credentialsSecret) || !(has(self.nodes) && self.nodes.exists(n,
+                    self.nodes[n].run))
+                - message: tls never changes if the operator runs a node; make a new
+                    node set
+                  rule: (self.tls in ['Enabled', 'On']) == (oldSelf.tls in ['Enabled',
+                    'On']) || !(has(self.nodes) && self.nodes.exists(n, self.nodes[n].run))
+                - message: clusters cannot be added or removed, because a shared set
+                    has other keys; make a new node set
+                  rule: has(self.clusters) == has(oldSelf.clusters)
+                - message: durable never changes; make a new node set
+                  rule: (has(self.durable) && self.durable) == (has(oldSelf.durable)
+                    && oldSelf.durable)
+              image:
+                default: docker.io/valkey/valkey:8.1-alpine
+                description: The image of the Redis nodes. Valkey, or Redis 6.2 or
+                  later. The cluster's Redis needs Redis 7 or later.
+                maxLength: 512
+                minLength: 1
+                type: string
+              imagePullSecrets:
+                description: Secrets to pull the image. By default, those of the namespace's
+                  default ServiceAccount.
+                items:
+                  properties:
+                    name:
+                      description: The Secret's name.
+                      maxLength: 253
+                      minLength: 1
+                      type: string
+                  required:
+                  - name
+                  type: object
+                maxItems: 20
+                type: array
+              maxLeaseDuration:
+                default: 1m
+                description: The longest lease on this node set, from 1s to 10m. A
+                  node that may have lost data cannot vote for at least this long.
+                maxLength: 24
+                type: string
+                x-kubernetes-validations:
+                - message: not a duration; write numbers with the units h, m, s or
+                    ms and no spaces, such as 10s, 1.5s or 1m30s
+                  rule: self.matches('^(0|(([0-9]+[.]?[0-9]*|[.][0-9]+)(ns|us|µs|ms|s|m|h))+)$')
+                - message: maxLeaseDuration must be from 1s to 10m
+                  rule: '!self.matches(''^(0|(([0-9]+[.]?[0-9]*|[.][0-9]+)(ns|us|µs|ms|s|m|h))+)$'')
+                    || (duration(self) >= duration(''1s'') && duration(self) <= duration(''10m''))'
+                - message: maxLeaseDuration never changes; make a new node set
+                  rule: '!self.matches(''^(0|(([0-9]+[.]?[0-9]*|[.][0-9]+)(ns|us|µs|ms|s|m|h))+)$'')
+                    || (duration(self) == duration(oldSelf))'
+              nodes:
+                default: 3
+                description: 'How many independent masters: 1, 3, 5, 7 or 9. One tolerates
+                  no failure, three tolerate one.'
+                format: int64
+                type: integer
+                x-kubernetes-validations:
+                - message: nodes must be 1, 3, 5, 7 or 9
+                  rule: self in [1, 3, 5, 7, 9]
+                - message: nodes never changes; make a new node set
+                  rule: self == oldSelf
+              pods:
+                default: 1000
+                description: How many pods may use the locks of this node set. This
+                  number sets each Redis node's connection limit, and its memory limit
+                  unless resources has one.
+                format: int64
+                maximum: 100000
+                minimum: 1
+                type: integer
+              resources:
+                description: Requests and limits of each Redis node's container.
+                properties:
+                  limits:
+                    additionalProperties:
+                      maxLength: 317
+                      type: string
+                    description: The most that each Redis node may use.
+                    maxProperties: 50
+                    type: object
+                    x-kubernetes-validations:
+                    - message: write amounts such as 100m for cpu and 128Mi for memory
+                      rule: self.all(name, self[name].matches('^[0-9.]{1,16}([eE][-+]?[0-9]{1,2}|[a-zA-Z]{0,2})$')
+                        && isQuantity(self[name]))
+                    - message: a name has at most 317 characters
+                      rule: self.all(name, size(name) <= 317)
+                  requests:
+                    additionalProperties:
+                      maxLength: 317
+                      type: string
+                    description: What each Redis node requests.
+                    maxProperties: 50
+                    type: object
+                    x-kubernetes-validations:
+                    - message: write amounts such as 100m for cpu and 128Mi for memory
+                      rule: self.all(name, self[name].matches('^[0-9.]{1,16}([eE][-+]?[0-9]{1,2}|[a-zA-Z]{0,2})$')
+                        && isQuantity(self[name]))
+                    - message: a name has at most 317 characters
+                      rule: self.all(name, size(name) <= 317)
+                type: object
+              scheduling:
+                description: Where Redis nodes may run.
+                properties:
+                  nodeSelector:
+                    additionalProperties:
+                      maxLength: 317
+                      type: string
+                    description: 'Labels that a Kubernetes node must have, in addition
+                      to kubernetes.io/os: linux.'
+                    maxProperties: 50
+                    type: object
+                    x-kubernetes-validations:
+                    - message: a name has at most 317 characters
+                      rule: self.all(name, size(name) <= 317)
+                  priorityClassName:
+                    description: The PriorityClass of the Redis pods. The default
+                      is that of the cluster.
+                    maxLength: 253
+                    minLength: 1
+                    type: string
+                  spread:
+                    default: Preferred
+                    description: 'Preferred: the scheduler tries to use different
+                      Kubernetes nodes, and the operator moves Redis nodes that share
+                      one. Required: a Redis node waits for a Kubernetes node of its
+                      own.'
+                    enum:
+                    - Preferred
+                    - Required
+                    type: string
+                  tolerations:
+                    description: Tolerations of the Redis pods.
+                    items:
+                      properties:
+                        effect:
+                          description: NoSchedule, PreferNoSchedule or NoExecute.
+                          maxLength: 317
+                          type: string
+                        key:
+                          description: The taint's key. Every key matches if it is
+                            left out.
+                          maxLength: 317
+                          type: string
+                        operator:
+                          description: Equal or Exists.
+                          maxLength: 317
+                          type: string
+                        tolerationSeconds:
+                          description: Seconds a pod stays on a Kubernetes node after
+                            a NoExecute taint is added.
+                          format: int64
+                          type: integer
+                        value:
+                          description: The taint's value.
+                          maxLength: 317
+                          type: string
+                      type: object
+                    maxItems: 20
+                    type: array
+                type: object
+              storage:
+                description: A volume for each Redis node. Without it, a node that
+                  restarts loses its data and goes into quarantine.
+                properties:
+                  size:
+                    description: The volume's size, such as 1Gi.
+                    maxLength: 20
+                    minLength: 1
+                    type: string
+                    x-kubernetes-validations:
+                    - message: size is an amount of bytes, such as 1Gi
+                      rule: self.matches('^[0-9.]{1,16}([eE][-+]?[0-9]{1,2}|[a-zA-Z]{0,2})$')
+                        && isQuantity(self)
+                  storageClassName:
+                    description: The volume's StorageClass. The default is that of
+                      the cluster.
+                    maxLength: 253
+                    minLength: 1
+                    type: string
+                    x-kubernetes-validations:
+                    - message: write the name of a StorageClass; it has only lower-case
+                        letters, digits, '-' and '.'
+                      optionalOldSelf: true
+                      rule: oldSelf.hasValue() || self.matches('^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$')
+                required:
+                - size
+                type: object
+                x-kubernetes-validations:
+                - message: storage never changes; make a new node set
+                  rule: self == oldSelf
+              tls:
+                default: "Off"
+                description: 'Whether connections to the nodes use TLS: Enabled or
+                  Disabled. "On" and "Off" are their older names.'
+                enum:
+                - Disabled
+                - Enabled
+                - "Off"
+                - "On"
+                type: string
+                x-kubernetes-validations:
+                - message: tls never changes, because running pods could not reach
+                    the nodes; make a new node set
+                  rule: (self in ['Enabled', 'On']) == (oldSelf in ['Enabled', 'On'])
+            type: object
+            x-kubernetes-validations:
+            - message: storage never changes; make a new node set
+              rule: has(self.storage) == has(oldSelf.storage)
+            - message: external cannot be added or removed; make a new node set
+              rule: has(self.external) == has(oldSelf.external)
+            - message: external nodes bring their own storage; remove storage
+              rule: '!has(self.external) || !has(self.storage) || (has(self.external.nodes)
+                && self.external.nodes.exists(n, self.external.nodes[n].run))'
+            - message: a node that the operator runs is durable only with a volume;
+                add storage, or remove external.durable
+              rule: '!has(self.external) || !has(self.external.durable) || !self.external.durable
+                || has(self.storage) || !(has(self.external.nodes) && self.external.nodes.exists(n,
+                self.external.nodes[n].run))'
+            - message: nodes that the operators run with storage are durable; remove
+                external.durable
+              rule: '!has(self.external) || !has(self.external.durable) || self.external.durable
+                || !has(self.storage) || !has(self.external.nodes) || self.external.nodes.exists(n,
+                !self.external.nodes[n].run)'
+            - message: with external.clusters, maxLeaseDuration must be at least 15s
+              rule: '!has(self.external) || !has(self.external.clusters) || duration(self.maxLeaseDuration)
+                >= duration(''15s'')'
+          status:
+            description: The observed state, written by the operator.
+            properties:
+              conditions:
+                description: Ready, Bootstrapped, QuorumAvailable, AllNodesVoting,
+                  UpToDate, NodesSpread and InUse. The cluster's Redis also has CapacitySufficient,
+                  and a set with external.clusters has ClustersAgree.
+                items:
+                  properties:
+                    lastTransitionTime:
+                      maxLength: 317
+                      type: string
+                    message:
+                      maxLength: 32768
+                      type: string
+                    observedGeneration:
+                      format: int64
+                      type: integer
+                    reason:
+                      maxLength: 1024
+                      type: string
+                    status:
+                      maxLength: 317
+                      type: string
+                    type:
+                      maxLength: 317
+                      type: string
+                  required:
+                  - type
+                  - status
+                  - lastTransitionTime
+                  - reason
+                  - message
+                  type: object
+                maxItems: 32
+                type: array
+                x-kubernetes-list-map-keys:
+                - type
+                x-kubernetes-list-type: map
+              nodes:
+                description: The nodes, in order.
+                items:
+                  properties:
+                    address:
+                      description: The address that sidecars connect to.
+                      maxLength: 317
+                      type: string
+                    name:
+                      description: The node's StatefulSet. For an external node, its
+                        position in endpoints, from 0.
+                      maxLength: 317
+                      type: string
+                    reason:
+                      description: Why the node does not vote.
+                      maxLength: 32768
+                      type: string
+                    state:
+                      description: Whether the node votes.
+                      enum:
+                      - Quarantined
+                      - Unreachable
+                      - Voting
+                      type: string
+                  type: object
+                maxItems: 9
+                type: array
+              observedGeneration:
+                description: The generation of the spec that this status describes.
+                format: int64
+                type: integer
+              quorum:
+                description: How many votes a lease needs.
+                format: int64
+                type: integer
+              quorumExpectedAt:
+                description: While locks wait for a quarantine, when the last of them
+                  will probably have a quorum again. Not for external nodes.
+                maxLength: 317
+                type: string
+              voting:
+                description: How many nodes vote now.
+                format: int64
+                type: integer
+            type: object
+        type: object
+        x-kubernetes-validations:
+        - message: a node set's name is part of its pods' names; use at most 40 lower-case
+            letters, digits and '-'
+          rule: self.metadata.name.matches('^[a-z0-9]([-a-z0-9]{0,38}[a-z0-9])?$')
+    served: true
+    storage: true
+    subresources:
+      status: {}
+
+---
+# Source: holdfast/templates/rbac/operator-machines.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: holdfast-operator-machines
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "0.1.0-SNAPSHOT"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+rules:
+  # To find out whether another machine can take a Redis node, and which machines are cordoned.
+  - apiGroups: [""]
+    resources: [nodes]
+    verbs: [list, watch]
+  # To find out whether its volume can follow it.
+  - apiGroups: [""]
+    resources: [persistentvolumes]
+    verbs: [get]
+---
+# Source: holdfast/templates/rbac/operator-namespaces.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: holdfast-operator-namespaces
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "0.1.0-SNAPSHOT"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+rules:
+  # To find out whether a namespace with locks on the cluster's Redis is gone.
+  - apiGroups: [""]
+    resources: [namespaces]
+    verbs: [get]
+---
+# Source: holdfast/templates/rbac/operator-webhook.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: holdfast-operator-webhook
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "0.1.0-SNAPSHOT"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+rules:
+  # The operator changes only caBundle.
+  - apiGroups: [admissionregistration.k8s.io]
+    resources: [mutatingwebhookconfigurations]
+    resourceNames: [holdfast]
+    verbs: [get, patch]
+---
+# Source: holdfast/templates/rbac/operator.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: holdfast-operator
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "0.1.0-SNAPSHOT"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+rules:
+  # get: for the webhook, if a pod is created right after its lock and the watch does not show the lock yet.
+  - apiGroups: [holdfast.dev]
+    resources: [distributedlocks, redisnodesets]
+    verbs: [get, list, watch]
+  # The set own of a namespace with the label holdfast.dev/nodes. RBAC cannot limit the creation to a name.
+  - apiGroups: [holdfast.dev]
+    resources: [redisnodesets]
+    verbs: [create]
+  - apiGroups: [holdfast.dev]
+    resources: [distributedlocks/status, redisnodesets/status]
+    verbs: [patch]
+  # For owner references that block the owner's deletion, if the API server uses the admission plugin
+  # OwnerReferencesPermissionEnforcement.
+  - apiGroups: [holdfast.dev]
+    resources: [distributedlocks/finalizers, redisnodesets/finalizers]
+    verbs: [update]
+  # Configuration and passwords of sidecars and Redis nodes. get: for the Secret of external nodes, and for a Secret that
+  # the cache does not show yet. Otherwise the operator could replace a password that is in use.
+  - apiGroups: [""]
+    resources: [secrets]
+    verbs: [get, list, watch, create, update]
+  # The webhook fits the sidecar's requests and limits to the namespace.
+  - apiGroups: [""]
+    resources: [limitranges]
+    verbs: [list]
+  # The webhook looks for http_proxy and no_proxy in the ConfigMaps that a new pod takes its variables from.
+  - apiGroups: [""]
+    resources: [configmaps]
+    verbs: [get]
+  # Services of Redis nodes and of holders. delete: when a lock no longer has exposure.service.
+  - apiGroups: [""]
+    resources: [services]
+    verbs: [list, watch, create, patch, delete]
+  # Redis nodes. The garbage collector deletes them, as it does all objects with an owner.
+  - apiGroups: [apps]
+    resources: [statefulsets]
+    verbs: [list, watch, create, patch]
+  # During a rollout, to find the pods of the newest revision.
+  - apiGroups: [apps]
+    resources: [replicasets, statefulsets]
+    verbs: [get]
+  # Drains evict at most one Redis node at a time.
+  - apiGroups: [policy]
+    resources: [poddisruptionbudgets]
+    verbs: [list, watch, create, patch]
+  # Limit access to Redis nodes.
+  - apiGroups: [networking.k8s.io]
+    resources: [networkpolicies]
+    verbs: [list, watch, create, patch]
+  # The holder is the only endpoint of its Service. IPv4 and IPv6 have separate slices.
+  - apiGroups: [discovery.k8s.io]
+    resources: [endpointslices]
+    verbs: [list, watch, create, patch, delete]
+  # OpenShift needs it for EndpointSlices with addresses of pods.
+  - apiGroups: [discovery.k8s.io]
+    resources: [endpointslices/restricted]
+    verbs: [create]
+  # Bind the role holdfast-sidecar to the ServiceAccounts of a lock's pods. The operator can grant only rights that it has
+  # itself.
+  - apiGroups: [rbac.authorization.k8s.io]
+    resources: [rolebindings]
+    verbs: [list, watch, create, patch, delete]
+  # Pod conditions show candidates and holders, and the pods of Redis nodes show their machines. get: for a Redis node's
+  # pod before its replacement.
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [get, list, watch]
+  # To find the volume of a Redis node that shares its machine with another.
+  - apiGroups: [""]
+    resources: [persistentvolumeclaims]
+    verbs: [get]
+  # Replaces and moves Redis nodes by eviction, so that the disruption budget applies.
+  - apiGroups: [""]
+    resources: [pods/eviction]
+    verbs: [create]
+  # The holder's label, the annotation that requests a hand-over, and conditions that a sidecar cannot correct any more.
+  # This subresource accepts all three, and never changes a pod's spec.
+  - apiGroups: [""]
+    resources: [pods/status]
+    verbs: [patch]
+  # Only to bind holdfast-sidecar, which has this right.
+  - apiGroups: [holdfast.dev]
+    resources: [podconditions]
+    verbs: [report]
+  - apiGroups: [""]
+    resources: [events]
+    verbs: [create]
+---
+# Source: holdfast/templates/rbac/sidecar.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: holdfast-sidecar
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "0.1.0-SNAPSHOT"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+rules:
+  - apiGroups: [""]
+    resources: [pods/status]
+    verbs: [patch]
+  # There is no such resource. By this right, the policy recognizes the accounts with this role.
+  - apiGroups: [holdfast.dev]
+    resources: [podconditions]
+    verbs: [report]
+
+---
+# Source: holdfast/templates/rbac/view.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: holdfast-view
+  labels:
+    rbac.authorization.k8s.io/aggregate-to-view: "true"
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "0.1.0-SNAPSHOT"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+rules:
+  - apiGroups: [holdfast.dev]
+    resources: [distributedlocks, redisnodesets]
+    verbs: [get, list, watch]
+
+---
+# Source: holdfast/templates/rbac/operator-machines.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: holdfast-operator-machines
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "0.1.0-SNAPSHOT"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: holdfast-operator-machines
+subjects:
+  - kind: ServiceAccount
+    name: holdfast-operator
+    namespace: holdfast-system
+
+---
+# Source: holdfast/templates/rbac/operator-namespaces.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: holdfast-operator-namespaces
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "0.1.0-SNAPSHOT"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: holdfast-operator-namespaces
+subjects:
+  - kind: ServiceAccount
+    name: holdfast-operator
+    namespace: holdfast-system
+
+---
+# Source: holdfast/templates/rbac/operator-webhook.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: holdfast-operator-webhook
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "0.1.0-SNAPSHOT"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: holdfast-operator-webhook
+subjects:
+  - kind: ServiceAccount
+    name: holdfast-operator
+    namespace: holdfast-system
+
+---
+# Source: holdfast/templates/rbac/operator.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: holdfast-operator
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "0.1.0-SNAPSHOT"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: holdfast-operator
+subjects:
+  - kind: ServiceAccount
+    name: holdfast-operator
+    namespace: holdfast-system
+
+---
+# Source: holdfast/templates/rbac/operator-own-namespace.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: holdfast-operator-own
+  namespace: holdfast-system
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "0.1.0-SNAPSHOT"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+rules:
+  # The election of the replica that reconciles.
+  - apiGroups: [coordination.k8s.io]
+    resources: [leases]
+    verbs: [create, get, patch, update]
+  # The cluster's RedisNodeSet. RBAC cannot limit the creation to a name.
+  - apiGroups: [holdfast.dev]
+    resources: [redisnodesets]
+    verbs: [create]
+  - apiGroups: [holdfast.dev]
+    resources: [redisnodesets]
+    resourceNames: [cluster]
+    verbs: [patch]
+  # The webhook's certificate with its CA. RBAC cannot limit the creation to a name.
+  - apiGroups: [""]
+    resources: [secrets]
+    verbs: [create]
+  # Any replica may renew the certificate.
+  - apiGroups: [""]
+    resources: [secrets]
+    resourceNames: [holdfast-webhook-certificate]
+    verbs: [get, update]
+---
+# Source: holdfast/templates/rbac/operator-own-namespace.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: holdfast-operator-own
+  namespace: holdfast-system
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "0.1.0-SNAPSHOT"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: holdfast-operator-own
+subjects:
+  - kind: ServiceAccount
+    name: holdfast-operator
+    namespace: holdfast-system
+
+---
+# Source: holdfast/templates/webhook/service.yaml
+apiVersion: v1
+kind: Service
+metadata:
+  name: holdfast-webhook
+  namespace: holdfast-system
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "0.1.0-SNAPSHOT"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+spec:
+  selector:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/component: operator
+  ports:
+    - name: https
+      port: 443
+      targetPort: webhook
+
+---
+# Source: holdfast/templates/operator/deployment.yaml
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: holdfast-operator
+  namespace: holdfast-system
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "0.1.0-SNAPSHOT"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+    app.kubernetes.io/component: operator
+  annotations:
+    pauses-shards: "true"
+spec:
+  replicas: 2
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: holdfast
+      app.kubernetes.io/component: operator
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: holdfast
+        app.kubernetes.io/instance: holdfast
+        app.kubernetes.io/version: "0.1.0-SNAPSHOT"
+        app.kubernetes.io/managed-by: Helm
+        helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+        app.kubernetes.io/component: operator
+      annotations:
+        kubectl.kubernetes.io/default-container: operator
+    spec:
+      serviceAccountName: holdfast-operator
+      # Otherwise a Service holdfast-x in this namespace would set HOLDFAST_X_PORT.
+      enableServiceLinks: false
+      # The image sets the user, or OpenShift does.
+      securityContext:
+        runAsNonRoot: true
+        seccompProfile:
+          type: RuntimeDefault
+      nodeSelector:
+        kubernetes.io/os: linux
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: holdfast
+              app.kubernetes.io/component: operator
+      containers:
+        - name: operator
+          image: ghcr.io/holdfast-dev/operator:0.1.0-SNAPSHOT
+          imagePullPolicy: IfNotPresent
+          env:
+            - name: HOLDFAST_NAMESPACE
+              valueFrom:
+                fieldRef:
+                  apiVersion: v1
+                  fieldPath: metadata.namespace
+            - name: HOLDFAST_POD
+              valueFrom:
+                fieldRef:
+                  apiVersion: v1
+                  fieldPath: metadata.name
+            - name: HOLDFAST_SIDECAR_IMAGE
+              value: ghcr.io/holdfast-dev/sidecar:0.1.0-SNAPSHOT
+            - name: HOLDFAST_SIDECAR_PULL_POLICY
+              value: IfNotPresent
+            - name: HOLDFAST_SIDECAR_LOG_LEVEL
+              value: "INFO"
+            - name: HOLDFAST_SIDECAR_RESUME
+              value: "true"
+            - name: HOLDFAST_WAIT_CONTAINER
+              value: "true"
+            - name: HOLDFAST_SIDECAR_RESOURCES
+              value: "{\"limits\":{\"memory\":\"160Mi\"},\"requests\":{\"cpu\":\"10m\",\"memory\":\"48Mi\"}}"
+            - name: HOLDFAST_SIDECAR_AUTO_CPU
+              value: UNLESS_UPGRADED
+            - name: HOLDFAST_CLUSTER_NODE_SET
+              value: "{\"nodes\":3,\"pods\":1000}"
+            - name: HOLDFAST_OWN_NODE_SET
+              value: "{\"nodes\":3}"
+            - name: HOLDFAST_LOG_LEVEL
+              value: "INFO"
+            - name: HOLDFAST_SECRET_PROPAGATION_TIMEOUT
+              value: "5m"
+            - name: HOLDFAST_WATCH_NAMESPACES
+              value: ""
+          ports:
+            - name: webhook
+              containerPort: 9443
+            - name: http
+              containerPort: 8080
+          startupProbe:
+            httpGet:
+              path: /livez
+              port: http
+            periodSeconds: 1
+            timeoutSeconds: 5
+            failureThreshold: 300
+          readinessProbe:
+            httpGet:
+              path: /readyz
+              port: http
+            periodSeconds: 5
+            timeoutSeconds: 3
+          livenessProbe:
+            httpGet:
+              path: /livez
+              port: http
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          resources:
+            limits:
+              memory: 384Mi
+            requests:
+              cpu: 50m
+              memory: 192Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop:
+                - ALL
+          terminationMessagePolicy: FallbackToLogsOnError
+
+---
+# Source: holdfast/templates/webhook/configuration.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: MutatingWebhookConfiguration
+metadata:
+  name: holdfast
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "0.1.0-SNAPSHOT"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+  annotations:
+    admissions.enforcer/disabled: "true"
+webhooks:
+  - name: inject.holdfast.dev
+    admissionReviewVersions: [v1]
+    clientConfig:
+      # The operator adds the caBundle.
+      service:
+        name: holdfast-webhook
+        namespace: holdfast-system
+        path: /mutate
+        port: 443
+    rules:
+      - apiGroups: [""]
+        apiVersions: [v1]
+        operations: [CREATE]
+        resources: [pods]
+        scope: Namespaced
+    objectSelector:
+      matchLabels:
+        holdfast.dev/inject: "true"
+    # The operator's own pods must start without the webhook.
+    namespaceSelector:
+      matchExpressions:
+        - key: kubernetes.io/metadata.name
+          operator: NotIn
+          values:
+            - kube-system
+            - kube-node-lease
+            - holdfast-system
+    failurePolicy: Ignore
+    matchPolicy: Equivalent
+    reinvocationPolicy: IfNeeded
+    sideEffects: None
+    timeoutSeconds: 5
+  # Gives a new lock the own nodes of its namespace. Only namespaces with the label depend on it.
+  - name: own-nodes.holdfast.dev
+    admissionReviewVersions: [v1]
+    clientConfig:
+      # The operator adds the caBundle.
+      service:
+        name: holdfast-webhook
+        namespace: holdfast-system
+        path: /mutate
+        port: 443
+    rules:
+      - apiGroups: [holdfast.dev]
+        apiVersions: [v1alpha1]
+        operations: [CREATE]
+        resources: [distributedlocks]
+        scope: Namespaced
+    namespaceSelector:
+      matchLabels:
+        holdfast.dev/nodes: own
+      matchExpressions:
+        - key: kubernetes.io/metadata.name
+          operator: NotIn
+          values:
+            - kube-system
+            - kube-node-lease
+            - holdfast-system
+    matchConditions:
+      - name: names-no-node-set
+        expression: "!object.?spec.?nodeSet.hasValue()"
+    # Otherwise the lock would stay on the cluster's Redis for good.
+    failurePolicy: Fail
+    matchPolicy: Equivalent
+    sideEffects: None
+    timeoutSeconds: 5
+  # The file of such a lock has no nodeSet, so kubectl replace would remove it. The namespace may have lost its label since.
+  - name: keep-nodes.holdfast.dev
+    admissionReviewVersions: [v1]
+    clientConfig:
+      # The operator adds the caBundle.
+      service:
+        name: holdfast-webhook
+        namespace: holdfast-system
+        path: /mutate
+        port: 443
+    rules:
+      - apiGroups: [holdfast.dev]
+        apiVersions: [v1alpha1]
+        operations: [UPDATE]
+        resources: [distributedlocks]
+        scope: Namespaced
+    # It is enough that the old lock has the label.
+    objectSelector:
+      matchLabels:
+        holdfast.dev/nodes: own
+    namespaceSelector:
+      matchExpressions:
+        - key: kubernetes.io/metadata.name
+          operator: NotIn
+          values:
+            - kube-system
+            - kube-node-lease
+            - holdfast-system
+    matchConditions:
+      - name: leaves-out-the-node-set
+        expression: oldObject.?spec.?nodeSet.hasValue() && !object.?spec.?nodeSet.hasValue()
+    failurePolicy: Fail
+    matchPolicy: Equivalent
+    sideEffects: None
+    timeoutSeconds: 5
+
+---
+# Source: holdfast/templates/policies/injected.yaml
+# The API server loads new policies only once a second, but new webhooks at once. So right after an installation, this
+# webhook refuses the same pods. Later the policy refuses them first, with a better message.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingWebhookConfiguration
+metadata:
+  name: holdfast-injected
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "0.1.0-SNAPSHOT"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+  annotations:
+    admissions.enforcer/disabled: "true"
+webhooks:
+  - name: operator-not-ready.holdfast.dev
+    admissionReviewVersions: [v1]
+    # Each call must fail, so there is no caBundle, and the operator does not serve this path.
+    clientConfig:
+      service:
+        name: holdfast-webhook
+        namespace: holdfast-system
+        path: /refuse
+        port: 443
+    rules:
+      - apiGroups: [""]
+        apiVersions: [v1]
+        operations: [CREATE]
+        resources: [pods]
+        scope: Namespaced
+    objectSelector:
+      matchLabels:
+        holdfast.dev/inject: "true"
+    namespaceSelector:
+      matchExpressions:
+        - key: kubernetes.io/metadata.name
+          operator: NotIn
+          values:
+            - kube-system
+            - kube-node-lease
+            - holdfast-system
+    matchConditions:
+      - name: has-no-sidecar
+        expression: >-
+          !object.spec.?initContainers.orValue([]).exists(c, c.name == 'holdfast' && c.?restartPolicy.orValue('') == 'Always')
+    failurePolicy: Fail
+    matchPolicy: Equivalent
+    sideEffects: None
+    timeoutSeconds: 1
+
+---
+# Source: holdfast/templates/policies/injected.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: holdfast-injected
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "0.1.0-SNAPSHOT"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    resourceRules:
+      - apiGroups: [""]
+        apiVersions: [v1]
+        operations: [CREATE]
+        resources: [pods]
+        scope: Namespaced
+    objectSelector:
+      matchLabels:
+        holdfast.dev/inject: "true"
+  validations:
+    - expression: >-
+        object.spec.?initContainers.orValue([]).exists(c, c.name == 'holdfast' && c.?restartPolicy.orValue('') == 'Always')
+      message: >-
+        this pod has the label holdfast.dev/inject but no Holdfast sidecar;
+        check that the operator runs (kubectl -n holdfast-system get deployment holdfast-operator)
+        and that the API server reaches its pods on port 9443.
+        Pods in kube-system, kube-node-lease and holdfast-system never get a sidecar
+      reason: Forbidden
+---
+# Source: holdfast/templates/policies/misplaced.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: holdfast-workload-mistakes
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "0.1.0-SNAPSHOT"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+spec:
+  failurePolicy: Ignore
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
+    resourceRules:
+      - apiGroups: [apps]
+        apiVersions: [v1]
+        operations: [CREATE, UPDATE]
+        resources: [deployments, statefulsets, daemonsets, replicasets]
+        scope: Namespaced
+      - apiGroups: [batch]
+        apiVersions: [v1]
+        operations: [CREATE, UPDATE]
+        resources: [jobs, cronjobs]
+        scope: Namespaced
+  matchConditions:
+    - name: mentions-holdfast
+      expression: >-
+        [dyn(object), dyn(object).spec.?jobTemplate.orValue(dyn(object))].exists(around,
+          around.?metadata.?annotations.orValue({}).exists(key, key.startsWith('holdfast.dev/')))
+    - name: has-no-controller
+      expression: "!object.metadata.?ownerReferences.orValue([]).exists(owner, owner.?controller.orValue(false))"
+  variables:
+    # The annotations that are missing in the template, after the change and before it.
+    - name: misplaced
+      expression: >-
+        [dyn(object), dyn(oldObject)].map(it, it == null ? [] :
+          [['holdfast.dev/start', '^WhenHeld$'], ['holdfast.dev/on-lost', '^Stop$'], ['holdfast.dev/locks', '[a-z0-9]']].filter(key,
+            [it, it.spec.?jobTemplate.orValue(it)].exists(around, around.?metadata.?annotations[?key[0]].orValue('').matches(key[1])) &&
+            !it.spec.?jobTemplate.orValue(it).spec.template.?metadata.?annotations[?key[0]].hasValue()).map(key, key[0]))
+    - name: added
+      expression: variables.misplaced[0].filter(key, !(key in variables.misplaced[1]))
+  validations:
+    - expression: >-
+        size(variables.added) == 0 ||
+        !(dyn(object).spec.?jobTemplate.orValue(dyn(object)).spec.template.?metadata.?labels[?'holdfast.dev/inject'].orValue('') in ['', 'true'])
+      messageExpression: >-
+        request.kind.kind + ' ' + object.metadata.name + ' has the annotation ' + variables.added[0] +
+        ' outside its pod template, so its pods could work without their lock; move it to spec.' +
+        (request.kind.kind == 'CronJob' ? 'jobTemplate.spec.' : '') + 'template.metadata'
+      reason: Forbidden
+---
+# Source: holdfast/templates/policies/mistakes.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: holdfast-pod-mistakes
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "0.1.0-SNAPSHOT"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+spec:
+  # The policy reads the keys of every pod. If a pod has too many for CEL's cost limit, Holdfast must not stop it.
+  failurePolicy: Ignore
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
+    resourceRules:
+      - apiGroups: [""]
+        apiVersions: [v1]
+        operations: [CREATE]
+        resources: [pods]
+        scope: Namespaced
+  matchConditions:
+    # A copy by kubectl debug may have neither labels nor annotations, but it has the volumes.
+    - name: mentions-holdfast
+      expression: >-
+        ([dyn(dyn(object).?metadata.orValue({}))] + []).exists(m,
+          [m.?labels.orValue({}), m.?annotations.orValue({})].exists(keys, keys.exists(key,
+            key.matches('(?i)^([^/]*[.])?holdfast[.]dev/|^((sidecar[.])?holdfast([.][a-z]+)?/|holdfast.dev/.|.?oldfast.dev/|.holdfast.dev/|ohldfast.dev/|h.?ldfast.dev/|h.oldfast.dev/|hlodfast.dev/|ho.?dfast.dev/|ho.ldfast.dev/|hodlfast.dev/|hol.?fast.dev/|hol.dfast.dev/|holfdast.dev/|hold.?ast.dev/|hold.fast.dev/|holdafst.dev/|holdf.?st.dev/|holdf.ast.dev/|holdfsat.dev/|holdfa.?t.dev/|holdfa.st.dev/|holdfats.dev/|holdfas.?.dev/|holdfas.t.dev/|holdfas.tdev/|holdfast.?dev/|holdfast..dev/|holdfastd.ev/|holdfast..?ev/|holdfast.edv/|holdfast.d.?v/|holdfast.d.ev/|holdfast.dve/|holdfast.de.?/|holdfast.de.v/|holdfast.de/v|holdfast.dev.?|holdfast.dev./)(inject.|.?nject|.inject|niject|i.?ject|i.nject|ijnect|in.?ect|in.ject|inejct|inj.?ct|inj.ect|injcet|inje.?t|inje.ct|injetc|injec.?|injec.t|injection|locks.|.?ocks|.locks|olcks|l.?cks|l.ocks|lcoks|lo.?ks|lo.cks|lokcs|loc.?s|loc.ks|locsk|lock.?|lock.s|start.|.?tart|.start|tsart|s.?art|s.tart|satrt|st.?rt|st.art|strat|sta.?t|sta.rt|statr|star.?|star.t|on-lost.|.?n-lost|.on-lost|no-lost|o.?-lost|o.n-lost|o-nlost|on.?lost|on.-lost|onl-ost|on-.?ost|on-.lost|on-olst|on-l.?st|on-l.ost|on-lsot|on-lo.?t|on-lo.st|on-lots|on-los.?|on-los.t)$')))) ||
+        dyn(object).spec.?volumes.orValue([]).exists(v, v.name == 'holdfast' &&
+          v.?projected.?sources.orValue([]).exists(s, s.?serviceAccountToken.?path.orValue('') == 'kubernetes/token'))
+  variables:
+    - name: pod
+      expression: >-
+        dyn(object)
+    - name: subject
+      expression: >-
+        request.kind.kind == 'Pod' ? 'this pod' : 'the pod template of ' + request.kind.kind + ' ' + object.metadata.name
+    - name: labels
+      expression: dyn(variables.pod.?metadata.?labels.orValue({}))
+    - name: annotations
+      expression: dyn(variables.pod.?metadata.?annotations.orValue({}))
+    - name: label
+      expression: string(variables.labels[?'holdfast.dev/inject'].orValue(''))
+    - name: locks
+      expression: >-
+        string(variables.annotations[?'holdfast.dev/locks'].orValue('')).split(',').map(lock, lock.trim()).filter(lock, lock != '')
+    - name: start
+      expression: string(variables.annotations[?'holdfast.dev/start'].orValue('Always'))
+    - name: onLost
+      expression: string(variables.annotations[?'holdfast.dev/on-lost'].orValue('Continue'))
+    - name: refusals
+      expression: "['false', 'disabled', 'no', 'off', '0']"
+    - name: optsOut
+      expression: variables.label.lowerAscii() in variables.refusals
+    # The keys that are meant for Holdfast, on the pod first and then around it.
+    - name: keys
+      expression: >-
+        ([dyn(variables.pod.?metadata.orValue({}))] + []).map(m,
+          m.?labels.orValue({}).map(key, {'kind': 'label', 'key': string(key), 'value': string(m.labels[key])}) +
+          m.?annotations.orValue({}).map(key, {'kind': 'annotation', 'key': string(key), 'value': string(m.annotations[key])})
+        ).map(found, found.filter(it, it.key.matches('(?i)^([^/]*[.])?holdfast[.]dev/|^((sidecar[.])?holdfast([.][a-z]+)?/|holdfast.dev/.|.?oldfast.dev/|.holdfast.dev/|ohldfast.dev/|h.?ldfast.dev/|h.oldfast.dev/|hlodfast.dev/|ho.?dfast.dev/|ho.ldfast.dev/|hodlfast.dev/|hol.?fast.dev/|hol.dfast.dev/|holfdast.dev/|hold.?ast.dev/|hold.fast.dev/|holdafst.dev/|holdf.?st.dev/|holdf.ast.dev/|holdfsat.dev/|holdfa.?t.dev/|holdfa.st.dev/|holdfats.dev/|holdfas.?.dev/|holdfas.t.dev/|holdfas.tdev/|holdfast.?dev/|holdfast..dev/|holdfastd.ev/|holdfast..?ev/|holdfast.edv/|holdfast.d.?v/|holdfast.d.ev/|holdfast.dve/|holdfast.de.?/|holdfast.de.v/|holdfast.de/v|holdfast.dev.?|holdfast.dev./)(inject.|.?nject|.inject|niject|i.?ject|i.nject|ijnect|in.?ect|in.ject|inejct|inj.?ct|inj.ect|injcet|inje.?t|inje.ct|injetc|injec.?|injec.t|injection|locks.|.?ocks|.locks|olcks|l.?cks|l.ocks|lcoks|lo.?ks|lo.cks|lokcs|loc.?s|loc.ks|locsk|lock.?|lock.s|start.|.?tart|.start|tsart|s.?art|s.tart|satrt|st.?rt|st.art|strat|sta.?t|sta.rt|statr|star.?|star.t|on-lost.|.?n-lost|.on-lost|no-lost|o.?-lost|o.n-lost|o-nlost|on.?lost|on.-lost|onl-ost|on-.?ost|on-.lost|on-olst|on-l.?st|on-l.ost|on-lsot|on-lo.?t|on-lo.st|on-lots|on-los.?|on-los.t)$')))
+    - name: known
+      expression: >-
+        '^label (holdfast[.]dev/inject|holder[.]holdfast[.]dev/.+)$|' +
+        '^annotation (holdfast[.]dev/(locks|start|on-lost|node-sets|shard-counts|cannot-resume|may-start)|(fencing-token|shards|resign|rollout|named|nudge)[.]holdfast[.]dev/.+)$|' +
+        '^annotation holdfast[.]dev/sidecar-(port|health-port|(cpu|memory)-(request|limit))$'
+    # `meant` is set if the key asks for something that the pod does not get by the right key. Any other key may be one of a
+    # newer version, so it must not stop a pod after a rollback.
+    - name: unknown
+      expression: >-
+        variables.keys[0].filter(it, !(it.kind + ' ' + it.key).matches(variables.known)).map(it, {
+          'name': string(it.kind + ' ' + it.key),
+          'meant':
+            it.key.matches('(?i)(/|^holdfast.dev.?)(locks.|.?ocks|.locks|olcks|l.?cks|l.ocks|lcoks|lo.?ks|lo.cks|lokcs|loc.?s|loc.ks|locsk|lock.?|lock.s)$') &&
+            it.value.split(',').exists(lock, lock.trim() != '' && !(lock.trim() in variables.locks))
+            ? 'annotation holdfast.dev/locks'
+            : variables.start != 'WhenHeld' && (it.value.matches('(?i)^when.?held$') ||
+              variables.label == 'true' && it.value.lowerAscii() != 'always' &&
+              it.key.matches('(?i)(/|^holdfast.dev.?)(start.|.?tart|.start|tsart|s.?art|s.tart|satrt|st.?rt|st.art|strat|sta.?t|sta.rt|statr|star.?|star.t)$'))
+            ? 'annotation holdfast.dev/start'
+            : variables.onLost != 'Stop' && it.value.lowerAscii() == 'stop' &&
+              it.key.matches('(?i)(/|^holdfast.dev.?)(on-lost.|.?n-lost|.on-lost|no-lost|o.?-lost|o.n-lost|o-nlost|on.?lost|on.-lost|onl-ost|on-.?ost|on-.lost|on-olst|on-l.?st|on-l.ost|on-lsot|on-lo.?t|on-lo.st|on-lots|on-los.?|on-los.t)$')
+            ? 'annotation holdfast.dev/on-lost'
+            : variables.label != 'true' && it.value != '' && !(it.value.lowerAscii() in variables.refusals) &&
+              it.key.matches('(?i)(/|^holdfast.dev.?)(inject.|.?nject|.inject|niject|i.?ject|i.nject|ijnect|in.?ect|in.ject|inejct|inj.?ct|inj.ect|injcet|inje.?t|inje.ct|injetc|injec.?|injec.t|injection)$')
+            ? 'label holdfast.dev/inject'
+            : ''})
+    - name: misspelled
+      expression: variables.unknown.filter(it, it.meant != '')
+    # What an earlier injection has left in a pod that was copied.
+    - name: sidecars
+      expression: >-
+        variables.pod.spec.?initContainers.orValue([]).filter(c,
+          c.name == 'holdfast' && c.?volumeMounts.orValue([]).exists(m, m.mountPath == '/etc/holdfast'))
+    - name: environment
+      expression: dyn(variables.sidecars[?0].?env.orValue([]))
+    - name: sidecarWaits
+      expression: variables.environment.exists(e, e.name == 'HOLDFAST_START' && e.?value.orValue('') == 'WhenHeld')
+    - name: isCopy
+      expression: size(variables.sidecars) > 0 && variables.label != 'true'
+    - name: volumes
+      expression: variables.pod.spec.?volumes.orValue([]).filter(v, has(v.projected) && has(v.projected.sources))
+    - name: wasWhenHeld
+      expression: >-
+        variables.volumes.exists(v, v.name == 'holdfast' &&
+          v.projected.sources.exists(s, s.?downwardAPI.?items.orValue([]).exists(item, item.path == 'when-held')))
+    - name: mountsOtherLocks
+      expression: >-
+        variables.volumes.exists(v, v.name == 'holdfast-locks' && variables.locks.exists(lock,
+          !v.projected.sources.exists(s, s.?secret.?name.orValue('') == 'holdfast-' + lock + '-lock')))
+    # Why the pod must not be created; empty if it may. The first reason counts, because one mistake often causes several.
+    - name: mistake
+      expression: >-
+        variables.isCopy
+        ? (variables.environment.exists(e, e.name == 'HOLDFAST_INJECT_LABEL') ? '' :
+          'is a copy of a pod with the sidecar of an older version, which would take the lock unseen; ' +
+          'recreate the original first, or run kubectl debug without --copy-to')
+        : variables.optsOut
+        ? ''
+        : size(variables.misspelled) > 0
+        ? 'has the ' + variables.misspelled[0].name + ', which Holdfast does not read; write the ' + variables.misspelled[0].meant
+        : variables.label != '' && variables.label != 'true'
+        ? 'has the label holdfast.dev/inject: "' + variables.label + '"; write "true", or "false" to run without a lock'
+        : variables.label == '' && variables.wasWhenHeld
+        ? 'is a copy of a pod with holdfast.dev/start: WhenHeld and has no sidecar, so it would work without the lock; ' +
+          'run kubectl debug without --copy-to'
+        : variables.label == '' && (size(variables.locks) > 0 || !(variables.start in ['', 'Always']))
+        ? 'has the annotation holdfast.dev/' + (size(variables.locks) > 0 ? 'locks' : 'start') + ' but no label holdfast.dev/inject; ' +
+          'set that label to "true" beside the annotation, on the pod template, or to "false" to run without a lock'
+        : size(variables.sidecars) > 0 && (variables.mountsOtherLocks || variables.start == 'WhenHeld' && !variables.sidecarWaits)
+        ? 'has a copied sidecar that does not match holdfast.dev/locks or holdfast.dev/start; ' +
+          'remove the init container "holdfast" and the volumes "holdfast" and "holdfast-locks"'
+        : size(variables.sidecars) > 0 && variables.onLost == 'Stop' && !variables.environment.exists(e, e.name == 'HOLDFAST_STOP_WITHIN')
+        ? 'has holdfast.dev/on-lost: Stop, but a sidecar that would not stop it; ' +
+          'wait until the operator is upgraded, or remove the init container "holdfast" from a copy'
+        : ''
+  validations:
+    - expression: variables.mistake == ''
+      messageExpression: variables.subject + ' ' + variables.mistake
+      reason: Forbidden
+---
+# Source: holdfast/templates/policies/mistakes.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: holdfast-pod-warnings
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "0.1.0-SNAPSHOT"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+spec:
+  # The policy reads the keys of every pod. If a pod has too many for CEL's cost limit, Holdfast must not stop it.
+  failurePolicy: Ignore
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
+    resourceRules:
+      - apiGroups: [""]
+        apiVersions: [v1]
+        operations: [CREATE]
+        resources: [pods]
+        scope: Namespaced
+  matchConditions:
+    # A copy by kubectl debug may have neither labels nor annotations, but it has the volumes.
+    - name: mentions-holdfast
+      expression: >-
+        ([dyn(dyn(object).?metadata.orValue({}))] + []).exists(m,
+          [m.?labels.orValue({}), m.?annotations.orValue({})].exists(keys, keys.exists(key,
+            key.matches('(?i)^([^/]*[.])?holdfast[.]dev/|^((sidecar[.])?holdfast([.][a-z]+)?/|holdfast.dev/.|.?oldfast.dev/|.holdfast.dev/|ohldfast.dev/|h.?ldfast.dev/|h.oldfast.dev/|hlodfast.dev/|ho.?dfast.dev/|ho.ldfast.dev/|hodlfast.dev/|hol.?fast.dev/|hol.dfast.dev/|holfdast.dev/|hold.?ast.dev/|hold.fast.dev/|holdafst.dev/|holdf.?st.dev/|holdf.ast.dev/|holdfsat.dev/|holdfa.?t.dev/|holdfa.st.dev/|holdfats.dev/|holdfas.?.dev/|holdfas.t.dev/|holdfas.tdev/|holdfast.?dev/|holdfast..dev/|holdfastd.ev/|holdfast..?ev/|holdfast.edv/|holdfast.d.?v/|holdfast.d.ev/|holdfast.dve/|holdfast.de.?/|holdfast.de.v/|holdfast.de/v|holdfast.dev.?|holdfast.dev./)(inject.|.?nject|.inject|niject|i.?ject|i.nject|ijnect|in.?ect|in.ject|inejct|inj.?ct|inj.ect|injcet|inje.?t|inje.ct|injetc|injec.?|injec.t|injection|locks.|.?ocks|.locks|olcks|l.?cks|l.ocks|lcoks|lo.?ks|lo.cks|lokcs|loc.?s|loc.ks|locsk|lock.?|lock.s|start.|.?tart|.start|tsart|s.?art|s.tart|satrt|st.?rt|st.art|strat|sta.?t|sta.rt|statr|star.?|star.t|on-lost.|.?n-lost|.on-lost|no-lost|o.?-lost|o.n-lost|o-nlost|on.?lost|on.-lost|onl-ost|on-.?ost|on-.lost|on-olst|on-l.?st|on-l.ost|on-lsot|on-lo.?t|on-lo.st|on-lots|on-los.?|on-los.t)$')))) ||
+        dyn(object).spec.?volumes.orValue([]).exists(v, v.name == 'holdfast' &&
+          v.?projected.?sources.orValue([]).exists(s, s.?serviceAccountToken.?path.orValue('') == 'kubernetes/token'))
+  variables:
+    - name: pod
+      expression: >-
+        dyn(object)
+    - name: subject
+      expression: >-
+        request.kind.kind == 'Pod' ? 'this pod' : 'the pod template of ' + request.kind.kind + ' ' + object.metadata.name
+    - name: labels
+      expression: dyn(variables.pod.?metadata.?labels.orValue({}))
+    - name: annotations
+      expression: dyn(variables.pod.?metadata.?annotations.orValue({}))
+    - name: label
+      expression: string(variables.labels[?'holdfast.dev/inject'].orValue(''))
+    - name: locks
+      expression: >-
+        string(variables.annotations[?'holdfast.dev/locks'].orValue('')).split(',').map(lock, lock.trim()).filter(lock, lock != '')
+    - name: start
+      expression: string(variables.annotations[?'holdfast.dev/start'].orValue('Always'))
+    - name: onLost
+      expression: string(variables.annotations[?'holdfast.dev/on-lost'].orValue('Continue'))
+    - name: refusals
+      expression: "['false', 'disabled', 'no', 'off', '0']"
+    - name: optsOut
+      expression: variables.label.lowerAscii() in variables.refusals
+    # The keys that are meant for Holdfast, on the pod first and then around it.
+    - name: keys
+      expression: >-
+        ([dyn(variables.pod.?metadata.orValue({}))] + []).map(m,
+          m.?labels.orValue({}).map(key, {'kind': 'label', 'key': string(key), 'value': string(m.labels[key])}) +
+          m.?annotations.orValue({}).map(key, {'kind': 'annotation', 'key': string(key), 'value': string(m.annotations[key])})
+        ).map(found, found.filter(it, it.key.matches('(?i)^([^/]*[.])?holdfast[.]dev/|^((sidecar[.])?holdfast([.][a-z]+)?/|holdfast.dev/.|.?oldfast.dev/|.holdfast.dev/|ohldfast.dev/|h.?ldfast.dev/|h.oldfast.dev/|hlodfast.dev/|ho.?dfast.dev/|ho.ldfast.dev/|hodlfast.dev/|hol.?fast.dev/|hol.dfast.dev/|holfdast.dev/|hold.?ast.dev/|hold.fast.dev/|holdafst.dev/|holdf.?st.dev/|holdf.ast.dev/|holdfsat.dev/|holdfa.?t.dev/|holdfa.st.dev/|holdfats.dev/|holdfas.?.dev/|holdfas.t.dev/|holdfas.tdev/|holdfast.?dev/|holdfast..dev/|holdfastd.ev/|holdfast..?ev/|holdfast.edv/|holdfast.d.?v/|holdfast.d.ev/|holdfast.dve/|holdfast.de.?/|holdfast.de.v/|holdfast.de/v|holdfast.dev.?|holdfast.dev./)(inject.|.?nject|.inject|niject|i.?ject|i.nject|ijnect|in.?ect|in.ject|inejct|inj.?ct|inj.ect|injcet|inje.?t|inje.ct|injetc|injec.?|injec.t|injection|locks.|.?ocks|.locks|olcks|l.?cks|l.ocks|lcoks|lo.?ks|lo.cks|lokcs|loc.?s|loc.ks|locsk|lock.?|lock.s|start.|.?tart|.start|tsart|s.?art|s.tart|satrt|st.?rt|st.art|strat|sta.?t|sta.rt|statr|star.?|star.t|on-lost.|.?n-lost|.on-lost|no-lost|o.?-lost|o.n-lost|o-nlost|on.?lost|on.-lost|onl-ost|on-.?ost|on-.lost|on-olst|on-l.?st|on-l.ost|on-lsot|on-lo.?t|on-lo.st|on-lots|on-los.?|on-los.t)$')))
+    - name: known
+      expression: >-
+        '^label (holdfast[.]dev/inject|holder[.]holdfast[.]dev/.+)$|' +
+        '^annotation (holdfast[.]dev/(locks|start|on-lost|node-sets|shard-counts|cannot-resume|may-start)|(fencing-token|shards|resign|rollout|named|nudge)[.]holdfast[.]dev/.+)$|' +
+        '^annotation holdfast[.]dev/sidecar-(port|health-port|(cpu|memory)-(request|limit))$'
+    # `meant` is set if the key asks for something that the pod does not get by the right key. Any other key may be one of a
+    # newer version, so it must not stop a pod after a rollback.
+    - name: unknown
+      expression: >-
+        variables.keys[0].filter(it, !(it.kind + ' ' + it.key).matches(variables.known)).map(it, {
+          'name': string(it.kind + ' ' + it.key),
+          'meant':
+            it.key.matches('(?i)(/|^holdfast.dev.?)(locks.|.?ocks|.locks|olcks|l.?cks|l.ocks|lcoks|lo.?ks|lo.cks|lokcs|loc.?s|loc.ks|locsk|lock.?|lock.s)$') &&
+            it.value.split(',').exists(lock, lock.trim() != '' && !(lock.trim() in variables.locks))
+            ? 'annotation holdfast.dev/locks'
+            : variables.start != 'WhenHeld' && (it.value.matches('(?i)^when.?held$') ||
+              variables.label == 'true' && it.value.lowerAscii() != 'always' &&
+              it.key.matches('(?i)(/|^holdfast.dev.?)(start.|.?tart|.start|tsart|s.?art|s.tart|satrt|st.?rt|st.art|strat|sta.?t|sta.rt|statr|star.?|star.t)$'))
+            ? 'annotation holdfast.dev/start'
+            : variables.onLost != 'Stop' && it.value.lowerAscii() == 'stop' &&
+              it.key.matches('(?i)(/|^holdfast.dev.?)(on-lost.|.?n-lost|.on-lost|no-lost|o.?-lost|o.n-lost|o-nlost|on.?lost|on.-lost|onl-ost|on-.?ost|on-.lost|on-olst|on-l.?st|on-l.ost|on-lsot|on-lo.?t|on-lo.st|on-lots|on-los.?|on-los.t)$')
+            ? 'annotation holdfast.dev/on-lost'
+            : variables.label != 'true' && it.value != '' && !(it.value.lowerAscii() in variables.refusals) &&
+              it.key.matches('(?i)(/|^holdfast.dev.?)(inject.|.?nject|.inject|niject|i.?ject|i.nject|ijnect|in.?ect|in.ject|inejct|inj.?ct|inj.ect|injcet|inje.?t|inje.ct|injetc|injec.?|injec.t|injection)$')
+            ? 'label holdfast.dev/inject'
+            : ''})
+    - name: misspelled
+      expression: variables.unknown.filter(it, it.meant != '')
+    # What an earlier injection has left in a pod that was copied.
+    - name: sidecars
+      expression: >-
+        variables.pod.spec.?initContainers.orValue([]).filter(c,
+          c.name == 'holdfast' && c.?volumeMounts.orValue([]).exists(m, m.mountPath == '/etc/holdfast'))
+    - name: environment
+      expression: dyn(variables.sidecars[?0].?env.orValue([]))
+    - name: sidecarWaits
+      expression: variables.environment.exists(e, e.name == 'HOLDFAST_START' && e.?value.orValue('') == 'WhenHeld')
+    - name: isCopy
+      expression: size(variables.sidecars) > 0 && variables.label != 'true'
+    - name: volumes
+      expression: variables.pod.spec.?volumes.orValue([]).filter(v, has(v.projected) && has(v.projected.sources))
+    - name: wasWhenHeld
+      expression: >-
+        variables.volumes.exists(v, v.name == 'holdfast' &&
+          v.projected.sources.exists(s, s.?downwardAPI.?items.orValue([]).exists(item, item.path == 'when-held')))
+    - name: mountsOtherLocks
+      expression: >-
+        variables.volumes.exists(v, v.name == 'holdfast-locks' && variables.locks.exists(lock,
+          !v.projected.sources.exists(s, s.?secret.?name.orValue('') == 'holdfast-' + lock + '-lock')))
+    # Why the pod must not be created; empty if it may. The first reason counts, because one mistake often causes several.
+    - name: mistake
+      expression: >-
+        variables.isCopy
+        ? (variables.environment.exists(e, e.name == 'HOLDFAST_INJECT_LABEL') ? '' :
+          'is a copy of a pod with the sidecar of an older version, which would take the lock unseen; ' +
+          'recreate the original first, or run kubectl debug without --copy-to')
+        : variables.optsOut
+        ? ''
+        : size(variables.misspelled) > 0
+        ? 'has the ' + variables.misspelled[0].name + ', which Holdfast does not read; write the ' + variables.misspelled[0].meant
+        : variables.label != '' && variables.label != 'true'
+        ? 'has the label holdfast.dev/inject: "' + variables.label + '"; write "true", or "false" to run without a lock'
+        : variables.label == '' && variables.wasWhenHeld
+        ? 'is a copy of a pod with holdfast.dev/start: WhenHeld and has no sidecar, so it would work without the lock; ' +
+          'run kubectl debug without --copy-to'
+        : variables.label == '' && (size(variables.locks) > 0 || !(variables.start in ['', 'Always']))
+        ? 'has the annotation holdfast.dev/' + (size(variables.locks) > 0 ? 'locks' : 'start') + ' but no label holdfast.dev/inject; ' +
+          'set that label to "true" beside the annotation, on the pod template, or to "false" to run without a lock'
+        : size(variables.sidecars) > 0 && (variables.mountsOtherLocks || variables.start == 'WhenHeld' && !variables.sidecarWaits)
+        ? 'has a copied sidecar that does not match holdfast.dev/locks or holdfast.dev/start; ' +
+          'remove the init container "holdfast" and the volumes "holdfast" and "holdfast-locks"'
+        : size(variables.sidecars) > 0 && variables.onLost == 'Stop' && !variables.environment.exists(e, e.name == 'HOLDFAST_STOP_WITHIN')
+        ? 'has holdfast.dev/on-lost: Stop, but a sidecar that would not stop it; ' +
+          'wait until the operator is upgraded, or remove the init container "holdfast" from a copy'
+        : ''
+    # The operator's own keys on Redis nodes differ between versions.
+    - name: isRedisNode
+      expression: "'holdfast.dev/node-set' in variables.labels && 'holdfast.dev/slot' in variables.labels"
+    - name: ignored
+      expression: variables.unknown.filter(it, it.meant == '').map(it, it.name)
+  validations:
+    - expression: variables.isRedisNode || size(variables.ignored) == 0
+      messageExpression: >-
+        variables.subject + ' has the ' + variables.ignored.join(' and the ') + ', which this version of Holdfast ignores; ' +
+        'it reads the label holdfast.dev/inject and the annotations holdfast.dev/locks, /start, /on-lost, /sidecar-port, ' +
+        '/sidecar-health-port and /sidecar-{cpu,memory}-{request,limit}'
+    - expression: variables.isCopy || !variables.optsOut || variables.start != 'WhenHeld'
+      messageExpression: >-
+        variables.subject + ' has holdfast.dev/start: WhenHeld, but its label holdfast.dev/inject is "' + variables.label +
+        '", so it works without the lock'
+    - expression: "!variables.isCopy || variables.mistake != ''"
+      messageExpression: >-
+        variables.subject + ' has a copied sidecar without the label holdfast.dev/inject: "true", so it takes no lock' +
+        (variables.sidecarWaits ? ', and with WhenHeld its containers never start; run kubectl debug without --copy-to' : '')
+---
+# Source: holdfast/templates/policies/mistakes.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: holdfast-workload-warnings
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "0.1.0-SNAPSHOT"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+spec:
+  # The policy reads the keys of every pod. If a pod has too many for CEL's cost limit, Holdfast must not stop it.
+  failurePolicy: Ignore
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
+    resourceRules:
+      - apiGroups: [apps]
+        apiVersions: [v1]
+        operations: [CREATE, UPDATE]
+        resources: [deployments, statefulsets, daemonsets, replicasets]
+        scope: Namespaced
+      - apiGroups: [batch]
+        apiVersions: [v1]
+        operations: [CREATE, UPDATE]
+        resources: [jobs, cronjobs]
+        scope: Namespaced
+  matchConditions:
+    # A copy by kubectl debug may have neither labels nor annotations, but it has the volumes.
+    - name: mentions-holdfast
+      expression: >-
+        ([dyn(dyn(object).spec.?jobTemplate.orValue(dyn(object)).spec.template.?metadata.orValue({}))] + [dyn(object).metadata, dyn(dyn(object).spec.?jobTemplate.?metadata.orValue({}))]).exists(m,
+          [m.?labels.orValue({}), m.?annotations.orValue({})].exists(keys, keys.exists(key,
+            key.matches('(?i)^([^/]*[.])?holdfast[.]dev/|^((sidecar[.])?holdfast([.][a-z]+)?/|holdfast.dev/.|.?oldfast.dev/|.holdfast.dev/|ohldfast.dev/|h.?ldfast.dev/|h.oldfast.dev/|hlodfast.dev/|ho.?dfast.dev/|ho.ldfast.dev/|hodlfast.dev/|hol.?fast.dev/|hol.dfast.dev/|holfdast.dev/|hold.?ast.dev/|hold.fast.dev/|holdafst.dev/|holdf.?st.dev/|holdf.ast.dev/|holdfsat.dev/|holdfa.?t.dev/|holdfa.st.dev/|holdfats.dev/|holdfas.?.dev/|holdfas.t.dev/|holdfas.tdev/|holdfast.?dev/|holdfast..dev/|holdfastd.ev/|holdfast..?ev/|holdfast.edv/|holdfast.d.?v/|holdfast.d.ev/|holdfast.dve/|holdfast.de.?/|holdfast.de.v/|holdfast.de/v|holdfast.dev.?|holdfast.dev./)(inject.|.?nject|.inject|niject|i.?ject|i.nject|ijnect|in.?ect|in.ject|inejct|inj.?ct|inj.ect|injcet|inje.?t|inje.ct|injetc|injec.?|injec.t|injection|locks.|.?ocks|.locks|olcks|l.?cks|l.ocks|lcoks|lo.?ks|lo.cks|lokcs|loc.?s|loc.ks|locsk|lock.?|lock.s|start.|.?tart|.start|tsart|s.?art|s.tart|satrt|st.?rt|st.art|strat|sta.?t|sta.rt|statr|star.?|star.t|on-lost.|.?n-lost|.on-lost|no-lost|o.?-lost|o.n-lost|o-nlost|on.?lost|on.-lost|onl-ost|on-.?ost|on-.lost|on-olst|on-l.?st|on-l.ost|on-lsot|on-lo.?t|on-lo.st|on-lots|on-los.?|on-los.t)$')))) ||
+        dyn(object).spec.?jobTemplate.orValue(dyn(object)).spec.template.spec.?volumes.orValue([]).exists(v, v.name == 'holdfast' &&
+          v.?projected.?sources.orValue([]).exists(s, s.?serviceAccountToken.?path.orValue('') == 'kubernetes/token'))
+  variables:
+    - name: pod
+      expression: >-
+        dyn(object).spec.?jobTemplate.orValue(dyn(object)).spec.template
+    - name: subject
+      expression: >-
+        request.kind.kind == 'Pod' ? 'this pod' : 'the pod template of ' + request.kind.kind + ' ' + object.metadata.name
+    - name: labels
+      expression: dyn(variables.pod.?metadata.?labels.orValue({}))
+    - name: annotations
+      expression: dyn(variables.pod.?metadata.?annotations.orValue({}))
+    - name: label
+      expression: string(variables.labels[?'holdfast.dev/inject'].orValue(''))
+    - name: locks
+      expression: >-
+        string(variables.annotations[?'holdfast.dev/locks'].orValue('')).split(',').map(lock, lock.trim()).filter(lock, lock != '')
+    - name: start
+      expression: string(variables.annotations[?'holdfast.dev/start'].orValue('Always'))
+    - name: onLost
+      expression: string(variables.annotations[?'holdfast.dev/on-lost'].orValue('Continue'))
+    - name: refusals
+      expression: "['false', 'disabled', 'no', 'off', '0']"
+    - name: optsOut
+      expression: variables.label.lowerAscii() in variables.refusals
+    # The keys that are meant for Holdfast, on the pod first and then around it.
+    - name: keys
+      expression: >-
+        ([dyn(variables.pod.?metadata.orValue({}))] + [dyn(object).metadata, dyn(dyn(object).spec.?jobTemplate.?metadata.orValue({}))]).map(m,
+          m.?labels.orValue({}).map(key, {'kind': 'label', 'key': string(key), 'value': string(m.labels[key])}) +
+          m.?annotations.orValue({}).map(key, {'kind': 'annotation', 'key': string(key), 'value': string(m.annotations[key])})
+        ).map(found, found.filter(it, it.key.matches('(?i)^([^/]*[.])?holdfast[.]dev/|^((sidecar[.])?holdfast([.][a-z]+)?/|holdfast.dev/.|.?oldfast.dev/|.holdfast.dev/|ohldfast.dev/|h.?ldfast.dev/|h.oldfast.dev/|hlodfast.dev/|ho.?dfast.dev/|ho.ldfast.dev/|hodlfast.dev/|hol.?fast.dev/|hol.dfast.dev/|holfdast.dev/|hold.?ast.dev/|hold.fast.dev/|holdafst.dev/|holdf.?st.dev/|holdf.ast.dev/|holdfsat.dev/|holdfa.?t.dev/|holdfa.st.dev/|holdfats.dev/|holdfas.?.dev/|holdfas.t.dev/|holdfas.tdev/|holdfast.?dev/|holdfast..dev/|holdfastd.ev/|holdfast..?ev/|holdfast.edv/|holdfast.d.?v/|holdfast.d.ev/|holdfast.dve/|holdfast.de.?/|holdfast.de.v/|holdfast.de/v|holdfast.dev.?|holdfast.dev./)(inject.|.?nject|.inject|niject|i.?ject|i.nject|ijnect|in.?ect|in.ject|inejct|inj.?ct|inj.ect|injcet|inje.?t|inje.ct|injetc|injec.?|injec.t|injection|locks.|.?ocks|.locks|olcks|l.?cks|l.ocks|lcoks|lo.?ks|lo.cks|lokcs|loc.?s|loc.ks|locsk|lock.?|lock.s|start.|.?tart|.start|tsart|s.?art|s.tart|satrt|st.?rt|st.art|strat|sta.?t|sta.rt|statr|star.?|star.t|on-lost.|.?n-lost|.on-lost|no-lost|o.?-lost|o.n-lost|o-nlost|on.?lost|on.-lost|onl-ost|on-.?ost|on-.lost|on-olst|on-l.?st|on-l.ost|on-lsot|on-lo.?t|on-lo.st|on-lots|on-los.?|on-los.t)$')))
+    - name: known
+      expression: >-
+        '^label (holdfast[.]dev/inject|holder[.]holdfast[.]dev/.+)$|' +
+        '^annotation (holdfast[.]dev/(locks|start|on-lost|node-sets|shard-counts|cannot-resume|may-start)|(fencing-token|shards|resign|rollout|named|nudge)[.]holdfast[.]dev/.+)$|' +
+        '^annotation holdfast[.]dev/sidecar-(port|health-port|(cpu|memory)-(request|limit))$'
+    # `meant` is set if the key asks for something that the pod does not get by the right key. Any other key may be one of a
+    # newer version, so it must not stop a pod after a rollback.
+    - name: unknown
+      expression: >-
+        variables.keys[0].filter(it, !(it.kind + ' ' + it.key).matches(variables.known)).map(it, {
+          'name': string(it.kind + ' ' + it.key),
+          'meant':
+            it.key.matches('(?i)(/|^holdfast.dev.?)(locks.|.?ocks|.locks|olcks|l.?cks|l.ocks|lcoks|lo.?ks|lo.cks|lokcs|loc.?s|loc.ks|locsk|lock.?|lock.s)$') &&
+            it.value.split(',').exists(lock, lock.trim() != '' && !(lock.trim() in variables.locks))
+            ? 'annotation holdfast.dev/locks'
+            : variables.start != 'WhenHeld' && (it.value.matches('(?i)^when.?held$') ||
+              variables.label == 'true' && it.value.lowerAscii() != 'always' &&
+              it.key.matches('(?i)(/|^holdfast.dev.?)(start.|.?tart|.start|tsart|s.?art|s.tart|satrt|st.?rt|st.art|strat|sta.?t|sta.rt|statr|star.?|star.t)$'))
+            ? 'annotation holdfast.dev/start'
+            : variables.onLost != 'Stop' && it.value.lowerAscii() == 'stop' &&
+              it.key.matches('(?i)(/|^holdfast.dev.?)(on-lost.|.?n-lost|.on-lost|no-lost|o.?-lost|o.n-lost|o-nlost|on.?lost|on.-lost|onl-ost|on-.?ost|on-.lost|on-olst|on-l.?st|on-l.ost|on-lsot|on-lo.?t|on-lo.st|on-lots|on-los.?|on-los.t)$')
+            ? 'annotation holdfast.dev/on-lost'
+            : variables.label != 'true' && it.value != '' && !(it.value.lowerAscii() in variables.refusals) &&
+              it.key.matches('(?i)(/|^holdfast.dev.?)(inject.|.?nject|.inject|niject|i.?ject|i.nject|ijnect|in.?ect|in.ject|inejct|inj.?ct|inj.ect|injcet|inje.?t|inje.ct|injetc|injec.?|injec.t|injection)$')
+            ? 'label holdfast.dev/inject'
+            : ''})
+    - name: misspelled
+      expression: variables.unknown.filter(it, it.meant != '')
+    # What an earlier injection has left in a pod that was copied.
+    - name: sidecars
+      expression: >-
+        variables.pod.spec.?initContainers.orValue([]).filter(c,
+          c.name == 'holdfast' && c.?volumeMounts.orValue([]).exists(m, m.mountPath == '/etc/holdfast'))
+    - name: environment
+      expression: dyn(variables.sidecars[?0].?env.orValue([]))
+    - name: sidecarWaits
+      expression: variables.environment.exists(e, e.name == 'HOLDFAST_START' && e.?value.orValue('') == 'WhenHeld')
+    - name: isCopy
+      expression: size(variables.sidecars) > 0 && variables.label != 'true'
+    - name: volumes
+      expression: variables.pod.spec.?volumes.orValue([]).filter(v, has(v.projected) && has(v.projected.sources))
+    - name: wasWhenHeld
+      expression: >-
+        variables.volumes.exists(v, v.name == 'holdfast' &&
+          v.projected.sources.exists(s, s.?downwardAPI.?items.orValue([]).exists(item, item.path == 'when-held')))
+    - name: mountsOtherLocks
+      expression: >-
+        variables.volumes.exists(v, v.name == 'holdfast-locks' && variables.locks.exists(lock,
+          !v.projected.sources.exists(s, s.?secret.?name.orValue('') == 'holdfast-' + lock + '-lock')))
+    # Why the pod must not be created; empty if it may. The first reason counts, because one mistake often causes several.
+    - name: mistake
+      expression: >-
+        variables.isCopy
+        ? (variables.environment.exists(e, e.name == 'HOLDFAST_INJECT_LABEL') ? '' :
+          'is a copy of a pod with the sidecar of an older version, which would take the lock unseen; ' +
+          'recreate the original first, or run kubectl debug without --copy-to')
+        : variables.optsOut
+        ? ''
+        : size(variables.misspelled) > 0
+        ? 'has the ' + variables.misspelled[0].name + ', which Holdfast does not read; write the ' + variables.misspelled[0].meant
+        : variables.label != '' && variables.label != 'true'
+        ? 'has the label holdfast.dev/inject: "' + variables.label + '"; write "true", or "false" to run without a lock'
+        : variables.label == '' && variables.wasWhenHeld
+        ? 'is a copy of a pod with holdfast.dev/start: WhenHeld and has no sidecar, so it would work without the lock; ' +
+          'run kubectl debug without --copy-to'
+        : variables.label == '' && (size(variables.locks) > 0 || !(variables.start in ['', 'Always']))
+        ? 'has the annotation holdfast.dev/' + (size(variables.locks) > 0 ? 'locks' : 'start') + ' but no label holdfast.dev/inject; ' +
+          'set that label to "true" beside the annotation, on the pod template, or to "false" to run without a lock'
+        : size(variables.sidecars) > 0 && (variables.mountsOtherLocks || variables.start == 'WhenHeld' && !variables.sidecarWaits)
+        ? 'has a copied sidecar that does not match holdfast.dev/locks or holdfast.dev/start; ' +
+          'remove the init container "holdfast" and the volumes "holdfast" and "holdfast-locks"'
+        : size(variables.sidecars) > 0 && variables.onLost == 'Stop' && !variables.environment.exists(e, e.name == 'HOLDFAST_STOP_WITHIN')
+        ? 'has holdfast.dev/on-lost: Stop, but a sidecar that would not stop it; ' +
+          'wait until the operator is upgraded, or remove the init container "holdfast" from a copy'
+        : ''
+    # The operator's own keys on Redis nodes differ between versions.
+    - name: isRedisNode
+      expression: "'holdfast.dev/node-set' in variables.labels && 'holdfast.dev/slot' in variables.labels"
+    - name: ignored
+      expression: variables.unknown.filter(it, it.meant == '').map(it, it.name)
+    # Kubernetes and Kustomize repeat the keys of a template around it, which does no harm.
+    - name: misplaced
+      expression: >-
+        (variables.keys[1] + variables.keys[2]).filter(it, !(it in variables.keys[0])).map(it, string(it.kind + ' ' + it.key))
+    # The values of the wrong form. Only the webhook knows which amounts fit the namespace.
+    - name: malformed
+      expression: >-
+        variables.keys[0].filter(it, it.kind == 'annotation' && it.value.trim() != '' && (
+          it.key.matches('^holdfast[.]dev/sidecar-(health-)?port$')
+          ? !(it.value.trim().matches('^[0-9]{1,5}$') && int(it.value.trim()) >= 1024 && int(it.value.trim()) <= 65535)
+          : it.key.matches('^holdfast[.]dev/sidecar-(cpu|memory)-(request|limit)$') &&
+            !it.value.trim().matches('^[+]?([0-9]+[.]?[0-9]*|[.][0-9]+)([KMGTPE]i|[eE][-+]?[0-9]+|[numkMGTPE])?$'))
+        ).map(it, string(it.key))
+  validations:
+    - expression: variables.mistake == ''
+      messageExpression: "'pods will be refused: ' + variables.subject + ' ' + variables.mistake"
+    - expression: variables.mistake != '' || variables.label != 'true' || size(variables.locks) > 0
+      messageExpression: >-
+        'pods will be refused: ' + variables.subject + ' names no lock; set the annotation holdfast.dev/locks there'
+    - expression: variables.label != 'true' || variables.start in ['Always', 'WhenServing', 'Immediately', 'WhenHeld']
+      messageExpression: >-
+        'pods will be refused: ' + variables.subject + ' has an unknown value in holdfast.dev/start; ' +
+        'write Always, Immediately or WhenHeld'
+    - expression: variables.label != 'true' || variables.onLost in ['Continue', 'Stop']
+      messageExpression: >-
+        'pods will be refused: ' + variables.subject + ' has an unknown value in holdfast.dev/on-lost; write Stop or Continue'
+    - expression: >-
+        variables.label != 'true' || variables.onLost != 'Stop' ||
+        variables.start == 'WhenHeld' && variables.pod.spec.?restartPolicy.orValue('') == 'Never'
+      messageExpression: >-
+        'pods will be refused: ' + variables.subject + ' has holdfast.dev/on-lost: Stop, ' +
+        'which needs holdfast.dev/start: WhenHeld and restartPolicy: Never'
+    - expression: variables.label != 'true' || size(variables.malformed) == 0
+      messageExpression: >-
+        'pods will be refused: ' + variables.subject + ' has a wrong value in ' + variables.malformed[0] + '; write ' +
+        (variables.malformed[0].endsWith('port') ? 'one number from 1024 to 65535' : 'a quantity such as 100m or 160Mi')
+    - expression: variables.isRedisNode || size(variables.misplaced) == 0
+      messageExpression: >-
+        request.kind.kind + ' ' + object.metadata.name + ' has the ' + variables.misplaced.join(' and the ') +
+        ' outside its pod template, where Holdfast reads nothing; use spec.' +
+        (request.kind.kind == 'CronJob' ? 'jobTemplate.spec.' : '') + 'template.metadata'
+    - expression: variables.isRedisNode || size(variables.ignored) == 0
+      messageExpression: >-
+        variables.subject + ' has the ' + variables.ignored.join(' and the ') + ', which this version of Holdfast ignores; ' +
+        'it reads the label holdfast.dev/inject and the annotations holdfast.dev/locks, /start, /on-lost, /sidecar-port, ' +
+        '/sidecar-health-port and /sidecar-{cpu,memory}-{request,limit}'
+    - expression: variables.isCopy || !variables.optsOut || variables.start != 'WhenHeld'
+      messageExpression: >-
+        variables.subject + ' has holdfast.dev/start: WhenHeld, but its label holdfast.dev/inject is "' + variables.label +
+        '", so it works without the lock'
+    - expression: "!variables.isCopy || variables.mistake != ''"
+      messageExpression: >-
+        variables.subject + ' has a copied sidecar without the label holdfast.dev/inject: "true", so it takes no lock' +
+        (variables.sidecarWaits ? ', and with WhenHeld its containers never start; run kubectl debug without --copy-to' : '')
+---
+# Source: holdfast/templates/policies/namespace-label.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: holdfast-namespace-mistakes
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "0.1.0-SNAPSHOT"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+spec:
+  # The policy reads the keys of every namespace. If one has too many for CEL's cost limit, Holdfast must not stop it.
+  failurePolicy: Ignore
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
+    resourceRules:
+      - apiGroups: [""]
+        apiVersions: [v1]
+        operations: [CREATE, UPDATE]
+        resources: [namespaces]
+        scope: "*"
+  matchConditions:
+    # A key with a prefix that is nearly right may belong to another product, so it counts only with the value own.
+    - name: is-meant-for-holdfast
+      expression: >-
+        dyn(object).metadata.?labels.orValue({}).exists(key, key.startsWith('holdfast.dev/')) ||
+        (oldObject != null && 'holdfast.dev/nodes' in dyn(oldObject).metadata.?labels.orValue({})) ||
+        [dyn(object).metadata.?labels.orValue({}), dyn(object).metadata.?annotations.orValue({})]
+          .exists(texts, texts.exists(key, texts[key] == 'own' && key.matches('(?i)^((sidecar[.])?holdfast([.][a-z]+)?/|holdfast.dev/.|.?oldfast.dev/|.holdfast.dev/|ohldfast.dev/|h.?ldfast.dev/|h.oldfast.dev/|hlodfast.dev/|ho.?dfast.dev/|ho.ldfast.dev/|hodlfast.dev/|hol.?fast.dev/|hol.dfast.dev/|holfdast.dev/|hold.?ast.dev/|hold.fast.dev/|holdafst.dev/|holdf.?st.dev/|holdf.ast.dev/|holdfsat.dev/|holdfa.?t.dev/|holdfa.st.dev/|holdfats.dev/|holdfas.?.dev/|holdfas.t.dev/|holdfas.tdev/|holdfast.?dev/|holdfast..dev/|holdfastd.ev/|holdfast..?ev/|holdfast.edv/|holdfast.d.?v/|holdfast.d.ev/|holdfast.dve/|holdfast.de.?/|holdfast.de.v/|holdfast.de/v|holdfast.dev.?|holdfast.dev./)(nodes.|.?odes|.nodes|ondes|n.?des|n.odes|ndoes|no.?es|no.des|noeds|nod.?s|nod.es|nodse|node.?|node.s)$')))
+  variables:
+    - name: labels
+      expression: dyn(object).metadata.?labels.orValue({})
+    - name: oldLabels
+      expression: "oldObject == null ? dyn({}) : dyn(oldObject).metadata.?labels.orValue({})"
+    - name: unknown
+      expression: >-
+        variables.labels.filter(key, key != 'holdfast.dev/nodes' || !(variables.labels[key] in ['own', 'cluster']))
+    # Only what this request writes. An older mistake must not stop other changes of the namespace.
+    - name: misspelled
+      expression: >-
+        variables.unknown.filter(key,
+          (key.startsWith('holdfast.dev/') || variables.labels[key] == 'own') && key.matches('(?i)^((sidecar[.])?holdfast([.][a-z]+)?/|holdfast.dev/.|.?oldfast.dev/|.holdfast.dev/|ohldfast.dev/|h.?ldfast.dev/|h.oldfast.dev/|hlodfast.dev/|ho.?dfast.dev/|ho.ldfast.dev/|hodlfast.dev/|hol.?fast.dev/|hol.dfast.dev/|holfdast.dev/|hold.?ast.dev/|hold.fast.dev/|holdafst.dev/|holdf.?st.dev/|holdf.ast.dev/|holdfsat.dev/|holdfa.?t.dev/|holdfa.st.dev/|holdfats.dev/|holdfas.?.dev/|holdfas.t.dev/|holdfas.tdev/|holdfast.?dev/|holdfast..dev/|holdfastd.ev/|holdfast..?ev/|holdfast.edv/|holdfast.d.?v/|holdfast.d.ev/|holdfast.dve/|holdfast.de.?/|holdfast.de.v/|holdfast.de/v|holdfast.dev.?|holdfast.dev./)(nodes.|.?odes|.nodes|ondes|n.?des|n.odes|ndoes|no.?es|no.des|noeds|nod.?s|nod.es|nodse|node.?|node.s)$') &&
+          !(key in variables.oldLabels && variables.oldLabels[key] == variables.labels[key]))
+    - name: annotations
+      expression: dyn(object).metadata.?annotations.orValue({})
+    - name: misplaced
+      expression: >-
+        variables.annotations.filter(key, variables.annotations[key] == 'own' && key.matches('(?i)^((sidecar[.])?holdfast([.][a-z]+)?/|holdfast.dev/.|.?oldfast.dev/|.holdfast.dev/|ohldfast.dev/|h.?ldfast.dev/|h.oldfast.dev/|hlodfast.dev/|ho.?dfast.dev/|ho.ldfast.dev/|hodlfast.dev/|hol.?fast.dev/|hol.dfast.dev/|holfdast.dev/|hold.?ast.dev/|hold.fast.dev/|holdafst.dev/|holdf.?st.dev/|holdf.ast.dev/|holdfsat.dev/|holdfa.?t.dev/|holdfa.st.dev/|holdfats.dev/|holdfas.?.dev/|holdfas.t.dev/|holdfas.tdev/|holdfast.?dev/|holdfast..dev/|holdfastd.ev/|holdfast..?ev/|holdfast.edv/|holdfast.d.?v/|holdfast.d.ev/|holdfast.dve/|holdfast.de.?/|holdfast.de.v/|holdfast.de/v|holdfast.dev.?|holdfast.dev./)(nodes.|.?odes|.nodes|ondes|n.?des|n.odes|ndoes|no.?es|no.des|noeds|nod.?s|nod.es|nodse|node.?|node.s)$') &&
+          !(oldObject != null && key in dyn(oldObject).metadata.?annotations.orValue({})))
+  validations:
+    - expression: size(variables.misspelled) == 0
+      messageExpression: >-
+        'Holdfast does not know the label ' + string(variables.misspelled[0]) + '=' +
+        string(variables.labels[variables.misspelled[0]]) + '; write holdfast.dev/nodes=own for Redis nodes in this' +
+        ' namespace, or holdfast.dev/nodes=cluster for the default'
+      reason: Forbidden
+    - expression: size(variables.misplaced) == 0 || variables.labels[?'holdfast.dev/nodes'].orValue('') == 'own'
+      messageExpression: >-
+        'Holdfast does not read the annotation ' + string(variables.misplaced[0]) + '; set the label holdfast.dev/nodes=own'
+      reason: Forbidden
+---
+# Source: holdfast/templates/policies/namespace-label.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: holdfast-namespace-warnings
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "0.1.0-SNAPSHOT"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+spec:
+  # The policy reads the keys of every namespace. If one has too many for CEL's cost limit, Holdfast must not stop it.
+  failurePolicy: Ignore
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
+    resourceRules:
+      - apiGroups: [""]
+        apiVersions: [v1]
+        operations: [CREATE, UPDATE]
+        resources: [namespaces]
+        scope: "*"
+  matchConditions:
+    # A key with a prefix that is nearly right may belong to another product, so it counts only with the value own.
+    - name: is-meant-for-holdfast
+      expression: >-
+        dyn(object).metadata.?labels.orValue({}).exists(key, key.startsWith('holdfast.dev/')) ||
+        (oldObject != null && 'holdfast.dev/nodes' in dyn(oldObject).metadata.?labels.orValue({})) ||
+        [dyn(object).metadata.?labels.orValue({}), dyn(object).metadata.?annotations.orValue({})]
+          .exists(texts, texts.exists(key, texts[key] == 'own' && key.matches('(?i)^((sidecar[.])?holdfast([.][a-z]+)?/|holdfast.dev/.|.?oldfast.dev/|.holdfast.dev/|ohldfast.dev/|h.?ldfast.dev/|h.oldfast.dev/|hlodfast.dev/|ho.?dfast.dev/|ho.ldfast.dev/|hodlfast.dev/|hol.?fast.dev/|hol.dfast.dev/|holfdast.dev/|hold.?ast.dev/|hold.fast.dev/|holdafst.dev/|holdf.?st.dev/|holdf.ast.dev/|holdfsat.dev/|holdfa.?t.dev/|holdfa.st.dev/|holdfats.dev/|holdfas.?.dev/|holdfas.t.dev/|holdfas.tdev/|holdfast.?dev/|holdfast..dev/|holdfastd.ev/|holdfast..?ev/|holdfast.edv/|holdfast.d.?v/|holdfast.d.ev/|holdfast.dve/|holdfast.de.?/|holdfast.de.v/|holdfast.de/v|holdfast.dev.?|holdfast.dev./)(nodes.|.?odes|.nodes|ondes|n.?des|n.odes|ndoes|no.?es|no.des|noeds|nod.?s|nod.es|nodse|node.?|node.s)$')))
+  variables:
+    - name: labels
+      expression: dyn(object).metadata.?labels.orValue({})
+    - name: oldLabels
+      expression: "oldObject == null ? dyn({}) : dyn(oldObject).metadata.?labels.orValue({})"
+    - name: unknown
+      expression: >-
+        variables.labels.filter(key, key != 'holdfast.dev/nodes' || !(variables.labels[key] in ['own', 'cluster']))
+    # Only what this request writes. An older mistake must not stop other changes of the namespace.
+    - name: misspelled
+      expression: >-
+        variables.unknown.filter(key,
+          (key.startsWith('holdfast.dev/') || variables.labels[key] == 'own') && key.matches('(?i)^((sidecar[.])?holdfast([.][a-z]+)?/|holdfast.dev/.|.?oldfast.dev/|.holdfast.dev/|ohldfast.dev/|h.?ldfast.dev/|h.oldfast.dev/|hlodfast.dev/|ho.?dfast.dev/|ho.ldfast.dev/|hodlfast.dev/|hol.?fast.dev/|hol.dfast.dev/|holfdast.dev/|hold.?ast.dev/|hold.fast.dev/|holdafst.dev/|holdf.?st.dev/|holdf.ast.dev/|holdfsat.dev/|holdfa.?t.dev/|holdfa.st.dev/|holdfats.dev/|holdfas.?.dev/|holdfas.t.dev/|holdfas.tdev/|holdfast.?dev/|holdfast..dev/|holdfastd.ev/|holdfast..?ev/|holdfast.edv/|holdfast.d.?v/|holdfast.d.ev/|holdfast.dve/|holdfast.de.?/|holdfast.de.v/|holdfast.de/v|holdfast.dev.?|holdfast.dev./)(nodes.|.?odes|.nodes|ondes|n.?des|n.odes|ndoes|no.?es|no.des|noeds|nod.?s|nod.es|nodse|node.?|node.s)$') &&
+          !(key in variables.oldLabels && variables.oldLabels[key] == variables.labels[key]))
+    - name: ignored
+      expression: variables.unknown.filter(key, key.startsWith('holdfast.dev/') && !(key in variables.misspelled))
+    - name: isOwn
+      expression: variables.labels[?'holdfast.dev/nodes'].orValue('') == 'own'
+    - name: wasOwn
+      expression: variables.oldLabels[?'holdfast.dev/nodes'].orValue('') == 'own'
+    - name: isServed
+      expression: >-
+        !(object.metadata.name in ['kube-system', 'kube-node-lease', 'holdfast-system'])
+  validations:
+    - expression: size(variables.ignored) == 0
+      messageExpression: >-
+        'this version of Holdfast ignores the label ' + string(variables.ignored[0]) + '=' +
+        string(variables.labels[variables.ignored[0]]) + '; on a namespace, it reads only holdfast.dev/nodes=own'
+    - expression: "!variables.isOwn || variables.isServed"
+      message: >-
+        Holdfast does not serve this namespace, so the label holdfast.dev/nodes has no effect
+    - expression: oldObject == null || !variables.isServed || !variables.isOwn || variables.wasOwn
+      message: >-
+        only new locks get this namespace's own Redis nodes; to move a lock that exists, scale its pods to zero, delete it
+        and apply it again
+    - expression: "!variables.isServed || !variables.wasOwn || variables.isOwn || size(variables.misspelled) > 0"
+      message: >-
+        locks that exist stay on this namespace's own Redis nodes, and new locks use the cluster's Redis; scale the pods
+        of a lock to zero before you delete it and apply it again
+---
+# Source: holdfast/templates/policies/own-condition.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: holdfast-own-condition
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "0.1.0-SNAPSHOT"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
+    resourceRules:
+      - apiGroups: [""]
+        apiVersions: [v1]
+        operations: [UPDATE]
+        resources: [pods/status]
+        scope: Namespaced
+  # Applies to accounts with the role holdfast-sidecar, which have the otherwise unused right to report podconditions.
+  # Accounts that may also update pods/status got that right elsewhere, and are not limited. A selector by label would leave
+  # pods without the label open. The operator is excluded, because it patches the Redis pods in its own namespace.
+  matchConditions:
+    - name: has-the-right-from-holdfast
+      expression: >-
+        request.userInfo.username.startsWith('system:serviceaccount:' + request.namespace + ':') &&
+        request.userInfo.username != 'system:serviceaccount:holdfast-system:holdfast-operator' &&
+        authorizer.group('holdfast.dev').resource('podconditions').namespace(request.namespace).check('report').allowed() &&
+        !authorizer.group('').resource('pods').subresource('status').namespace(request.namespace).check('update').allowed()
+  # Compares all fields, so that the policy also covers fields that a later Kubernetes version adds.
+  variables:
+    - name: newStatus
+      expression: "dyn(object).?status.orValue({})"
+    - name: oldStatus
+      expression: "dyn(oldObject).?status.orValue({})"
+    - name: newConditions
+      expression: variables.newStatus.?conditions.orValue([])
+    - name: oldConditions
+      expression: variables.oldStatus.?conditions.orValue([])
+    - name: locks
+      expression: >-
+        object.metadata.?annotations[?'holdfast.dev/locks'].orValue('').split(',').map(lock, 'holdfast.dev/' + lock.trim())
+    # The annotations that a sidecar writes.
+    - name: tokens
+      expression: >-
+        variables.locks.map(lock, 'fencing-token.' + lock) + variables.locks.map(lock, 'shards.' + lock) + ['holdfast.dev/may-start']
+    - name: newAnnotations
+      expression: object.metadata.?annotations.orValue({})
+    - name: oldAnnotations
+      expression: oldObject.metadata.?annotations.orValue({})
+    - name: podUid
+      expression: "'authentication.kubernetes.io/pod-uid'"
+    # The API server itself changes these fields.
+    - name: bookkeeping
+      expression: "['managedFields', 'resourceVersion', 'generation']"
+    - name: judgedApart
+      expression: variables.bookkeeping + ['annotations']
+  validations:
+    - expression: >-
+        variables.podUid in request.userInfo.extra &&
+        request.userInfo.extra[variables.podUid] == [object.metadata.uid]
+      message: a workload may patch only the status of its own pod
+      reason: Forbidden
+    - expression: >-
+        variables.newConditions.filter(c, !c.type.startsWith('holdfast.dev/')) ==
+        variables.oldConditions.filter(c, !c.type.startsWith('holdfast.dev/'))
+      message: a workload may change only the conditions holdfast.dev/<lock> of its pod
+      reason: Forbidden
+    - expression: >-
+        variables.newConditions.all(c, !c.type.startsWith('holdfast.dev/') || c.type in variables.locks)
+      message: a workload may set only the conditions of the locks in its pod's annotation holdfast.dev/locks
+      reason: Forbidden
+    # Only what changes counts. Otherwise an older condition could keep a sidecar from giving up its lock.
+    - expression: >-
+        size(variables.newConditions) <= size(variables.oldConditions) ||
+        size(variables.newConditions.filter(c, c.type.startsWith('holdfast.dev/'))) <= 64
+      message: a pod has at most 64 conditions holdfast.dev/<lock>
+      reason: Forbidden
+    - expression: >-
+        variables.newConditions.all(c,
+          (size(c.?message.orValue('')) <= 1024 && size(c.?reason.orValue('')) <= 128 && size(c.?status.orValue('')) <= 16) ||
+          c in variables.oldConditions)
+      message: a condition has at most 1024 characters in its message, 128 in its reason and 16 in its status
+      reason: Forbidden
+    - expression: >-
+        variables.newAnnotations.all(k, !k.startsWith('fencing-token.holdfast.dev/') || size(variables.newAnnotations[k]) <= 64 ||
+          (k in variables.oldAnnotations && variables.newAnnotations[k] == variables.oldAnnotations[k]))
+      message: the annotation of a fencing token has at most 64 characters
+      reason: Forbidden
+    - expression: >-
+        variables.newAnnotations.all(k, !k.startsWith('shards.holdfast.dev/') || size(variables.newAnnotations[k]) <= 2048 ||
+          (k in variables.oldAnnotations && variables.newAnnotations[k] == variables.oldAnnotations[k]))
+      message: the annotation with a pod's shards has at most 2048 characters
+      reason: Forbidden
+    - expression: >-
+        variables.newAnnotations[?'holdfast.dev/may-start'].orValue('') in
+          ['', 'true', variables.oldAnnotations[?'holdfast.dev/may-start'].orValue('')]
+      message: the annotation holdfast.dev/may-start is "true" or empty
+      reason: Forbidden
+    - expression: >-
+        variables.newStatus.all(k, k == 'conditions' ||
+          (k in variables.oldStatus && variables.newStatus[k] == variables.oldStatus[k])) &&
+        variables.oldStatus.all(k, k == 'conditions' || k in variables.newStatus)
+      message: a workload may change no other field of its pod's status
+      reason: Forbidden
+    - expression: >-
+        dyn(object).metadata.all(k, k in variables.judgedApart ||
+          (k in dyn(oldObject).metadata && dyn(object).metadata[k] == dyn(oldObject).metadata[k])) &&
+        dyn(oldObject).metadata.all(k, k in variables.judgedApart || k in dyn(object).metadata) &&
+        variables.newAnnotations.all(k, k in variables.tokens ||
+          (k in variables.oldAnnotations && variables.newAnnotations[k] == variables.oldAnnotations[k])) &&
+        variables.oldAnnotations.all(k, k in variables.tokens || k in variables.newAnnotations)
+      message: a workload may not change its pod's metadata through the status
+      reason: Forbidden
+---
+# Source: holdfast/templates/policies/own-nodes.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: holdfast-lock-bound
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "0.1.0-SNAPSHOT"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+spec:
+  # During an upgrade, a replica of an older version may answer the webhook. It admits the lock without a change.
+  failurePolicy: Fail
+  matchConstraints:
+    matchPolicy: Equivalent
+    objectSelector: {}
+    resourceRules:
+      - apiGroups: [holdfast.dev]
+        apiVersions: [v1alpha1]
+        operations: [CREATE]
+        resources: [distributedlocks]
+        scope: "*"
+    namespaceSelector:
+      matchLabels:
+        holdfast.dev/nodes: own
+      matchExpressions:
+        - key: kubernetes.io/metadata.name
+          operator: NotIn
+          values:
+            - kube-system
+            - kube-node-lease
+            - holdfast-system
+  validations:
+    - expression: object.?spec.?nodeSet.hasValue() || object.metadata.?labels[?'holdfast.dev/nodes'].orValue('') == 'cluster'
+      message: >-
+        this namespace has the label holdfast.dev/nodes=own, but the operator gave the lock no nodes; apply it again when
+        the upgrade of Holdfast is complete (kubectl -n holdfast-system rollout status deployment/holdfast-operator)
+      reason: Forbidden
+---
+# Source: holdfast/templates/policies/own-nodes.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: holdfast-lock-label
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "0.1.0-SNAPSHOT"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+spec:
+  # The operator creates a node set for a lock with this label. The right to write locks must not be enough for that.
+  failurePolicy: Fail
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    resourceRules:
+      - apiGroups: [holdfast.dev]
+        apiVersions: [v1alpha1]
+        operations: [CREATE, UPDATE]
+        resources: [distributedlocks]
+        scope: "*"
+    objectSelector:
+      matchLabels:
+        holdfast.dev/nodes: own
+  matchConditions:
+    - name: adds-the-label
+      expression: oldObject == null || oldObject.metadata.?labels[?'holdfast.dev/nodes'].orValue('') != 'own'
+  validations:
+    - expression: namespaceObject.metadata.?labels[?'holdfast.dev/nodes'].orValue('') == 'own'
+      messageExpression: >-
+        'the label holdfast.dev/nodes belongs on the namespace; remove it from the lock, or run kubectl label namespace ' +
+        request.namespace + ' holdfast.dev/nodes=own'
+      reason: Forbidden
+---
+# Source: holdfast/templates/policies/own-nodes.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: holdfast-lock-warnings
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "0.1.0-SNAPSHOT"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+spec:
+  # The policy only warns.
+  failurePolicy: Ignore
+  matchConstraints:
+    matchPolicy: Equivalent
+    objectSelector: {}
+    resourceRules:
+      - apiGroups: [holdfast.dev]
+        apiVersions: [v1alpha1]
+        operations: [CREATE, UPDATE]
+        resources: [distributedlocks]
+        scope: "*"
+    namespaceSelector:
+      matchLabels:
+        holdfast.dev/nodes: own
+      matchExpressions:
+        - key: kubernetes.io/metadata.name
+          operator: NotIn
+          values:
+            - kube-system
+            - kube-node-lease
+            - holdfast-system
+  validations:
+    - expression: >-
+        object.?spec.?nodeSet.hasValue() ||
+        (oldObject == null && object.metadata.?labels[?'holdfast.dev/nodes'].orValue('') != 'cluster')
+      messageExpression: >-
+        'lock ' + object.metadata.name + " stays on the cluster's Redis, because " +
+        (oldObject == null ? 'its pods run there' : 'a lock never changes its nodes') +
+        "; to move it to this namespace's own nodes, scale its pods to zero, delete it and apply it again"
+---
+# Source: holdfast/templates/policies/own-nodes.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: holdfast-own-nodes-in-use
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "0.1.0-SNAPSHOT"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+spec:
+  # Without its nodes, a lock stops until all its pods are gone. That gives no second holder, so the policy may fail open.
+  failurePolicy: Ignore
+  # The policy runs once for each lock that the webhook has bound to the set.
+  paramKind:
+    apiVersion: holdfast.dev/v1alpha1
+    kind: DistributedLock
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
+    resourceRules:
+      - apiGroups: [holdfast.dev]
+        apiVersions: [v1alpha1]
+        operations: [DELETE]
+        resources: [redisnodesets]
+        scope: "*"
+  matchConditions:
+    - name: is-the-set-own
+      expression: oldObject.metadata.name == 'own'
+  validations:
+    # A namespace that is being deleted takes its locks along.
+    - expression: >-
+        params.spec.?nodeSet.orValue('') != 'own' || params.?status.?candidates.orValue(0) == 0 ||
+        has(namespaceObject.metadata.deletionTimestamp)
+      messageExpression: >-
+        'pods of lock ' + params.metadata.name + ' run on RedisNodeSet own, and would lose the lock; scale them to zero first'
+      reason: Forbidden
+---
+# Source: holdfast/templates/policies/readable-credentials.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: holdfast-readable-credentials
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "0.1.0-SNAPSHOT"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
+    resourceRules:
+      - apiGroups: [holdfast.dev]
+        apiVersions: [v1alpha1]
+        operations: [CREATE, UPDATE]
+        resources: [redisnodesets]
+        scope: Namespaced
+  matchConditions:
+    - name: names-a-secret
+      expression: has(object.spec.external) && has(object.spec.external.credentialsSecret)
+    # New addresses get the password too, and so does a new image of a node that the operator runs.
+    - name: changes-it
+      expression: >-
+        oldObject == null || !has(oldObject.spec.external) || object.spec.external != oldObject.spec.external ||
+        (has(object.spec.external.nodes) && object.spec != oldObject.spec)
+  validations:
+    - expression: >-
+        authorizer.group('').resource('secrets').namespace(request.namespace)
+          .name(object.spec.external.credentialsSecret).check('get').allowed()
+      messageExpression: >-
+        'the operator would log in to these nodes with Secret ' + object.spec.external.credentialsSecret +
+        ', which you may not read; you need the right to get that Secret'
+      reason: Forbidden
+    # The operator opens such a node to other clusters, and the author chooses the annotations of its Service.
+    - expression: >-
+        !has(object.spec.external.nodes) || object.spec.external.nodes.all(name, !object.spec.external.nodes[name].run) ||
+        authorizer.group('').resource('services').namespace(request.namespace).check('create').allowed()
+      message: the operator would create a Service that other clusters reach; you need the right to create Services
+      reason: Forbidden
+    - expression: >-
+        !has(object.spec.external.nodes) || object.spec.external.nodes.all(name, !object.spec.external.nodes[name].run) ||
+        authorizer.group('networking.k8s.io').resource('networkpolicies').namespace(request.namespace).check('create').allowed()
+      message: the operator would open a node to all networks; you need the right to create NetworkPolicies
+      reason: Forbidden
+---
+# Source: holdfast/templates/policies/rollback.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: holdfast-rollback
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "0.1.0-SNAPSHOT"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+spec:
+  failurePolicy: Ignore
+  paramKind:
+    # The API server watches Secrets anyway. For another built-in kind, it would never watch again after an uninstall.
+    apiVersion: v1
+    kind: Secret
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
+    resourceRules:
+      - apiGroups: [apps]
+        apiVersions: [v1]
+        operations: [UPDATE]
+        resources: [deployments]
+        resourceNames: [holdfast-operator]
+        scope: "*"
+      - apiGroups: [apiextensions.k8s.io]
+        apiVersions: [v1]
+        operations: [UPDATE]
+        resources: [customresourcedefinitions]
+        resourceNames: [distributedlocks.holdfast.dev, redisnodesets.holdfast.dev]
+        scope: "*"
+  matchConditions:
+    - name: is-of-this-release
+      expression: request.kind.kind != 'Deployment' || request.namespace == 'holdfast-system'
+  variables:
+    - name: inUse
+      expression: params.metadata.?annotations.orValue({})
+    - name: fields
+      expression: dyn(object).spec.versions[0].schema.openAPIV3Schema.properties.spec.properties
+    # Versions before 0.0.3 know neither pauses nor clusters. Their charts have no number of their own.
+    - name: isOld
+      expression: >-
+        request.kind.kind == 'Deployment'
+        ? !dyn(object).spec.template.spec.containers.exists(c, c.?env.orValue([]).exists(e, e.name == 'HOLDFAST_OWN_NODE_SET'))
+        : !(has(variables.fields.suspend) || variables.fields.?external.?properties.?clusters.hasValue())
+    - name: paused
+      expression: >-
+        variables.isOld ? string(variables.inUse[?'holdfast.dev/paused-lock'].orValue(''))
+        : request.kind.kind == 'Deployment' && !('pauses-shards' in object.metadata.?annotations.orValue({}))
+        ? string(variables.inUse[?'holdfast.dev/paused-shards'].orValue('')) : ''
+  validations:
+    - expression: "!variables.isOld || !('holdfast.dev/shared-set' in variables.inUse)"
+      messageExpression: >-
+        'clusters share the RedisNodeSet ' + variables.inUse['holdfast.dev/shared-set'] +
+        ', and this older version would give its locks a second holder; ' +
+        'undo this attempt with helm rollback, delete the shared locks and sets here, and try again'
+      reason: Forbidden
+    - expression: variables.paused == ''
+      messageExpression: >-
+        'the lock ' + variables.paused + ' is paused, and this older version could never resume it; ' +
+        'undo this attempt with helm rollback, resume the lock, and try again'
+      reason: Forbidden
+---
+# Source: holdfast/templates/policies/rollout-warnings.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: holdfast-deployment-rollouts
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "0.1.0-SNAPSHOT"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+spec:
+  # The policy only warns.
+  failurePolicy: Ignore
+  # Checks each lock in the workload's namespace.
+  paramKind:
+    apiVersion: holdfast.dev/v1alpha1
+    kind: DistributedLock
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
+    resourceRules:
+      - apiGroups: [apps]
+        apiVersions: [v1]
+        operations: [CREATE, UPDATE]
+        resources: [deployments]
+        scope: Namespaced
+  matchConditions:
+    - name: asks-for-a-sidecar
+      expression: object.spec.template.metadata.?labels[?'holdfast.dev/inject'].orValue('') == 'true'
+  variables:
+    - name: named
+      expression: >-
+        params.metadata.name in object.spec.template.metadata.?annotations[?'holdfast.dev/locks'].orValue('')
+          .split(',').map(lock, lock.trim())
+    - name: gated
+      expression: variables.named && params.spec.?exposure.?readinessGate.orValue('Off') == 'Holder'
+    - name: whenHeld
+      expression: >-
+        variables.named && object.spec.template.metadata.?annotations[?'holdfast.dev/start'].orValue('') == 'WhenHeld'
+    # The operator hands only such a lock over in a rollout.
+    - name: exposed
+      expression: variables.gated || params.spec.?exposure.?service.hasValue()
+    - name: holders
+      expression: int(params.spec.?holders.orValue(1))
+    - name: only
+      expression: "variables.holders == 1 ? 'only the holder is' : 'only ' + string(variables.holders) + ' holders are'"
+    - name: replicas
+      expression: int(object.spec.?replicas.orValue(1))
+    - name: uses
+      expression: >-
+        'Deployment ' + object.metadata.name + ' uses lock ' + params.metadata.name
+    - name: name
+      expression: variables.uses + ' with readinessGate Holder'
+    - name: needsEviction
+      expression: >-
+        variables.uses + ' with start WhenHeld: in a rollout, the old holder keeps the lock until the operator' +
+        ' evicts it; unless the application asks its sidecar, '
+    - name: settings
+      expression: >-
+        dyn(object.spec).?strategy.?rollingUpdate.orValue({})
+    - name: unavailable
+      expression: >-
+        !has(variables.settings.maxUnavailable)
+        ? variables.replicas / 4
+        : type(variables.settings.maxUnavailable) == string
+        ? (int(variables.settings.maxUnavailable.replace('%', '')) * variables.replicas + 0) / 100
+        : int(variables.settings.maxUnavailable)
+    - name: surge
+      expression: >-
+        !has(variables.settings.maxSurge)
+        ? 1
+        : type(variables.settings.maxSurge) == string
+        ? (int(variables.settings.maxSurge.replace('%', '')) * variables.replicas + 99) / 100
+        : int(variables.settings.maxSurge)
+    - name: needed
+      expression: >-
+        variables.replicas - (variables.unavailable == 0 && variables.surge == 0 ? 1 : variables.unavailable)
+  validations:
+    - expression: >-
+        !variables.gated || object.spec.strategy.type == 'Recreate' || variables.needed <= variables.holders
+      messageExpression: >-
+        variables.name + ': a rollout waits for ' + string(variables.needed) + ' of ' + string(variables.replicas) +
+        ' pods to be Ready, and ' + variables.only + '; set strategy.rollingUpdate.maxUnavailable to ' +
+        string(variables.replicas - variables.holders) + ' or 100%, or strategy.type to Recreate, or use exposure.service instead of readinessGate'
+    - expression: >-
+        !variables.whenHeld || !variables.exposed || object.spec.strategy.type == 'Recreate' || variables.needed <= 0
+      messageExpression: variables.needsEviction + 'set strategy.type to Recreate'
+    - expression: >-
+        !variables.whenHeld || variables.exposed || object.spec.strategy.type == 'Recreate' ||
+        variables.needed < variables.holders
+      messageExpression: >-
+        variables.uses + ' with start WhenHeld: a rollout ends the old holder only when a new pod is Ready, and that pod' +
+        ' waits for the lock; set strategy.type to Recreate'
+---
+# Source: holdfast/templates/policies/rollout-warnings.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: holdfast-statefulset-rollouts
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "0.1.0-SNAPSHOT"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+spec:
+  # The policy only warns.
+  failurePolicy: Ignore
+  # Checks each lock in the workload's namespace.
+  paramKind:
+    apiVersion: holdfast.dev/v1alpha1
+    kind: DistributedLock
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
+    resourceRules:
+      - apiGroups: [apps]
+        apiVersions: [v1]
+        operations: [CREATE, UPDATE]
+        resources: [statefulsets]
+        scope: Namespaced
+  matchConditions:
+    - name: asks-for-a-sidecar
+      expression: object.spec.template.metadata.?labels[?'holdfast.dev/inject'].orValue('') == 'true'
+  variables:
+    - name: named
+      expression: >-
+        params.metadata.name in object.spec.template.metadata.?annotations[?'holdfast.dev/locks'].orValue('')
+          .split(',').map(lock, lock.trim())
+    - name: gated
+      expression: variables.named && params.spec.?exposure.?readinessGate.orValue('Off') == 'Holder'
+    - name: whenHeld
+      expression: >-
+        variables.named && object.spec.template.metadata.?annotations[?'holdfast.dev/start'].orValue('') == 'WhenHeld'
+    # The operator hands only such a lock over in a rollout.
+    - name: exposed
+      expression: variables.gated || params.spec.?exposure.?service.hasValue()
+    - name: holders
+      expression: int(params.spec.?holders.orValue(1))
+    - name: only
+      expression: "variables.holders == 1 ? 'only the holder is' : 'only ' + string(variables.holders) + ' holders are'"
+    - name: replicas
+      expression: int(object.spec.?replicas.orValue(1))
+    - name: uses
+      expression: >-
+        'StatefulSet ' + object.metadata.name + ' uses lock ' + params.metadata.name
+    - name: name
+      expression: variables.uses + ' with readinessGate Holder'
+    - name: needsEviction
+      expression: >-
+        variables.uses + ' with start WhenHeld: in a rollout, the old holder keeps the lock until the operator' +
+        ' evicts it; unless the application asks its sidecar, '
+    - name: settings
+      expression: >-
+        dyn(object.spec).?updateStrategy.?rollingUpdate.orValue({})
+    - name: unavailable
+      expression: >-
+        !has(variables.settings.maxUnavailable)
+        ? 1
+        : type(variables.settings.maxUnavailable) == string
+        ? (int(variables.settings.maxUnavailable.replace('%', '')) * variables.replicas + 99) / 100
+        : int(variables.settings.maxUnavailable)
+    - name: parallel
+      expression: object.spec.?podManagementPolicy.orValue('') == 'Parallel'
+  validations:
+    - expression: >-
+        !variables.gated || variables.replicas <= variables.holders || variables.parallel
+      messageExpression: >-
+        variables.name + ': each pod starts only when the previous one is Ready, and ' + variables.only + '; recreate it' +
+        ' with podManagementPolicy Parallel and updateStrategy OnDelete, or use exposure.service instead of readinessGate'
+    - expression: >-
+        !variables.gated || !variables.parallel || object.spec.updateStrategy.type == 'OnDelete' ||
+        variables.replicas <= variables.holders + 1 || variables.unavailable >= variables.replicas
+      messageExpression: >-
+        variables.name + ': a rollout waits for each of ' + string(variables.replicas) +
+        ' pods to be Ready, and ' + variables.only + '; set updateStrategy.type to OnDelete, or, if the cluster has that' +
+        ' field, updateStrategy.rollingUpdate.maxUnavailable to 100%, or use exposure.service instead of readinessGate'
+    - expression: >-
+        !variables.whenHeld || !variables.exposed || variables.replicas <= variables.holders
+      messageExpression: variables.needsEviction + 'set replicas to ' + string(variables.holders)
+---
+# Source: holdfast/templates/policies/run-warnings.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: holdfast-run
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "0.1.0-SNAPSHOT"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+spec:
+  # The policy only warns.
+  failurePolicy: Ignore
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
+    resourceRules:
+      - apiGroups: [apps]
+        apiVersions: [v1]
+        operations: [CREATE, UPDATE]
+        resources: [deployments, statefulsets, daemonsets]
+        scope: Namespaced
+      - apiGroups: [batch]
+        apiVersions: [v1]
+        operations: [CREATE, UPDATE]
+        resources: [jobs, cronjobs]
+        scope: Namespaced
+  matchConditions:
+    - name: asks-for-a-sidecar
+      expression: >-
+        dyn(object).spec.?jobTemplate.orValue(dyn(object)).spec.template.?metadata.?labels[?'holdfast.dev/inject'].orValue('') == 'true'
+  variables:
+    - name: pod
+      expression: dyn(object).spec.?jobTemplate.orValue(dyn(object)).spec.template
+    # The command lines of each container that names holdfast-run. A probe that is absent has an empty one.
+    - name: supervised
+      expression: >-
+        variables.pod.spec.containers.map(c, {
+          'liveness': has(c.livenessProbe) ? c.livenessProbe.?exec.?command.orValue(['other']).map(w, string(w)).join(' ') : '',
+          'readiness': has(c.readinessProbe) ? c.readinessProbe.?exec.?command.orValue(['other']).map(w, string(w)).join(' ') : '',
+          'startup': has(c.startupProbe) ? c.startupProbe.?exec.?command.orValue(['other']).map(w, string(w)).join(' ') : '',
+          'main': (c.?command.orValue([]) + c.?args.orValue([])).map(w, string(w)).join(' ')
+        }).filter(c, c.exists(line, c[line].contains('holdfast-run ')))
+    - name: rollsOut
+      expression: >-
+        request.resource.resource in ['deployments', 'statefulsets'] && size(variables.supervised) > 0
+  validations:
+    - expression: >-
+        variables.supervised.all(c, [c.liveness, c.startup].all(line, line == '' || line.contains('-live-after')))
+      message: >-
+        a standby of holdfast-run has no program, so an ordinary liveness or startup probe restarts it; use the exec probe
+        [holdfast-run, --live-after, 30s, LOCK, --, CHECK...], or the lock's appHealth
+    - expression: >-
+        !variables.rollsOut || variables.supervised.all(c, c.readiness.contains(' --ready '))
+      message: >-
+        holdfast-run needs the exec probe [holdfast-run, --ready, LOCK] for readiness; without one, a release that crashes
+        replaces all pods, and with another one, no standby is Ready
+    - expression: >-
+        !variables.rollsOut || dyn(object).spec.?minReadySeconds.orValue(0) >= 15
+      message: >-
+        with holdfast-run, a new pod is Ready before its program has run, so a release that crashes replaces all pods; set
+        minReadySeconds to 30
+    - expression: >-
+        !variables.rollsOut || !variables.supervised.exists(c, c.exists(line, c[line].split(' -- ')[0].contains(' --key')))
+      message: >-
+        the operator cannot hand a key over to try a new release; give holdfast-run a lock of mode Leader instead of --key
+    - expression: >-
+        size(variables.supervised) == 0 || variables.pod.metadata.?annotations[?'holdfast.dev/start'].orValue('') != 'WhenHeld'
+      message: holdfast-run waits for the lock itself; remove the annotation holdfast.dev/start
+---
+# Source: holdfast/templates/policies/uninstalled.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: holdfast-uninstalled.holdfast.holdfast-system
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "0.1.0-SNAPSHOT"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+  annotations:
+    helm.sh/resource-policy: keep
+spec:
+  # Without the definition of locks, the policy does nothing.
+  failurePolicy: Ignore
+  paramKind:
+    apiVersion: holdfast.dev/v1alpha1
+    kind: DistributedLock
+  matchConstraints:
+    # Without these defaults, Helm 4 reports a conflict with the policy that Helm 3 has left.
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    resourceRules:
+      - apiGroups: [""]
+        apiVersions: [v1]
+        operations: [CREATE]
+        resources: [pods]
+        scope: Namespaced
+    objectSelector:
+      matchLabels:
+        holdfast.dev/inject: "true"
+  matchConditions:
+    - name: has-no-sidecar
+      expression: "!object.spec.?initContainers.orValue([]).exists(c, c.name == 'holdfast')"
+  validations:
+    - expression: >-
+        !object.metadata.?annotations[?'holdfast.dev/locks'].orValue('').split(',').exists(lock, lock.trim() == params.metadata.name) ||
+        object.metadata.?annotations[?'holdfast.dev/start'].orValue('') != 'WhenHeld' &&
+        params.spec.?exposure.?readinessGate.orValue('') != 'Holder'
+      messageExpression: >-
+        'this pod has the label holdfast.dev/inject but no Holdfast sidecar, so it would work without the lock ' + params.metadata.name +
+        '; check that the operator runs, or install Holdfast again, or delete the lock'
+      reason: Forbidden
+---
+# Source: holdfast/templates/policies/injected.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: holdfast-injected
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "0.1.0-SNAPSHOT"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+spec:
+  policyName: holdfast-injected
+  validationActions: [Deny]
+---
+# Source: holdfast/templates/policies/misplaced.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: holdfast-workload-mistakes
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "0.1.0-SNAPSHOT"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+spec:
+  policyName: holdfast-workload-mistakes
+  validationActions: [Deny]
+
+---
+# Source: holdfast/templates/policies/mistakes.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: holdfast-pod-mistakes
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "0.1.0-SNAPSHOT"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+spec:
+  policyName: holdfast-pod-mistakes
+  validationActions: [Deny]
+---
+# Source: holdfast/templates/policies/mistakes.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: holdfast-pod-warnings
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "0.1.0-SNAPSHOT"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+spec:
+  policyName: holdfast-pod-warnings
+  validationActions: [Warn]
+---
+# Source: holdfast/templates/policies/mistakes.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: holdfast-workload-warnings
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "0.1.0-SNAPSHOT"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+spec:
+  policyName: holdfast-workload-warnings
+  validationActions: [Warn]
+
+---
+# Source: holdfast/templates/policies/namespace-label.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: holdfast-namespace-mistakes
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "0.1.0-SNAPSHOT"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+spec:
+  policyName: holdfast-namespace-mistakes
+  validationActions: [Deny]
+---
+# Source: holdfast/templates/policies/namespace-label.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: holdfast-namespace-warnings
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "0.1.0-SNAPSHOT"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+spec:
+  policyName: holdfast-namespace-warnings
+  validationActions: [Warn]
+
+---
+# Source: holdfast/templates/policies/own-condition.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: holdfast-own-condition
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "0.1.0-SNAPSHOT"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+spec:
+  policyName: holdfast-own-condition
+  validationActions: [Deny]
+
+---
+# Source: holdfast/templates/policies/own-nodes.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: holdfast-lock-bound
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "0.1.0-SNAPSHOT"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+spec:
+  policyName: holdfast-lock-bound
+  validationActions: [Deny]
+---
+# Source: holdfast/templates/policies/own-nodes.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: holdfast-lock-label
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "0.1.0-SNAPSHOT"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+spec:
+  policyName: holdfast-lock-label
+  validationActions: [Deny]
+---
+# Source: holdfast/templates/policies/own-nodes.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: holdfast-lock-warnings
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "0.1.0-SNAPSHOT"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+spec:
+  policyName: holdfast-lock-warnings
+  validationActions: [Warn]
+---
+# Source: holdfast/templates/policies/own-nodes.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: holdfast-own-nodes-in-use
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "0.1.0-SNAPSHOT"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+spec:
+  policyName: holdfast-own-nodes-in-use
+  paramRef:
+    selector:
+      matchLabels:
+        holdfast.dev/nodes: own
+    parameterNotFoundAction: Allow
+  validationActions: [Deny]
+
+---
+# Source: holdfast/templates/policies/readable-credentials.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: holdfast-readable-credentials
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "0.1.0-SNAPSHOT"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+spec:
+  policyName: holdfast-readable-credentials
+  validationActions: [Deny]
+
+---
+# Source: holdfast/templates/policies/rollback.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: holdfast-rollback
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "0.1.0-SNAPSHOT"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+spec:
+  policyName: holdfast-rollback
+  validationActions: [Deny]
+  paramRef:
+    name: holdfast-rollback
+    namespace: holdfast-system
+    parameterNotFoundAction: Allow
+
+---
+# Source: holdfast/templates/policies/rollout-warnings.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: holdfast-deployment-rollouts
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "0.1.0-SNAPSHOT"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+spec:
+  policyName: holdfast-deployment-rollouts
+  paramRef:
+    selector: {}
+    parameterNotFoundAction: Allow
+  validationActions: [Warn]
+---
+# Source: holdfast/templates/policies/rollout-warnings.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: holdfast-statefulset-rollouts
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "0.1.0-SNAPSHOT"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+spec:
+  policyName: holdfast-statefulset-rollouts
+  paramRef:
+    selector: {}
+    parameterNotFoundAction: Allow
+  validationActions: [Warn]
+
+---
+# Source: holdfast/templates/policies/run-warnings.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: holdfast-run
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "0.1.0-SNAPSHOT"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+spec:
+  policyName: holdfast-run
+  validationActions: [Warn]
+
+---
+# Source: holdfast/templates/policies/uninstalled.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: holdfast-uninstalled.holdfast.holdfast-system
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "0.1.0-SNAPSHOT"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-0.1.0-SNAPSHOT
+  annotations:
+    helm.sh/resource-policy: keep
+spec:
+  policyName: holdfast-uninstalled.holdfast.holdfast-system
+  validationActions: [Deny]
+  paramRef:
+    selector: {}
+    parameterNotFoundAction: Allow
