@@ -13,6 +13,7 @@ import java.lang.ref.WeakReference;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.time.Duration;
+import java.util.Objects;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;
@@ -35,6 +36,7 @@ import org.springframework.transaction.support.TransactionTemplate;
 /** With Spring Boot's open-in-view, Hibernate keeps its connection from a request's first read to its end. */
 @PostgresServer.Required
 @Tag("thorough")
+@SuppressWarnings("NullAway.Init") // Each test begins with open.
 class OpenInViewTest extends TwoHolders {
 
     private static final int POOL_SIZE = 10;
@@ -59,7 +61,7 @@ class OpenInViewTest extends TwoHolders {
         bean.setJpaVendorAdapter(new HibernateJpaVendorAdapter());
         bean.setManagedTypes(PersistenceManagedTypes.of(Report.class.getName()));
         bean.afterPropertiesSet();
-        factory = closeLater(bean.getObject());
+        factory = closeLater(Objects.requireNonNull(bean.getObject()));
         transactions = new TransactionTemplate(new JpaTransactionManager(factory));
     }
 
