@@ -1,7 +1,7 @@
-/**
+/*
  * Keys, leadership and shards from the Holdfast sidecar of a pod.
  *
- * <p>Released programs know this jar as an automatic module. So it keeps that name, and is open to reflection.
+ * Released programs know this jar as an automatic module. So it keeps that name, and is open to reflection.
  */
 open module holdfast.client {
     requires java.net.http;

@@ -1,7 +1,7 @@
-/**
+/*
  * A DataSource that checks fencing tokens.
  *
- * <p>Released programs know this jar as an automatic module. So it keeps that name, and is open to reflection.
+ * Released programs know this jar as an automatic module. So it keeps that name, and is open to reflection.
  */
 open module holdfast.jdbc {
     requires transitive holdfast.client;

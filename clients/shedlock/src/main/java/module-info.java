@@ -1,7 +1,7 @@
-/**
+/*
  * A lock provider for ShedLock.
  *
- * <p>Released programs know this jar as an automatic module. So it keeps that name, and is open to reflection.
+ * Released programs know this jar as an automatic module. So it keeps that name, and is open to reflection.
  */
 open module holdfast.shedlock {
     requires transitive holdfast.client;

@@ -46,7 +46,9 @@ class AotTest {
                             "SPRING_MAIN_LAZYINITIALIZATION", "true")))
                     .contains("leads reports");
             assertThat(start(Map.of("HOLDFAST_URL", sidecar.base(), "HOLDFAST_LOCK", "orders")))
-                    .contains("has started with [holdfast, holdfastLockRegistry, holdfastHealthIndicator]", "pays under orders/7");
+                    .contains(
+                            "has started with [holdfast, holdfastLockRegistry, holdfastHealthIndicator]",
+                            "pays under orders/7");
         }
     }
 
