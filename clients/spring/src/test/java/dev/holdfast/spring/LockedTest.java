@@ -214,7 +214,7 @@ class LockedTest {
         };
         assertThatThrownBy(() -> accounts().hold(1, fail)).isInstanceOf(IOException.class);
 
-        locks.pod().tryAcquire("orders", "1").orElseThrow();
+        assertThat(locks.pod().tryAcquire("orders", "1")).isPresent();
 
         assertThatThrownBy(() -> accounts().hold(1, fail)).isInstanceOf(KeyHeldException.class);
     }
