@@ -6,7 +6,6 @@ import java.lang.reflect.AccessibleObject;
 import java.lang.reflect.Method;
 import java.util.List;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.stream.Stream;
 import org.aopalliance.intercept.MethodInterceptor;
 import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
@@ -70,11 +69,8 @@ final class AsyncListeners implements BeanPostProcessor {
     }
 
     private static boolean getsRevocations(Method method) {
-        EventListener listener = AnnotatedElementUtils.findMergedAnnotation(method, EventListener.class);
-        return listener != null
-                && Stream.of(listener.classes().length > 0 ? listener.classes() : method.getParameterTypes())
-                        .anyMatch(
-                                type -> type != ApplicationEvent.class && type.isAssignableFrom(OnRevokedEvent.class));
+        return Guard.eventsOf(method)
+                .anyMatch(type -> type != ApplicationEvent.class && type.isAssignableFrom(OnRevokedEvent.class));
     }
 
     private @Nullable Object submit(MethodInterceptor async, MethodInvocation call) throws Throwable {

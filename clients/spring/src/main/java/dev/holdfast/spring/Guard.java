@@ -11,7 +11,12 @@ import java.util.concurrent.Flow;
 import java.util.concurrent.Future;
 import java.util.stream.BaseStream;
 import java.util.stream.Stream;
+import org.springframework.boot.ApplicationRunner;
+import org.springframework.boot.CommandLineRunner;
+import org.springframework.boot.context.event.SpringApplicationEvent;
 import org.springframework.boot.convert.DurationStyle;
+import org.springframework.context.event.ContextRefreshedEvent;
+import org.springframework.context.event.EventListener;
 import org.springframework.core.KotlinDetector;
 import org.springframework.core.ReactiveAdapterRegistry;
 import org.springframework.core.ResolvableType;
@@ -44,13 +49,20 @@ record Guard(Method method, String lock, Optional<KeyExpression> key, Duration w
                     !returnsBeforeItsWork(method),
                     "its work goes on after it has returned; wait for the work in the method, and return a plain result");
             if (locked != null) {
+                if (OptionalLibrary.TRANSACTIONS.isPresent()) {
+                    OpenTransactions.checkListener(method);
+                }
                 return new Guard(
                         method,
                         lock(locked.lock(), StarterProperties.LOCK, environment),
-                        Optional.of(new KeyExpression(locked.key(), method)),
+                        Optional.of(new KeyExpression(environment.resolveRequiredPlaceholders(locked.key()), method)),
                         duration(environment.resolveRequiredPlaceholders(locked.waitFor())));
             }
             require(method.getReturnType() == void.class, "a standby would have no result; make the method void");
+            require(
+                    !runsAtTheStart(method),
+                    "a process rarely leads when it starts, so no pod would run it; call Holdfast.once, or listen for"
+                            + " OnGrantedEvent");
             String name = leader == null ? "" : leader.value();
             return new Guard(
                     method, lock(name, StarterProperties.LEADER, environment), Optional.empty(), Duration.ZERO);
@@ -74,7 +86,28 @@ record Guard(Method method, String lock, Optional<KeyExpression> key, Duration w
                         .map(annotation -> annotation.annotationType().getSimpleName())
                         .anyMatch(Set.of("PostConstruct", "PreDestroy", "Autowired")::contains)
                 || method.getName().equals("afterPropertiesSet");
-        require(!isCallback, "Spring calls it without its proxy; call it from an ApplicationRunner");
+        require(!isCallback, "Spring calls it without its proxy; call it later, from another bean");
+    }
+
+    private static boolean runsAtTheStart(Method method) {
+        Class<?> bean = method.getDeclaringClass();
+        boolean isRunner =
+                ApplicationRunner.class.isAssignableFrom(bean) || CommandLineRunner.class.isAssignableFrom(bean);
+        return (isRunner && method.getName().equals("run"))
+                || eventsOf(method)
+                        .anyMatch(event -> SpringApplicationEvent.class.isAssignableFrom(event)
+                                || event == ContextRefreshedEvent.class);
+    }
+
+    /** Returns the types of events for which a method listens. */
+    static Stream<Class<?>> eventsOf(Method method) {
+        EventListener listener = AnnotatedElementUtils.findMergedAnnotation(method, EventListener.class);
+        if (listener == null) {
+            return method.getName().equals("onApplicationEvent")
+                    ? Stream.of(method.getParameterTypes())
+                    : Stream.empty();
+        }
+        return Stream.of(listener.classes().length > 0 ? listener.classes() : method.getParameterTypes());
     }
 
     static boolean returnsBeforeItsWork(Method method) {

@@ -73,10 +73,8 @@ final class GuardAdvisor extends StaticMethodMatcherPointcutAdvisor {
     }
 
     private @Nullable Object lock(MethodInvocation call, Guard guard, String key) throws Exception {
-        if (OptionalLibrary.TRANSACTIONS.isPresent()) {
-            KeyWarnings.refuseTransaction(guard.method());
-        }
-        if (OptionalLibrary.JPA.isPresent()) {
+        boolean followsCommit = OptionalLibrary.TRANSACTIONS.isPresent() && OpenTransactions.check(guard.method());
+        if (OptionalLibrary.JPA.isPresent() && !followsCommit) {
             OpenSessions.reset(guard.method(), call.getArguments());
         }
         LockedCall locked = new LockedCall(call);

@@ -4,11 +4,13 @@ import java.lang.reflect.Method;
 import java.util.Collection;
 import java.util.List;
 import java.util.Objects;
+import java.util.regex.Pattern;
 import org.springframework.context.expression.MethodBasedEvaluationContext;
 import org.springframework.core.DefaultParameterNameDiscoverer;
 import org.springframework.core.ParameterNameDiscoverer;
 import org.springframework.expression.ParseException;
 import org.springframework.expression.spel.SpelNode;
+import org.springframework.expression.spel.ast.BeanReference;
 import org.springframework.expression.spel.ast.CompoundExpression;
 import org.springframework.expression.spel.ast.PropertyOrFieldReference;
 import org.springframework.expression.spel.ast.VariableReference;
@@ -17,6 +19,9 @@ import org.springframework.expression.spel.standard.SpelExpressionParser;
 
 /** The {@link Locked#key} of a method. Thread-safe. */
 final class KeyExpression {
+
+    /** The text of an object without a {@code toString}, or of an array, within a longer key. */
+    private static final Pattern IDENTITY = Pattern.compile("[.\\[][A-Z][\\w$]*+;?@[0-9a-f]{5,8}(?![\\w.-])");
 
     private final ParameterNameDiscoverer names = new DefaultParameterNameDiscoverer();
     private final Method method;
@@ -39,6 +44,10 @@ final class KeyExpression {
         if (node instanceof PropertyOrFieldReference) {
             throw new IllegalArgumentException("the key has the word " + text + "; write #" + text
                     + " for a parameter, or '" + text + "' for a text");
+        }
+        if (node instanceof BeanReference) {
+            throw new IllegalArgumentException(
+                    "the key refers to the bean " + text + "; pass its value as a parameter");
         }
         if (node instanceof VariableReference && !isParameter(text.substring(1))) {
             throw new IllegalArgumentException(
@@ -67,8 +76,8 @@ final class KeyExpression {
             throw new IllegalArgumentException(problem + " has several values; call Holdfast.withKeys");
         }
         String text = value.toString();
-        if (text.equals(value.getClass().getName() + '@' + Integer.toHexString(value.hashCode()))) {
-            throw new IllegalArgumentException(problem + " has no toString of its own; use its id");
+        if (IDENTITY.matcher(text).find()) {
+            throw new IllegalArgumentException(problem + " has an object with no toString of its own; use its id");
         }
         return text;
     }

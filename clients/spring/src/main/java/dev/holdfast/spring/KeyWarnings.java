@@ -5,7 +5,6 @@ import dev.holdfast.client.KeyListener;
 import dev.holdfast.client.Lease;
 import java.lang.System.Logger;
 import java.lang.System.Logger.Level;
-import java.lang.reflect.Method;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import org.springframework.beans.factory.config.BeanPostProcessor;
@@ -19,16 +18,6 @@ final class KeyWarnings implements BeanPostProcessor, KeyListener {
 
     private final Set<String> given = ConcurrentHashMap.newKeySet();
 
-    static void refuseTransaction(Method method) {
-        if (TransactionSynchronizationManager.isActualTransactionActive()) {
-            throw Guard.refusal(
-                    method,
-                    "the transaction " + TransactionSynchronizationManager.getCurrentTransactionName()
-                            + " is already open, and would commit after the release; put @Locked on the method that"
-                            + " begins it, or call this one outside it");
-        }
-    }
-
     @Override
     public Object postProcessAfterInitialization(Object bean, String name) {
         if (bean instanceof Holdfast holdfast) {
@@ -39,7 +28,7 @@ final class KeyWarnings implements BeanPostProcessor, KeyListener {
 
     @Override
     public void acquired(Lease lease) {
-        if (OptionalLibrary.JPA.isPresent() && OpenSessions.haveEntities()) {
+        if (OptionalLibrary.JPA.isPresent() && !OpenTransactions.hasEnded() && OpenSessions.haveEntities()) {
             warn(
                     lease,
                     "{0} was acquired after this thread had read entities, which JPA does not read again, so an update can"

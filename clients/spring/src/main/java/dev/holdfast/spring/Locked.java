@@ -31,7 +31,7 @@ public @interface Locked {
     /** A DistributedLock of mode Mutex, which this pod names. It may have placeholders. The default is {@code holdfast.lock}. */
     String lock() default "";
 
-    /** A SpEL expression of the parameters, such as {@code #id} or {@code 'order-' + #order.id}. Its text is the key. */
+    /** A SpEL expression of the parameters, such as {@code #id} or {@code 'order-' + #order.id}. Its text is the key. It may have placeholders. */
     String key();
 
     /**

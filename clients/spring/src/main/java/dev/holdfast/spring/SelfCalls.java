@@ -3,8 +3,12 @@ package dev.holdfast.spring;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
+import java.lang.reflect.Method;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.springframework.asm.ClassReader;
 import org.springframework.asm.ClassVisitor;
@@ -13,7 +17,9 @@ import org.springframework.asm.MethodVisitor;
 import org.springframework.asm.Opcodes;
 import org.springframework.asm.SpringAsmInfo;
 import org.springframework.asm.Type;
+import org.springframework.core.BridgeMethodResolver;
 import org.springframework.util.ClassUtils;
+import org.springframework.util.ReflectionUtils;
 
 /**
  * Finds calls that a bean makes to its own guarded methods, which do not pass its proxy. A call counts only if its method
@@ -22,17 +28,29 @@ import org.springframework.util.ClassUtils;
 final class SelfCalls extends ClassVisitor {
 
     private final String owner;
-    private final List<Guard> guards;
+    private final Map<String, Guard> guards;
 
-    private SelfCalls(Class<?> type, List<Guard> guards) {
+    /** @param guards by the name and the descriptor of each method that leads to one */
+    private SelfCalls(Class<?> type, Map<String, Guard> guards) {
         super(SpringAsmInfo.ASM_VERSION);
         this.owner = Type.getInternalName(type);
         this.guards = guards;
     }
 
     /** @throws IllegalStateException for the first such call */
-    static void refuse(Class<?> bean, List<Guard> guards) {
-        for (Class<?> type = bean; !guards.isEmpty() && type != Object.class; type = type.getSuperclass()) {
+    static void refuse(Class<?> bean, List<Guard> found) {
+        if (found.isEmpty()) {
+            return;
+        }
+        Map<String, Guard> guards = new HashMap<>();
+        // A generic base class calls the bridge to a method.
+        for (Method method : ReflectionUtils.getAllDeclaredMethods(bean)) {
+            found.stream()
+                    .filter(guard -> guard.method().getName().equals(method.getName())
+                            && guard.method().equals(BridgeMethodResolver.findBridgedMethod(method)))
+                    .forEach(guard -> guards.put(method.getName() + Type.getMethodDescriptor(method), guard));
+        }
+        for (Class<?> type : hierarchy(bean).distinct().toList()) {
             try (InputStream file = type.getResourceAsStream(ClassUtils.getClassFileName(type))) {
                 if (file != null) { // A native image has no class files.
                     new ClassReader(file).accept(new SelfCalls(type, guards), ClassReader.SKIP_DEBUG);
@@ -49,11 +67,20 @@ final class SelfCalls extends ClassVisitor {
         return (access & (Opcodes.ACC_BRIDGE | Opcodes.ACC_STATIC)) == 0 ? new Caller(name, descriptor) : null;
     }
 
+    /** Leaves out the interfaces of Java and Spring, whose default methods are mostly never called. */
+    private static Stream<Class<?>> hierarchy(@Nullable Class<?> type) {
+        if (type == null
+                || type == Object.class
+                || (type.isInterface() && type.getName().matches("(java|org\\.springframework)\\..*"))) {
+            return Stream.empty();
+        }
+        return Stream.concat(
+                Stream.concat(Stream.of(type), hierarchy(type.getSuperclass())),
+                Stream.of(type.getInterfaces()).flatMap(SelfCalls::hierarchy));
+    }
+
     private List<Guard> guardsOf(String name, String descriptor) {
-        return guards.stream()
-                .filter(guard -> guard.method().getName().equals(name)
-                        && Type.getMethodDescriptor(guard.method()).equals(descriptor))
-                .toList();
+        return Stream.ofNullable(guards.get(name + descriptor)).toList();
     }
 
     private final class Caller extends MethodVisitor {

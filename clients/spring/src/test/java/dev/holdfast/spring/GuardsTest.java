@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.holdfast.client.InMemoryLocks;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -14,10 +15,13 @@ import org.junit.jupiter.params.provider.MethodSource;
 import org.springframework.beans.factory.InitializingBean;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.config.BeanPostProcessor;
+import org.springframework.boot.context.event.ApplicationReadyEvent;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.context.annotation.Bean;
+import org.springframework.context.event.EventListener;
 import org.springframework.core.NestedExceptionUtils;
 import org.springframework.core.Ordered;
+import org.springframework.transaction.event.TransactionalEventListener;
 import reactor.core.publisher.Mono;
 
 /** A method that would run unguarded stops the start. */
@@ -106,6 +110,58 @@ class GuardsTest {
         }
     }
 
+    abstract static class Handler<T> {
+        void handle(T message) {
+            process(message);
+        }
+
+        abstract void process(T message);
+    }
+
+    static class GenericHandler extends Handler<String> {
+        @Override
+        @Locked(key = "#message")
+        void process(String message) {}
+    }
+
+    interface Job {
+        default void tick() {
+            run();
+        }
+
+        void run();
+    }
+
+    static class DefaultJob implements Job {
+        @Override
+        @LeaderOnly("reports")
+        public void run() {}
+    }
+
+    static class AtTheStart {
+        @EventListener(ApplicationReadyEvent.class)
+        @LeaderOnly("reports")
+        void run() {}
+    }
+
+    static class AfterCommit {
+        @TransactionalEventListener
+        @Locked(key = "#id")
+        void run(String id) {}
+    }
+
+    static class WithBean {
+        @Locked(key = "@tenants.current()")
+        void run() {}
+    }
+
+    static class Prefixed {
+        @Locked(key = "'${tenant}-' + #id")
+        String pay(Object id, CurrentLease current) {
+            return current.get().fence();
+        }
+    }
+
     static class CallsItsProxy {
         private final ObjectProvider<CallsItsProxy> self;
 
@@ -163,6 +219,11 @@ class GuardsTest {
                 Arguments.of(Initializer.class, "without its proxy"),
                 Arguments.of(CallsItself.class, "payAll calls it on this"),
                 Arguments.of(RefersToItself.class, "payAll calls it on this"),
+                Arguments.of(GenericHandler.class, "handle calls it on this"),
+                Arguments.of(DefaultJob.class, "tick calls it on this"),
+                Arguments.of(AtTheStart.class, "no pod would run it"),
+                Arguments.of(AfterCommit.class, "REQUIRES_NEW"),
+                Arguments.of(WithBean.class, "the bean @tenants"),
                 Arguments.of(TooEarly.class, "too early"));
     }
 
@@ -191,11 +252,34 @@ class GuardsTest {
     }
 
     @Test
+    void longerKeyHasPlaceholdersAndNoIdentity() {
+        application.withPropertyValues("tenant=shop").withBean(Prefixed.class).run(context -> {
+            Prefixed orders = context.getBean(Prefixed.class);
+            CurrentLease current = context.getBean(CurrentLease.class);
+            assertThat(orders.pay("jo.Doe@decade.example", current)).isEqualTo("orders/shop-jo.Doe@decade.example");
+            assertThatThrownBy(() -> orders.pay(Optional.of(new Unnamed()), current))
+                    .hasMessageContaining("no toString");
+        });
+    }
+
+    static class Unnamed {
+        @Override
+        public boolean equals(Object other) {
+            return other instanceof Unnamed;
+        }
+
+        @Override
+        public int hashCode() {
+            return 0x1a2b3c4d;
+        }
+    }
+
+    @Test
     void keyMustBeTheSameInAllPods() {
         application.withBean(Orders.class).run(context -> {
             Orders orders = context.getBean(Orders.class);
             assertThatThrownBy(() -> orders.pay("")).hasMessageContaining("null or empty");
-            assertThatThrownBy(() -> orders.pay(new Object())).hasMessageContaining("no toString");
+            assertThatThrownBy(() -> orders.pay(new Unnamed())).hasMessageContaining("no toString");
             assertThatThrownBy(() -> orders.pay(List.of(1, 2))).hasMessageContaining("withKeys");
         });
     }

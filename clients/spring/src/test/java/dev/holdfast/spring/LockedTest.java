@@ -38,7 +38,9 @@ import org.springframework.orm.jpa.persistenceunit.PersistenceManagedTypes;
 import org.springframework.orm.jpa.vendor.HibernateJpaVendorAdapter;
 import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.annotation.EnableTransactionManagement;
+import org.springframework.transaction.annotation.Propagation;
 import org.springframework.transaction.annotation.Transactional;
+import org.springframework.transaction.event.TransactionalEventListener;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.transaction.support.TransactionTemplate;
@@ -81,6 +83,13 @@ class LockedTest {
         @Locked(lock = "orders", key = "#id", waitFor = "0s")
         public void hold(long id, Step step) throws Exception {
             step.run();
+        }
+
+        @TransactionalEventListener
+        @Locked(lock = "orders", key = "#id")
+        @Transactional(propagation = Propagation.REQUIRES_NEW)
+        public void addAfterCommit(Long id) {
+            entities.find(Account.class, id).balance++;
         }
 
         @Locked(lock = "orders", key = "1")
@@ -205,6 +214,16 @@ class LockedTest {
                 .hasMessageContainingAll("Accounts.add is already open", "put @Locked on");
 
         assertThat(balance(1) + balance(2)).isZero();
+    }
+
+    @Test
+    void listenerLocksAfterTheCommitOfItsEvent() throws Exception {
+        transactions().executeWithoutResult(_ -> context.publishEvent(1L));
+        accounts().add(1, () -> context.publishEvent(2L));
+
+        assertThat(balance(1)).isEqualTo(2);
+        assertThat(balance(2)).isOne();
+        assertThat(warnings.texts).isEmpty();
     }
 
     @Test
