@@ -1,0 +1,24 @@
+# Its leader writes the reports.
+apiVersion: holdfast.dev/v1alpha1
+kind: DistributedLock
+metadata:
+  name: reports
+spec: {}
+---
+# Each order is a key of this lock.
+apiVersion: holdfast.dev/v1alpha1
+kind: DistributedLock
+metadata:
+  name: orders
+spec:
+  mode: Mutex
+  maxLeaseDuration: 10s
+---
+# Each task of ShedLock is a key of this lock. Only the profile "shedlock" uses it.
+apiVersion: holdfast.dev/v1alpha1
+kind: DistributedLock
+metadata:
+  name: jobs
+spec:
+  mode: Mutex
+  maxLeaseDuration: 10s

@@ -1,0 +1,5 @@
+package orders;
+
+import org.springframework.data.repository.CrudRepository;
+
+interface PaymentRepository extends CrudRepository<Payment, Long> {}

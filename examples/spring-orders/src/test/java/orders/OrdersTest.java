@@ -1,0 +1,99 @@
+package orders;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import dev.holdfast.client.InMemoryLocks;
+import dev.holdfast.jdbc.PostgresServer;
+import dev.holdfast.spring.LeaderStatus;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.LongStream;
+import org.junit.jupiter.api.Test;
+import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.boot.test.context.SpringBootTest;
+import org.springframework.boot.test.context.SpringBootTest.WebEnvironment;
+import org.springframework.boot.test.context.TestConfiguration;
+import org.springframework.boot.test.web.server.LocalServerPort;
+import org.springframework.context.annotation.Bean;
+import org.springframework.jdbc.core.simple.JdbcClient;
+import org.springframework.test.context.DynamicPropertyRegistrar;
+import org.springframework.test.util.TestSocketUtils;
+
+/** Runs the application without a sidecar. Its locks are in memory. */
+@PostgresServer.Required
+@SpringBootTest(webEnvironment = WebEnvironment.RANDOM_PORT, properties = "orders.cron=-")
+class OrdersTest {
+
+    @TestConfiguration
+    static class Environment {
+
+        @Bean
+        InMemoryLocks locks() {
+            return new InMemoryLocks();
+        }
+
+        @Bean
+        PostgresServer postgres() throws Exception {
+            return PostgresServer.start(TestSocketUtils.findAvailableTcpPort());
+        }
+
+        @Bean
+        DynamicPropertyRegistrar address(PostgresServer postgres) {
+            return properties -> properties.add("spring.datasource.url", postgres::jdbcUrl);
+        }
+    }
+
+    @LocalServerPort
+    private int port;
+
+    @Autowired
+    private JdbcClient sql;
+
+    @Test
+    void parallelPaymentsForOneOrderAllCount() {
+        assertThat(payAtOnce(LongStream.generate(() -> 1).limit(20))).containsOnly(200);
+
+        assertThat(numbers("SELECT paid FROM purchase_order WHERE id = 1")).containsExactly(20L);
+    }
+
+    /** There are more requests than the pool has connections, so none may hold one while it waits for another. */
+    @Test
+    void parallelPaymentsForDifferentOrdersAreFenced() {
+        assertThat(payAtOnce(LongStream.rangeClosed(51, 100))).containsOnly(200);
+
+        assertThat(numbers("SELECT paid FROM purchase_order WHERE id > 50"))
+                .hasSize(50)
+                .containsOnly(1L);
+        assertThat(numbers("SELECT token FROM fence WHERE lock LIKE 'orders%'")).hasSizeGreaterThanOrEqualTo(50);
+    }
+
+    @Test
+    void leaderWritesTheReport(@Autowired LeaderStatus status, @Autowired Reports reports) throws Exception {
+        await().until(status::isLeader);
+
+        reports.report();
+
+        assertThat(numbers("SELECT total FROM report")).isEqualTo(numbers("SELECT count(*) FROM payment"));
+    }
+
+    /** Pays 1 for each of these orders, and returns the status codes. */
+    private List<Integer> payAtOnce(LongStream orders) {
+        try (HttpClient http = HttpClient.newHttpClient()) {
+            List<CompletableFuture<HttpResponse<Void>>> responses = orders.mapToObj(
+                            id -> URI.create("http://localhost:" + port + "/orders/" + id + "/payments?amount=1"))
+                    .map(uri -> HttpRequest.newBuilder(uri).POST(HttpRequest.BodyPublishers.noBody()))
+                    .map(request -> http.sendAsync(request.build(), HttpResponse.BodyHandlers.discarding()))
+                    .toList();
+            return responses.stream().map(each -> each.join().statusCode()).toList();
+        }
+    }
+
+    private List<Long> numbers(String query) {
+        return sql.sql(query).query(Long.class).list();
+    }
+}
