@@ -38,6 +38,7 @@
     <module>clients/spring</module>
     <module>clients/conformance</module>
     <module>examples/nightly-report</module>
+    <module>examples/spring-orders</module>
     <module>local</module>
     <module>benchmarks</module>
     <module>e2e</module>

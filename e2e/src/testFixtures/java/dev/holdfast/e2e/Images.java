@@ -55,6 +55,7 @@ final class Images {
         Set<String> images = new HashSet<>();
         PUBLIC.keySet().forEach(image -> images.add(REGISTRY + image));
         images.add(NIGHTLY_REPORT);
+        images.add("spring-orders:latest");
         images.add("ghcr.io/holdfast-dev/run:0.1.0-SNAPSHOT");
         return images;
     }
