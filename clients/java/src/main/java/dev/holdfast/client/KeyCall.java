@@ -97,14 +97,14 @@ final class KeyCall {
         return second;
     }
 
-    private interface Attempt {
-        TimedAnswer make() throws InterruptedException;
+    private interface Requester {
+        TimedAnswer request() throws InterruptedException;
     }
 
-    private Optional<Lease> repeat(Attempt attempt) throws InterruptedException {
+    private Optional<Lease> repeat(Requester requester) throws InterruptedException {
         int lateAnswers = 0;
         while (true) {
-            TimedAnswer reply = attempt.make();
+            TimedAnswer reply = requester.request();
             Optional<Lease> lease = lease(reply);
             boolean isWaitOver = left().isZero();
             if (lease.isPresent() || (isWaitOver && reply.answer() instanceof NotHeld)) {

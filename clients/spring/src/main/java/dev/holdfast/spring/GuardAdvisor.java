@@ -26,12 +26,12 @@ import org.springframework.util.function.SingletonSupplier;
 final class GuardAdvisor extends StaticMethodMatcherPointcutAdvisor {
 
     private final Guards guards;
-    private final Elections elections;
+    private final JoinedElections elections;
     private final CurrentLease current;
     private final Supplier<Holdfast> holdfast;
     private final Supplier<List<DataSource>> databases;
 
-    GuardAdvisor(ListableBeanFactory beans, Guards guards, Elections elections, CurrentLease current) {
+    GuardAdvisor(ListableBeanFactory beans, Guards guards, JoinedElections elections, CurrentLease current) {
         this.guards = guards;
         this.elections = elections;
         this.current = current;
@@ -58,8 +58,8 @@ final class GuardAdvisor extends StaticMethodMatcherPointcutAdvisor {
     }
 
     private @Nullable Object lead(MethodInvocation call, Guard guard) throws Throwable {
-        Optional<Term> term = elections.term(guard.lock());
-        if (term.filter(Term::runsOnThisThread).isPresent()) {
+        Optional<LeaderTerm> term = elections.term(guard.lock());
+        if (term.filter(LeaderTerm::runsOnThisThread).isPresent()) {
             return current.proceed(call, term.get().lease); // A hand-over must not skip the second half of a run.
         }
         if (term.isEmpty() || !term.get().enter()) {

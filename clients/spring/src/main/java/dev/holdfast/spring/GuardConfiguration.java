@@ -20,8 +20,8 @@ class GuardConfiguration {
 
     @Bean
     @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
-    static Elections holdfastElections(ConfigurableListableBeanFactory beans) {
-        return new Elections(beans);
+    static JoinedElections holdfastElections(ConfigurableListableBeanFactory beans) {
+        return new JoinedElections(beans);
     }
 
     @Bean
@@ -32,21 +32,22 @@ class GuardConfiguration {
 
     @Bean
     @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
-    static Guards holdfastGuards(ConfigurableListableBeanFactory beans, Environment environment, Elections elections) {
+    static Guards holdfastGuards(
+            ConfigurableListableBeanFactory beans, Environment environment, JoinedElections elections) {
         return new Guards(beans, environment, elections);
     }
 
     @Bean
     @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
     static GuardAdvisor holdfastGuardAdvisor(
-            ConfigurableListableBeanFactory beans, Guards guards, Elections elections, CurrentLease current) {
+            ConfigurableListableBeanFactory beans, Guards guards, JoinedElections elections, CurrentLease current) {
         return new GuardAdvisor(beans, guards, elections, current);
     }
 
     /** Lazy, because an application that does not inject it may run the election of {@code holdfast.leader} itself. */
     @Bean
     @Lazy
-    LeaderStatus holdfastLeaderStatus(Elections elections, Environment environment) {
+    LeaderStatus holdfastLeaderStatus(JoinedElections elections, Environment environment) {
         return new LeaderStatus(elections, StarterProperties.read(environment, StarterProperties.LEADER));
     }
 

@@ -22,14 +22,14 @@ final class Guards implements BeanPostProcessor, PriorityOrdered, SmartInitializ
 
     private final ConfigurableListableBeanFactory beans;
     private final Environment environment;
-    private final Elections elections;
+    private final JoinedElections elections;
     private final Map<Method, Guard> ofMethods = new ConcurrentHashMap<>();
     private final Map<Class<?>, List<Guard>> ofClasses = new ConcurrentHashMap<>();
 
     /** One guarded method of each bean that has any. */
     private final Map<String, Method> ofBeans = new ConcurrentHashMap<>();
 
-    Guards(ConfigurableListableBeanFactory beans, Environment environment, Elections elections) {
+    Guards(ConfigurableListableBeanFactory beans, Environment environment, JoinedElections elections) {
         this.beans = beans;
         this.environment = environment;
         this.elections = elections;

@@ -35,13 +35,13 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
 public class HoldfastAutoConfiguration {
 
     @Bean
-    MissingBeans holdfastMissingBeans(ApplicationContext application, Guards guards, Elections elections) {
+    MissingBeans holdfastMissingBeans(ApplicationContext application, Guards guards, JoinedElections elections) {
         return new MissingBeans(application, guards, elections);
     }
 
     @Bean
     LockCheck holdfastLockCheck(
-            ObjectProvider<Holdfast> clients, Environment environment, Guards guards, Elections elections) {
+            ObjectProvider<Holdfast> clients, Environment environment, Guards guards, JoinedElections elections) {
         return new LockCheck(clients, environment, guards, elections);
     }
 

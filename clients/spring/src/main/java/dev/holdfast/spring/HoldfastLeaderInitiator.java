@@ -16,7 +16,7 @@ import org.springframework.integration.leader.event.OnRevokedEvent;
  */
 public final class HoldfastLeaderInitiator implements SmartLifecycle {
 
-    final Election election;
+    final ElectionRunner election;
 
     /**
      * Creates an initiator that starts with its application.
@@ -26,7 +26,7 @@ public final class HoldfastLeaderInitiator implements SmartLifecycle {
      *     and the next pod also waits for asynchronous listeners
      */
     public HoldfastLeaderInitiator(Holdfast holdfast, String lock, ApplicationEventPublisher events) {
-        election = new Election(holdfast, lock, term -> {
+        election = new ElectionRunner(holdfast, lock, term -> {
             Leadership leadership = new Leadership(lock, term);
             return new TermEvents(
                     events,
@@ -64,9 +64,9 @@ public final class HoldfastLeaderInitiator implements SmartLifecycle {
     public static final class Leadership implements Context {
 
         private final String lock;
-        private final Term term;
+        private final LeaderTerm term;
 
-        private Leadership(String lock, Term term) {
+        private Leadership(String lock, LeaderTerm term) {
             this.lock = lock;
             this.term = term;
         }

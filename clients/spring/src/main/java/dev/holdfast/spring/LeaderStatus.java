@@ -9,11 +9,11 @@ import java.util.Set;
  */
 public final class LeaderStatus {
 
-    private final Elections elections;
+    private final JoinedElections elections;
     private final Optional<String> configured;
 
     /** @param configured the lock of {@code holdfast.leader} */
-    LeaderStatus(Elections elections, Optional<String> configured) {
+    LeaderStatus(JoinedElections elections, Optional<String> configured) {
         this.elections = elections;
         this.configured = configured;
         configured.ifPresent(elections::join);
@@ -43,6 +43,6 @@ public final class LeaderStatus {
             throw new IllegalArgumentException("this process takes part in the elections " + elections.locks()
                     + "; name " + lock + " in holdfast.leader or in @LeaderOnly");
         }
-        return elections.term(lock).filter(Term::isLeader).isPresent();
+        return elections.term(lock).filter(LeaderTerm::isLeader).isPresent();
     }
 }

@@ -23,9 +23,9 @@ final class LockCheck implements SmartInitializingSingleton {
     private final ObjectProvider<Holdfast> clients;
     private final Environment environment;
     private final Guards guards;
-    private final Elections elections;
+    private final JoinedElections elections;
 
-    LockCheck(ObjectProvider<Holdfast> clients, Environment environment, Guards guards, Elections elections) {
+    LockCheck(ObjectProvider<Holdfast> clients, Environment environment, Guards guards, JoinedElections elections) {
         this.clients = clients;
         this.environment = environment;
         this.guards = guards;

@@ -20,9 +20,9 @@ final class MissingBeans implements SmartInitializingSingleton {
 
     private final ApplicationContext application;
     private final Guards guards;
-    private final Elections elections;
+    private final JoinedElections elections;
 
-    MissingBeans(ApplicationContext application, Guards guards, Elections elections) {
+    MissingBeans(ApplicationContext application, Guards guards, JoinedElections elections) {
         this.guards = guards;
         this.elections = elections;
         this.application = application;

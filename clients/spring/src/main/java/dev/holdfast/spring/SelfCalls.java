@@ -64,7 +64,7 @@ final class SelfCalls extends ClassVisitor {
     @Override
     public @Nullable MethodVisitor visitMethod(
             int access, String name, String descriptor, @Nullable String signature, String @Nullable [] exceptions) {
-        return (access & (Opcodes.ACC_BRIDGE | Opcodes.ACC_STATIC)) == 0 ? new Caller(name, descriptor) : null;
+        return (access & (Opcodes.ACC_BRIDGE | Opcodes.ACC_STATIC)) == 0 ? new CallingMethod(name, descriptor) : null;
     }
 
     /** Leaves out the interfaces of Java and Spring, whose default methods are mostly never called. */
@@ -83,14 +83,14 @@ final class SelfCalls extends ClassVisitor {
         return Stream.ofNullable(guards.get(name + descriptor)).toList();
     }
 
-    private final class Caller extends MethodVisitor {
+    private final class CallingMethod extends MethodVisitor {
 
         private final String name;
         private final List<Guard> own;
         private final List<Guard> called = new ArrayList<>();
         private boolean hasOtherObject;
 
-        Caller(String name, String descriptor) {
+        CallingMethod(String name, String descriptor) {
             super(SpringAsmInfo.ASM_VERSION);
             this.name = name;
             this.own = guardsOf(name, descriptor);

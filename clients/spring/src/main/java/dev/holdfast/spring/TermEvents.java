@@ -29,7 +29,7 @@ import org.springframework.util.ReflectionUtils;
  * Publishes the two events of one term. Spring's own publisher ends at the first listener that throws, and does not say when
  * asynchronous ones have returned. So this asks the application's multicaster for its listeners, and calls them itself.
  */
-final class TermEvents implements Election.Listener {
+final class TermEvents implements ElectionRunner.Listener {
 
     private static final Logger LOG = System.getLogger(HoldfastLeaderInitiator.class.getName());
 
@@ -67,7 +67,7 @@ final class TermEvents implements Election.Listener {
 
     @Override
     public void revoked() {
-        long deadline = System.nanoTime() + Term.LONGEST_STOP.toNanos();
+        long deadline = System.nanoTime() + LeaderTerm.LONGEST_STOP.toNanos();
         grants.forEach(AsyncCall::cancel);
         boolean isGranting = !grants.stream().allMatch(AsyncCall::isDone);
         revoke(deadline);

@@ -11,14 +11,14 @@ import org.jspecify.annotations.Nullable;
 import org.springframework.context.SmartLifecycle;
 
 /** Takes part in the election of one lock, on a thread of its own. Events and annotations share its terms. Thread-safe. */
-final class Election implements SmartLifecycle {
+final class ElectionRunner implements SmartLifecycle {
 
     /** Released versions log under this name. */
     private static final Logger LOG = System.getLogger("dev.holdfast.spring.HoldfastLeaderInitiator");
 
     final String lock;
     private final Holdfast holdfast;
-    private final Function<Term, Listener> listeners;
+    private final Function<LeaderTerm, Listener> listeners;
 
     /** The thread of the running election, or null. */
     private volatile @Nullable Thread election;
@@ -29,7 +29,7 @@ final class Election implements SmartLifecycle {
     /** The thread that runs {@link Listener#revoked}, or null. */
     private volatile @Nullable Thread revocation;
 
-    private volatile @Nullable Term term;
+    private volatile @Nullable LeaderTerm term;
 
     /** Learns of the start and of the end of one term. */
     interface Listener {
@@ -47,14 +47,14 @@ final class Election implements SmartLifecycle {
 
     private volatile Listener listener = new Listener() {};
 
-    Election(Holdfast holdfast, String lock, Function<Term, Listener> listeners) {
+    ElectionRunner(Holdfast holdfast, String lock, Function<LeaderTerm, Listener> listeners) {
         this.holdfast = holdfast;
         this.lock = lock;
         this.listeners = listeners;
     }
 
     /** Returns the present or the last term. */
-    Optional<Term> term() {
+    Optional<LeaderTerm> term() {
         return Optional.ofNullable(term);
     }
 
@@ -88,7 +88,7 @@ final class Election implements SmartLifecycle {
         return current == last
                 || current == revocation
                 || listener.runsOnThisThread()
-                || term().filter(Term::runsOnThisThread).isPresent();
+                || term().filter(LeaderTerm::runsOnThisThread).isPresent();
     }
 
     /** Lets Spring limit how long it waits, because a listener that calls {@link System#exit} never returns. */
@@ -138,7 +138,7 @@ final class Election implements SmartLifecycle {
         if (election != Thread.currentThread()) {
             throw new InterruptedException("the election was stopped");
         }
-        Term begun = new Term(lease);
+        LeaderTerm begun = new LeaderTerm(lease);
         Listener ofTerm = listeners.apply(begun);
         listener = ofTerm;
         term = begun;

@@ -47,7 +47,7 @@ final class TryScenarios {
     }
 
     private static Call holdLasting(Language each, String key) {
-        Call holder = each.b().call("key", "lasting", "hold", FaultlessContract.SHORT, each.name() + key);
+        Call holder = each.b().call("key", "lasting", "hold", LEASE.dividedBy(2), each.name() + key);
         holder.await("start", 1);
         return holder;
     }

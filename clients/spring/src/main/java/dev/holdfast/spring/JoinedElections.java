@@ -17,15 +17,15 @@ import org.springframework.context.SmartLifecycle;
  * The elections that {@link LeaderOnly} and {@link LeaderStatus} need. A client has one for each lock, so this shares that of a
  * {@link HoldfastLeaderInitiator}, and runs the others itself. Thread-safe.
  */
-final class Elections implements SmartLifecycle {
+final class JoinedElections implements SmartLifecycle {
 
     private final BeanFactory beans;
     private final Set<String> locks = new ConcurrentSkipListSet<>();
-    private final Map<String, Election> elections = new ConcurrentHashMap<>();
-    private final List<Election> own = new CopyOnWriteArrayList<>();
+    private final Map<String, ElectionRunner> elections = new ConcurrentHashMap<>();
+    private final List<ElectionRunner> own = new CopyOnWriteArrayList<>();
     private volatile boolean isStarted;
 
-    Elections(BeanFactory beans) {
+    JoinedElections(BeanFactory beans) {
         this.beans = beans;
     }
 
@@ -41,8 +41,8 @@ final class Elections implements SmartLifecycle {
     }
 
     /** Returns the present or the last term of this process. */
-    Optional<Term> term(String lock) {
-        return Optional.ofNullable(elections.get(lock)).flatMap(Election::term);
+    Optional<LeaderTerm> term(String lock) {
+        return Optional.ofNullable(elections.get(lock)).flatMap(ElectionRunner::term);
     }
 
     @Override
@@ -57,11 +57,12 @@ final class Elections implements SmartLifecycle {
         }
         beans.getBeanProvider(Holdfast.class)
                 .ifAvailable(holdfast -> locks.forEach(lock -> elections.computeIfAbsent(lock, absent -> {
-                    Election election = new Election(holdfast, lock, term -> new Election.Listener() {});
+                    ElectionRunner election =
+                            new ElectionRunner(holdfast, lock, term -> new ElectionRunner.Listener() {});
                     own.add(election);
                     return election;
                 })));
-        own.forEach(Election::start);
+        own.forEach(ElectionRunner::start);
     }
 
     @Override
@@ -77,7 +78,7 @@ final class Elections implements SmartLifecycle {
     private CompletableFuture<Void> stopAll() {
         isStarted = false;
         List<CompletableFuture<Boolean>> stops = new ArrayList<>();
-        for (Election election : own) {
+        for (ElectionRunner election : own) {
             CompletableFuture<Boolean> stopped = new CompletableFuture<>();
             election.stop(() -> stopped.complete(true));
             stops.add(stopped);
@@ -87,6 +88,6 @@ final class Elections implements SmartLifecycle {
 
     @Override
     public boolean isRunning() {
-        return isStarted || own.stream().anyMatch(Election::isRunning);
+        return isStarted || own.stream().anyMatch(ElectionRunner::isRunning);
     }
 }

@@ -7,7 +7,7 @@ import java.util.Set;
 import java.util.concurrent.CountDownLatch;
 
 /** One term of this process, and the threads that run {@link LeaderOnly} methods in it. Thread-safe. */
-final class Term {
+final class LeaderTerm {
 
     /** As long as a sidecar waits for work that is stopping. */
     static final Duration LONGEST_STOP = Duration.ofSeconds(30);
@@ -23,7 +23,7 @@ final class Term {
     private final Set<Thread> interrupted = new HashSet<>();
     private long lastRunAt = System.nanoTime() - SHORTEST_RUN.toNanos();
 
-    Term(Lease lease) {
+    LeaderTerm(Lease lease) {
         this.lease = lease;
     }
 
@@ -74,7 +74,7 @@ final class Term {
             try {
                 wait(POLL_MILLISECONDS);
             } catch (InterruptedException e) {
-                // The next pod would lead if this returned. Election repeats the interrupt that stops it.
+                // The next pod would lead if this returned. ElectionRunner repeats the interrupt that stops it.
             }
         }
     }
