@@ -80,7 +80,8 @@ final class SelfCalls extends ClassVisitor {
     }
 
     private List<Guard> guardsOf(String name, String descriptor) {
-        return Stream.ofNullable(guards.get(name + descriptor)).toList();
+        Guard guard = guards.get(name + descriptor);
+        return guard == null ? List.of() : List.of(guard);
     }
 
     private final class CallingMethod extends MethodVisitor {
