@@ -111,8 +111,8 @@ public final class Holdfast implements AutoCloseable {
     }
 
     /**
-     * Like {@link #withKey}, but keeps its timeout also while the sidecar is away, and during {@code lockDelay}. It takes
-     * up to 2.5 seconds longer to notice a frozen sidecar.
+     * Like {@link #withKey}, but keeps its timeout also while the sidecar is away, and during {@code lockDelay}. It can
+     * take 2.5 seconds to notice a frozen sidecar.
      *
      * @param timeout with zero, this waits only for a holder that has crashed, like {@link #tryWithKey(String, String, Work)}
      */

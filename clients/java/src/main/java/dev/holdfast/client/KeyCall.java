@@ -21,7 +21,7 @@ final class KeyCall {
     private static final Duration LONGEST_WAIT = Duration.ofMinutes(5);
     private static final Duration PING_TIMEOUT = Duration.ofSeconds(5);
 
-    /** A call with a timeout checks this soon after its end whether the sidecar lives. */
+    /** A call with a timeout checks this often whether the sidecar lives. */
     private static final Duration GRACE = Duration.ofMillis(500);
 
     private static final Duration SHORT_PING_TIMEOUT = Duration.ofSeconds(2);
@@ -152,7 +152,9 @@ final class KeyCall {
     /** After a holder has crashed, a response may take minutes longer than its wait. So this checks that the sidecar lives. */
     private Answer await(CompletableFuture<Answer> call) throws InterruptedException, ExecutionException {
         Duration period = hasTimeout ? GRACE : PING_TIMEOUT;
-        for (Duration time = left().plus(period); !isDone(call, time); time = period) {
+        // With a timeout, the first check begins early enough to end with the wait.
+        Duration quiet = hasTimeout ? left().minus(SHORT_PING_TIMEOUT) : left();
+        for (Duration time = quiet.isNegative() ? period : quiet.plus(period); !isDone(call, time); time = period) {
             CompletableFuture<?> any =
                     CompletableFuture.anyOf(call, sidecar.ping().exceptionally(failure -> false));
             if (!isDone(any, hasTimeout ? SHORT_PING_TIMEOUT : PING_TIMEOUT) && call.cancel(true)) {

@@ -74,10 +74,11 @@ final class GuardAdvisor extends StaticMethodMatcherPointcutAdvisor {
 
     private @Nullable Object lock(MethodInvocation call, Guard guard, String key) throws Exception {
         boolean followsCommit = OptionalLibrary.TRANSACTIONS.isPresent() && OpenTransactions.check(guard.method());
-        if (OptionalLibrary.JPA.isPresent() && !followsCommit) {
-            OpenSessions.reset(guard.method(), call.getArguments());
+        boolean usesSessions = OptionalLibrary.JPA.isPresent() && !followsCommit;
+        if (usesSessions) {
+            OpenSessions.beforeWait(guard.method());
         }
-        LockedCall locked = new LockedCall(call);
+        LockedCall locked = new LockedCall(call, usesSessions);
         try {
             if (!holdfast.get().tryWithKey(guard.lock(), key, guard.waitFor(), locked::fence)) {
                 throw new KeyHeldException("another caller has held " + guard.lock() + '/' + key
@@ -91,6 +92,10 @@ final class GuardAdvisor extends StaticMethodMatcherPointcutAdvisor {
                 Thread.currentThread().interrupt();
             }
             throw new IllegalStateException(guard.method().getName() + " has not run: " + e, e);
+        } finally {
+            if (usesSessions) {
+                OpenSessions.afterWait();
+            }
         }
         return locked.result;
     }
@@ -98,11 +103,13 @@ final class GuardAdvisor extends StaticMethodMatcherPointcutAdvisor {
     private final class LockedCall {
 
         private final MethodInvocation call;
+        private final boolean usesSessions;
         private boolean hasBegun;
         private @Nullable Object result;
 
-        LockedCall(MethodInvocation call) {
+        LockedCall(MethodInvocation call, boolean usesSessions) {
             this.call = call;
+            this.usesSessions = usesSessions;
         }
 
         void fence(Lease lease) throws Exception {
@@ -114,6 +121,9 @@ final class GuardAdvisor extends StaticMethodMatcherPointcutAdvisor {
         }
 
         private void run(Lease lease) throws Exception {
+            if (usesSessions) {
+                OpenSessions.refresh(); // Under the fence, because until then the last holder may still commit.
+            }
             hasBegun = true;
             try {
                 result = current.proceed(call, lease);

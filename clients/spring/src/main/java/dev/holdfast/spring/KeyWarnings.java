@@ -28,7 +28,7 @@ final class KeyWarnings implements BeanPostProcessor, KeyListener {
 
     @Override
     public void acquired(Lease lease) {
-        if (OptionalLibrary.JPA.isPresent() && !OpenTransactions.hasEnded() && OpenSessions.haveEntities()) {
+        if (OptionalLibrary.JPA.isPresent() && !OpenTransactions.hasEnded() && OpenSessions.haveStaleEntities()) {
             warn(
                     lease,
                     "{0} was acquired after this thread had read entities, which JPA does not read again, so an update can"

@@ -11,7 +11,7 @@ import java.lang.annotation.Target;
  * released after it has ended. Each {@code FencedDataSource} bean checks the fencing token, which {@link CurrentLease} has.
  * The application does not start if Spring's proxy cannot guard the method.
  *
- * <p>The method reads its entities anew. With open-in-view, those that the request has read before are detached.
+ * <p>With open-in-view, the entities that the request has read before are refreshed under the key.
  *
  * <p>A call throws
  *

@@ -1,13 +1,12 @@
 package dev.holdfast.spring;
 
 import jakarta.persistence.EntityManager;
+import jakarta.persistence.EntityNotFoundException;
 import java.lang.reflect.Method;
-import java.util.Collection;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.Stream;
-import org.hibernate.Session;
 import org.hibernate.engine.spi.SessionImplementor;
-import org.jspecify.annotations.Nullable;
 import org.springframework.orm.jpa.EntityManagerHolder;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
@@ -16,6 +15,11 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
  * a key was acquired, and JPA would return them again without reading the database.
  */
 final class OpenSessions {
+
+    private static final String ADVICE = "set spring.jpa.open-in-view=false";
+
+    /** The thread has this resource from {@link #beforeWait} to {@link #afterWait}. */
+    private static final String WILL_REFRESH = OpenSessions.class.getName();
 
     private OpenSessions() {}
 
@@ -26,55 +30,66 @@ final class OpenSessions {
                 .toList();
     }
 
-    /** Knows that only of Hibernate. */
-    static boolean haveEntities() {
-        return all().stream()
-                .map(OpenSessions::ofHibernate)
-                .anyMatch(session -> session != null && session.getStatistics().getEntityCount() > 0);
+    private static boolean isHibernate(EntityManager entities) {
+        return OptionalLibrary.HIBERNATE.isPresent() && entities.getDelegate() instanceof SessionImplementor;
+    }
+
+    /** JPA itself cannot list them. */
+    private static List<Object> entitiesOf(EntityManager entities) {
+        return Stream.of(entities.unwrap(SessionImplementor.class)
+                        .getPersistenceContext()
+                        .reentrantSafeEntityEntries())
+                .map(Map.Entry::getKey)
+                .toList();
+    }
+
+    /** Returns whether Hibernate has entities that nothing will refresh. */
+    static boolean haveStaleEntities() {
+        return !TransactionSynchronizationManager.hasResource(WILL_REFRESH)
+                && all().stream()
+                        .anyMatch(each -> isHibernate(each) && !entitiesOf(each).isEmpty());
     }
 
     /**
-     * Detaches all entities, and returns their connections to the pool. Otherwise callers that wait for a key could have all
-     * connections, while its holder needs one.
+     * Returns their connections to the pool. Otherwise callers that wait for a key could have all connections, while its
+     * holder needs one.
      *
-     * @throws IllegalStateException if that would lose changes
+     * @throws IllegalStateException if {@link #refresh} would lose changes, or cannot list the entities
      */
-    static void reset(Method method, Object[] arguments) {
+    static void beforeWait(Method method) {
         for (EntityManager entities : all()) {
-            if (Stream.of(arguments).anyMatch(argument -> isManaged(entities, argument))) {
-                throw Guard.refusal(method, "it gets an entity that was read before the lock; pass its id instead");
+            if (!isHibernate(entities)) {
+                throw Guard.refusal(method, "this request may have read its entities before the lock; " + ADVICE);
             }
-            Session session = ofHibernate(entities);
-            if (session != null && session.isDirty()) {
+            SessionImplementor session = entities.unwrap(SessionImplementor.class);
+            if (session.isDirty()) {
                 throw Guard.refusal(
-                        method,
-                        "this request has changed entities without saving them; save them first, or set"
-                                + " spring.jpa.open-in-view=false");
+                        method, "this request has changed entities without saving them; save them first, or " + ADVICE);
             }
-            entities.clear();
-            if (session != null) {
-                // Hibernate gets another one when it needs it.
-                session.unwrap(SessionImplementor.class)
-                        .getJdbcCoordinator()
-                        .getLogicalConnection()
-                        .manualDisconnect();
-            }
+            session.getJdbcCoordinator()
+                    .getLogicalConnection()
+                    .manualDisconnect(); // It gets another when it needs one.
         }
+        TransactionSynchronizationManager.bindResource(WILL_REFRESH, true);
     }
 
-    private static boolean isManaged(EntityManager entities, @Nullable Object argument) {
-        if (argument instanceof Collection<?> several) {
-            return several.stream().anyMatch(each -> isManaged(entities, each));
-        }
-        return argument != null
-                && entities.getMetamodel().getEntities().stream()
-                        .anyMatch(type -> type.getJavaType().isInstance(argument))
-                && entities.contains(argument);
+    static void afterWait() {
+        TransactionSynchronizationManager.unbindResourceIfPossible(WILL_REFRESH);
     }
 
-    private static @Nullable Session ofHibernate(EntityManager entities) {
-        return OptionalLibrary.HIBERNATE.isPresent() && entities.getDelegate() instanceof Session session
-                ? session
-                : null;
+    /** Reads all entities again. Detaching them would be cheaper, but a change of one would then be lost in silence. */
+    static void refresh() {
+        afterWait();
+        for (EntityManager entities : all()) {
+            for (Object entity : entitiesOf(entities)) {
+                try {
+                    if (entities.contains(entity)) { // The refresh of its parent may have removed it.
+                        entities.refresh(entity);
+                    }
+                } catch (EntityNotFoundException deleted) {
+                    entities.detach(entity);
+                }
+            }
+        }
     }
 }

@@ -93,7 +93,10 @@ class LockedTest {
         }
 
         @Locked(lock = "orders", key = "1")
-        public void change(Account account) {}
+        @Transactional
+        public void change(Step step) throws Exception {
+            step.run();
+        }
     }
 
     @EnableTransactionManagement(order = 0)
@@ -182,7 +185,18 @@ class LockedTest {
                     accounts().add(2, () -> {});
                 }))
                 .hasMessageContaining("save them first");
-        assertThatThrownBy(() -> openInView(accounts()::change)).hasMessageContaining("pass its id");
+    }
+
+    @Test
+    void entityThatWasReadBeforeIsCurrentAndItsChangeIsSaved() throws Exception {
+        openInView(account -> {
+            accounts().add(2, () -> {});
+            sql.execute("UPDATE account SET balance = 10 WHERE id = 1; DELETE FROM account WHERE id = 2");
+
+            accounts().change(() -> account.balance++);
+        });
+
+        assertThat(balance(1)).isEqualTo(11);
     }
 
     @Test
