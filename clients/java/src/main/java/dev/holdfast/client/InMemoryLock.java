@@ -24,7 +24,9 @@ final class InMemoryLock {
     private final Queue<Waiter> waiters = new ArrayDeque<>();
     private volatile Runnable listener = () -> {};
     private @Nullable Held held;
-    private long lastToken;
+
+    /** Starts as a real token does, and so above those of earlier tests, which a database may have stored. */
+    private long lastToken = ChronoUnit.MICROS.between(Instant.EPOCH, Instant.now());
 
     // These are readings of System.nanoTime.
     private long keptUntil = System.nanoTime();
@@ -52,12 +54,10 @@ final class InMemoryLock {
         while (held == null && !isKept() && !waiters.isEmpty()) {
             Waiter next = waiters.remove();
             Duration waited = Duration.ofNanos(System.nanoTime() - next.since());
-            // Like a real token, it exceeds those of earlier tests, which a database may have stored.
-            long token = Math.max(lastToken + 1, ChronoUnit.MICROS.between(Instant.EPOCH, Instant.now()));
-            Held offer = new Held(next.leaseId(), token, 0, waited, PROMISE, false);
+            Held offer = new Held(next.leaseId(), lastToken + 1, 0, waited, PROMISE, false);
             if (next.answer().complete(offer)) {
                 held = offer;
-                lastToken = token;
+                lastToken++;
                 expiresAt = System.nanoTime() + PROMISE.toNanos();
                 watchExpiry(offer);
             }
