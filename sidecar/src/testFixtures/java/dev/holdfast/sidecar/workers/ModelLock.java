@@ -12,6 +12,7 @@ final class ModelLock implements Workers.Host {
     final long lease;
     final long lockDelay;
     final List<ModelTerm> held = new ArrayList<>();
+    final ModelRoster roster = new ModelRoster(this);
     long millis;
     boolean hasStandby;
     int standbyChecks;
@@ -48,6 +49,7 @@ final class ModelLock implements Workers.Host {
     /** The next process knows nothing of the requests of this one. */
     void restart() {
         replies.clear();
+        roster.restart();
         onChange();
     }
 
@@ -101,5 +103,8 @@ final class ModelLock implements Workers.Host {
     @Override
     public void onStatus(Workers.Status now) {
         status = now;
+        if (now == Workers.Status.ABSENT) {
+            roster.resign();
+        }
     }
 }

@@ -32,6 +32,7 @@ final class ModelWorker {
     private long pollAt;
     private long connectAt;
     private int wakeUps;
+    private long crashesAt = NOT_YET;
 
     /** Whether it has missed a poll, so that its validity may end. */
     private boolean isLate;
@@ -69,10 +70,21 @@ final class ModelWorker {
     void step(Optional<Workers> sidecar) {
         isLate |= isFrozen || sidecar.isEmpty();
         wasUnconnected |= isFrozen && !isConnected;
-        if (!isFrozen && !hasEnded) {
+        if (!isFrozen && !hasEnded && !crashes()) {
             work.forEach(this::checkValidity);
             sidecar.ifPresent(this::call);
         }
+    }
+
+    private boolean crashes() {
+        if (!pod.isCrashLooping || work.isEmpty()) {
+            crashesAt = NOT_YET;
+        } else if (crashesAt == NOT_YET) {
+            crashesAt = lock.millis + pod.random.nextLong(300);
+        } else if (crashesAt <= lock.millis && isConnected) {
+            pod.replace(this);
+        }
+        return hasEnded;
     }
 
     private void checkValidity(ModelTerm term, Work it) {
@@ -111,8 +123,8 @@ final class ModelWorker {
             }
         }
         if (isEnding && work.isEmpty()) {
-            if (pod.kind == Workers.Kind.SHARDS) {
-                sidecar.leave(id);
+            if (pod.kind == Workers.Kind.SHARDS && sidecar.leave(id)) {
+                lock.roster.resign();
             }
             pod.end(this);
         } else if (pollAt <= lock.millis || (isConnected && wakeUps != lock.wakeUps)) {
@@ -138,7 +150,8 @@ final class ModelWorker {
         wakeUps = lock.wakeUps;
         Set<Long> tokens = work.keySet().stream().map(ModelTerm::fencingToken).collect(Collectors.toSet());
         Workers.Response response = pod.poll(this, sidecar, new Workers.Poll(id, tokens, wantsMore()));
-        pollAt = lock.millis + response.pollAfter().toMillis();
+        boolean waitsToJoin = pod.kind == Workers.Kind.SHARDS && lock.roster.hasResigned();
+        pollAt = lock.millis + Math.min(response.pollAfter().toMillis(), waitsToJoin ? 500 : NOT_YET);
         work.forEach((term, it) -> {
             if (it.validUntil != 0 && !response.validity().containsKey(term)) {
                 lose(term, it);

@@ -8,13 +8,15 @@ enum WorkerRule {
     NEW_TOKEN,
     /** The next worker waits for lockDelay after a silent one. */
     LOCK_DELAY,
+    /** The next worker begins no sooner than a lease after the last poll of a silent one, within the limits of a hand-over. */
+    LONG_STEP,
     /** A worker that polls as it was told keeps its validity, also while a hand-over waits for it. */
     KEEPS_TERM,
     /** The first worker after a crash continues the term with its first poll. */
     CONTINUES_AFTER_CRASH,
-    /** A Leader lock is given up only for a worker or a pod that wants it, and never with WhenHeld. */
+    /** A Leader lock is given up only for a worker or pod that wants it, never with WhenHeld, and never under plain HTTP. */
     KEEPS_LOCK,
-    /** If anybody can work, somebody does within the lease, lockDelay and two seconds after the last fault. */
+    /** If a healthy worker waits, one works within the lease, lockDelay and 2 s after the last fault, or 15 s more in a crash loop. */
     SOMEBODY_WORKS,
     /** The status says whether the pod has a worker. */
     TRUE_STATUS,

@@ -26,9 +26,15 @@ final class WorkerSimulation {
     final Random random;
     final ModelLock lock;
 
+    /** Whether each worker is a holdfast-run with --once. Then the caller without an id is an application that works. */
+    final boolean runsOnce;
+
+    /** Whether all work in this pod crashes its process at once, which is then replaced. */
+    boolean isCrashLooping;
+
     private final long seed;
     private final WorkersFault fault;
-    private final boolean hasHealthCheck;
+    private final boolean hasCallerWithoutId;
     private final List<Shard> shards;
     private final List<ModelWorker> workers = new ArrayList<>();
     private final List<String> story = new ArrayList<>();
@@ -38,6 +44,9 @@ final class WorkerSimulation {
     private long moments;
     private int started;
     private boolean isPolling;
+    private boolean hasHadWorkers;
+    private long lastWorkerAt;
+    private boolean worksWithoutId;
 
     /** What the rules need to know of one shard, or of a Leader lock. */
     private static final class Shard {
@@ -47,6 +56,7 @@ final class WorkerSimulation {
         ModelTerm term;
 
         long elsewhereUntil;
+        boolean wasElsewhere;
         long freeAt;
         long servedAt;
 
@@ -56,6 +66,9 @@ final class WorkerSimulation {
 
         long token;
         long validUntil;
+
+        /** Until then, that worker's step may block. */
+        long protectedUntil;
 
         /** When the present sidecar saw that worker's close; -1 if it has not. */
         long closedAt = -1;
@@ -73,8 +86,9 @@ final class WorkerSimulation {
         this.fault = fault;
         // The first numbers of Random are alike for neighboring seeds.
         this.random = new Random(new SplittableRandom(seed).nextLong());
-        this.lock = new ModelLock(pick(List.of(2_000, 10_000, 10_000, 30_000)), pick(List.of(0, 1_500)));
-        this.hasHealthCheck = random.nextBoolean();
+        this.lock = new ModelLock(pick(List.of(2_000, 10_000, 10_000, 30_000, 60_000)), pick(List.of(0, 1_500)));
+        this.hasCallerWithoutId = random.nextBoolean();
+        this.runsOnce = kind == Kind.LEADER && random.nextInt(4) == 0;
         this.shards = IntStream.range(0, kind == Kind.SHARDS ? 3 : 1)
                 .mapToObj(Shard::new)
                 .toList();
@@ -99,14 +113,11 @@ final class WorkerSimulation {
     }
 
     private void disturb() {
-        switch (random.nextInt(12)) {
+        switch (random.nextInt(14)) {
             case 0, 1 -> start();
             case 2, 3 -> toAWorker("freezes or thaws", it -> it.isFrozen = !it.isFrozen);
             case 4 -> toAWorker("crashes", this::end);
-            case 5 -> {
-                toAWorker("crashes, and is replaced", this::end);
-                start();
-            }
+            case 5 -> toAWorker("crashes, and is replaced", this::replace);
             case 6 -> toAWorker("stops", it -> it.isEnding = true);
             case 7 -> toAWorker("loses its connection by the sidecar's close", it -> disconnect(it, false));
             case 8 -> {
@@ -115,21 +126,38 @@ final class WorkerSimulation {
             }
             case 9 -> killSidecar();
             case 10 ->
-                toATerm("is handed over", term -> {
-                    term.beginHandOver(random.nextInt(4) > 0);
-                    lock.onChange();
-                });
+                toATerm("is handed over", term -> handOver(term, random.nextInt(4) > 0));
+            case 11 -> {
+                isCrashLooping = !isCrashLooping && random.nextBoolean();
+                log(isCrashLooping ? "all work crashes" : "the work is healthy");
+            }
+            case 12 -> {
+                log("all workers stop");
+                workers.forEach(it -> it.isEnding = true);
+            }
             default ->
                 toATerm("is lost", term -> {
-                    term.beginHandOver(false);
+                    handOver(term, false);
                     term.stopProlonging();
+                    term.isGivenUp = false;
                     release(term, true);
                 });
         }
     }
 
+    private void handOver(ModelTerm term, boolean waitsForWorker) {
+        term.beginHandOver(waitsForWorker);
+        lock.onChange();
+    }
+
+    void replace(ModelWorker worker) {
+        end(worker);
+        start();
+    }
+
     private void start() {
         if (workers.size() < 4) {
+            worksWithoutId = false;
             workers.add(new ModelWorker(this, "w" + ++started));
             log(workers.getLast().id + " starts");
         }
@@ -193,6 +221,7 @@ final class WorkerSimulation {
         if (isUpgrade) {
             lock.held.forEach(term -> term.worker = "");
             lock.status = Status.UNUSED;
+            hasHadWorkers = false;
             shards.forEach(shard -> shard.worker = null);
         }
     }
@@ -211,12 +240,13 @@ final class WorkerSimulation {
         if (sidecar.isEmpty() && lock.millis >= restartsAt) {
             restartSidecar();
         }
+        lastWorkerAt = workers.isEmpty() && sidecar.isPresent() ? lastWorkerAt : lock.millis;
         List<Runnable> actions = new ArrayList<>();
         workers.forEach(worker -> actions.add(() -> worker.step(sidecar)));
         sidecar.ifPresent(running -> {
             actions.add(() -> lock.serve(running));
             actions.add(() -> shards.forEach(this::elect));
-            actions.add(() -> checkHealth(running));
+            actions.add(() -> requestWithoutId(running));
         });
         Collections.shuffle(actions, random);
         actions.forEach(Runnable::run);
@@ -230,20 +260,23 @@ final class WorkerSimulation {
     private void elect(Shard shard) {
         ModelTerm term = shard.term;
         boolean hasGone = lock.status == Status.LEAVING || lock.status == Status.ABSENT;
+        boolean campaigns = kind != Kind.SHARDS || lock.roster.isMember();
         if (term != null) {
-            if (kind == Kind.SHARDS && hasGone && !term.isHandingOver()) {
-                term.beginHandOver(true);
-                lock.onChange();
+            if (!campaigns && !term.isHandingOver()) {
+                handOver(term, lock.roster.hasResigned());
             }
             if (term.isHandingOver() && term.promisedUntil <= lock.millis) {
                 release(term, term.hasLockDelay || (term.mayBeProlonged && !term.worker.isEmpty()));
             }
         } else if (lock.millis >= Math.max(shard.freeAt, shard.elsewhereUntil)) {
-            if (lock.hasStandby && (hasGone || random.nextBoolean())) {
+            // Shards know no priority, so each member gets its part of those that other pods have.
+            boolean comesLast = hasGone && !(kind == Kind.SHARDS && shard.wasElsewhere);
+            shard.wasElsewhere = lock.hasStandby && (!campaigns || comesLast || random.nextBoolean());
+            if (shard.wasElsewhere) {
                 requireFree(shard, "another pod");
                 shard.elsewhereUntil = lock.millis + random.nextLong(2 * lock.lease);
                 shard.worker = null;
-            } else if (kind != Kind.SHARDS || !hasGone) {
+            } else if (campaigns) {
                 shard.term = lock.acquire(shard.number);
                 log(shard.term + " begins");
             }
@@ -256,21 +289,29 @@ final class WorkerSimulation {
         Shard shard = shards.get(term.shard);
         lock.release(term);
         shard.term = null;
+        if (!term.isGivenUp) {
+            long limit = term.mayBeProlonged ? term.handOverSince + ModelTerm.LONGEST_HAND_OVER : 0;
+            shard.protectedUntil = Math.min(shard.protectedUntil, limit);
+        }
         shard.freeAt = isUnconfirmed ? Math.max(lock.millis, term.promisedUntil) + lock.lockDelay : lock.millis;
         if (!isUnconfirmed && !term.isGivenUp) {
             shard.worker = null;
         }
     }
 
-    /** A request without an id. */
-    private void checkHealth(Workers running) {
-        if (hasHealthCheck && random.nextInt(8) == 0) {
+    private void requestWithoutId(Workers running) {
+        if (hasCallerWithoutId && random.nextInt(8) == 0) {
+            lock.roster.onRequest();
+            // A worker that had no connection is forgotten only when it is silent.
+            worksWithoutId |= runsOnce
+                    && lock.millis > lastWorkerAt + 6_000
+                    && lock.held.stream().allMatch(term -> term.worker.isEmpty());
             for (ModelTerm term : lock.held) {
                 Optional<Duration> limit = running.limitWithoutId(term);
                 require(limit.isEmpty() || !term.worker.isEmpty(), WorkerRule.PROTOCOL, () -> term + " has a limit");
                 long validFor = term.promise(limit.map(Duration::toMillis).orElse(ModelTerm.LONGEST_PROMISE))
                         .toMillis();
-                if (term.worker.isEmpty()) {
+                if (term.worker.isEmpty() && !(kind == Kind.SHARDS && hasHadWorkers)) {
                     // The sidecar cannot know that this caller does not work.
                     Shard shard = shards.get(term.shard);
                     shard.servedAt = Math.max(shard.servedAt, lock.millis + validFor);
@@ -284,6 +325,8 @@ final class WorkerSimulation {
                 .filter(term -> poll.wantsMore() && !term.isHandingOver() && isOrphanFor(term, worker))
                 .toList();
         isPolling = poll.wantsMore();
+        hasHadWorkers = true;
+        lock.roster.onRequest();
         Workers.Response response = running.poll(poll);
         isPolling = false;
         long pollAfter = response.pollAfter().toMillis();
@@ -316,12 +359,7 @@ final class WorkerSimulation {
         if (before != worker || shard.token != term.token) {
             log(worker.id + " gets " + term);
         }
-        for (ModelWorker other : workers) {
-            require(
-                    other == worker || !other.reliesOn(shard.number),
-                    WorkerRule.ONE_WORKER,
-                    () -> worker.id + " begins beside " + other.id);
-        }
+        requireFree(shard, worker.id);
         if (before != null && before != worker && !(shard.token == term.token && mayReplace(shard, worker))) {
             require(
                     kind == Kind.WHEN_HELD || shard.token != term.token,
@@ -335,6 +373,7 @@ final class WorkerSimulation {
         shard.worker = worker;
         shard.token = term.token;
         shard.validUntil = lock.millis + validFor;
+        shard.protectedUntil = lock.millis + lock.lease;
         shard.closedAt = -1;
         shard.hasClosed = false;
     }
@@ -356,28 +395,37 @@ final class WorkerSimulation {
     private void onGivenUp(ModelTerm term) {
         log(term + " is given up");
         boolean isWanted = kind == Kind.SHARDS || (kind == Kind.LEADER && (isPolling || lock.hasStandby));
-        require(isWanted, WorkerRule.KEEPS_LOCK, term::toString);
+        require(isWanted && !worksWithoutId, WorkerRule.KEEPS_LOCK, term::toString);
         Shard shard = shards.get(term.shard);
         boolean isReliedOn = workers.stream().anyMatch(worker -> worker.reliesOn(shard.number));
         require(!isReliedOn, WorkerRule.KEEPS_TERM, () -> term + " has a worker");
     }
 
     private void requireFree(Shard shard, String next) {
-        for (ModelWorker worker : workers) {
-            require(!worker.reliesOn(shard.number), WorkerRule.ONE_WORKER, () -> next + " begins beside " + worker.id);
+        for (ModelWorker other : workers) {
+            if (!other.id.equals(next)) {
+                Supplier<String> what = () -> next + " begins beside " + other.id;
+                require(!other.reliesOn(shard.number), WorkerRule.ONE_WORKER, what);
+                require(other != shard.worker || lock.millis >= shard.protectedUntil, WorkerRule.LONG_STEP, what);
+            }
         }
     }
 
+    private boolean isHealthy(ModelWorker worker) {
+        return !worker.isFrozen && !isCrashLooping;
+    }
+
     private void checkProgress(Shard shard) {
-        boolean mayLeave = lock.hasStandby && kind != Kind.WHEN_HELD && lock.status != Status.UNUSED;
-        boolean isWanted = mayLeave || workers.stream().anyMatch(it -> !it.isFrozen && it.wantsMore());
+        boolean isNewAgain = runsOnce && hasCallerWithoutId && lock.status == Status.UNUSED;
+        boolean mayLeave = lock.hasStandby && kind != Kind.WHEN_HELD && hasHadWorkers && !isNewAgain;
+        boolean isWanted = mayLeave || workers.stream().anyMatch(it -> isHealthy(it) && it.wantsMore());
         if (!isWanted
                 || lock.millis < shard.elsewhereUntil
-                || workers.stream().anyMatch(it -> !it.isFrozen && it.reliesOn(shard.number))) {
+                || workers.stream().anyMatch(it -> isHealthy(it) && it.reliesOn(shard.number))) {
             shard.servedAt = Math.max(shard.servedAt, lock.millis);
         }
         require(
-                lock.millis <= Math.max(shard.servedAt, disturbedAt) + failover(),
+                lock.millis <= Math.max(shard.servedAt, disturbedAt) + failover() + (isCrashLooping ? 15_000 : 0),
                 WorkerRule.SOMEBODY_WORKS,
                 () -> "nobody works on shard " + shard.number);
     }
@@ -398,9 +446,8 @@ final class WorkerSimulation {
             log(what.get());
             throw new WorkerRule.Broken(
                     rule,
-                    "-Dsimulation.seed=%d, %s, lease %d, lockDelay %d, health check %b%n%s"
-                            .formatted(
-                                    seed, kind, lock.lease, lock.lockDelay, hasHealthCheck, String.join("\n", story)));
+                    "-Dsimulation.seed=%d, %s, lease %d, lockDelay %d, caller without an id %b, once %b%n%s"
+                            .formatted(seed, kind, lock.lease, lock.lockDelay, hasCallerWithoutId, runsOnce, String.join("\n", story)));
         }
     }
 
