@@ -10,42 +10,44 @@ import java.time.Duration;
  */
 public enum Standing {
     /** Its application works. Waiters of versions without standings count as this. */
-    WORKS(0, 3),
-    /** Its application has given no sign of life yet, or its process lacks CPU. */
-    STARTING(4, 1),
-    /** Its application cannot start, or crashes again and again. */
-    FAILING(6, 0),
+    WORKS(0, 24),
+    /** Its application works, but lacks CPU or has crashed again and again. Older versions rank it correctly too. */
+    DEGRADED(104, 1),
+    /** Its application has given no sign of life yet. */
+    STARTING(128, 8),
+    /** Its application cannot start, or does not run. */
+    FAILING(192, 0),
     /** It ends soon, or only watches the lock. */
-    LEAVING(7, 0);
+    LEAVING(224, 0);
 
     /** The preference of the waiters that come last within their standing. */
     public static final int LAST_PREFERENCE = 4;
 
-    /** In microseconds, about 32 years. A waiter of the next level stands in the queue as if it came this much later. */
-    private static final long LEVEL = 1_000_000_000_000_000L;
+    /** In microseconds, about a year. A waiter that is one step behind stands in the queue as if it came this much later. */
+    private static final long STEP = 1_000_000_000_000_000L / 32;
 
-    /** More than a notification and a busy machine delay a better waiter. */
-    private static final Duration HEAD_START = Duration.ofMillis(250);
+    /** For each step, in nanoseconds. A rank of a waiter that works gets more than a notification and a busy machine take. */
+    private static final long HEAD_START = Duration.ofMillis(250).toNanos() / 32;
 
-    /** Other versions read it from the queue, so it never changes. */
-    private final int level;
+    /** Other versions read it from the queue, so it never changes. Their fronts are 16 steps ahead of a standing. */
+    private final int steps;
 
-    /** Quarters of a level from one preference to the next. The last one stays ahead of the next standing's front. */
-    private final int quartersApart;
+    /** From one preference to the next. The last one stays ahead of the next standing's front. */
+    private final int stepsApart;
 
-    Standing(int level, int quartersApart) {
-        this.level = level;
-        this.quartersApart = quartersApart;
+    Standing(int steps, int stepsApart) {
+        this.steps = steps;
+        this.stepsApart = stepsApart;
     }
 
     /** The place in the queue of a waiter that arrived at this wall time, in microseconds. */
     long place(long arrivedAt, int preference) {
-        return arrivedAt + quarters(preference) * (LEVEL / 4);
+        return arrivedAt + steps(preference) * STEP;
     }
 
     /** A place behind all better waiters, and ahead of all others. */
     long front(long wallMicros) {
-        return place(wallMicros, 0) - LEVEL / 2;
+        return place(wallMicros, 0) - (this == DEGRADED ? 4 : 16) * STEP;
     }
 
     /** Whether the waiter at this place of a queue is neither failing nor leaving. Both numbers are in microseconds. */
@@ -55,10 +57,10 @@ public enum Standing {
 
     /** In nanoseconds. How long it leaves a free lock to those ahead of it, who may be gone. */
     long headStart(int preference) {
-        return quarters(preference) * (HEAD_START.toNanos() / 4);
+        return steps(preference) * HEAD_START;
     }
 
-    private int quarters(int preference) {
-        return 4 * level + quartersApart * Math.clamp(preference, 0, LAST_PREFERENCE);
+    private int steps(int preference) {
+        return steps + stepsApart * Math.clamp(preference, 0, LAST_PREFERENCE);
     }
 }

@@ -40,6 +40,18 @@ public interface ActiveTerm {
     /** From now on, {@link #prolong} extends nothing during a hand-over. */
     void stopProlonging();
 
+    /**
+     * Keeps the term for its worker for one lease from now, because a step may block for longer than its validity. That is
+     * saved with the lease. A hand-over that could be {@linkplain #prolong prolonged} waits for it, within its 30 seconds.
+     */
+    void keep();
+
+    /** The worker has stopped, so the term is not {@linkplain #keep kept} for it any more. */
+    void stopKeeping();
+
+    /** How long the term is still {@linkplain #keep kept} for its worker. */
+    Duration keptFor();
+
     /** How long it takes until a renewal is due; zero if it is late. */
     Duration untilRenewal();
 

@@ -168,7 +168,14 @@ public final class Election implements AutoCloseable {
      */
     public void supervise() {
         if (!isSupervised()) {
-            driver.submit(state::supervise);
+            driver.submit(() -> state.supervise(true));
+        }
+    }
+
+    /** Undoes {@link #supervise}, because the supervisor has ended for good, and has no term. */
+    public void endSupervision() {
+        if (isSupervised()) {
+            driver.submit(() -> state.supervise(false));
         }
     }
 

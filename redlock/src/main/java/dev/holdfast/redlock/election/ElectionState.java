@@ -22,6 +22,7 @@ import dev.holdfast.redlock.election.ElectionPhase.Releasing;
 import dev.holdfast.redlock.election.ElectionPhase.Stopped;
 import dev.holdfast.redlock.election.ElectionPhase.Watching;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Optional;
@@ -61,6 +62,9 @@ class ElectionState {
      */
     private static final Duration SHARD_RESERVATION = Duration.ofMillis(800);
 
+    /** How often a hand-over that waits for a silent worker checks whether that is still needed. */
+    private static final Duration WORKER_CHECK_PERIOD = Duration.ofMillis(250);
+
     final Redlock redlock;
     final ElectionDriver driver;
     private final QuorumState quorum;
@@ -84,6 +88,7 @@ class ElectionState {
     private volatile boolean isSupervised;
     private int preference;
     private boolean isWanted = true;
+    private boolean standsDownLong;
     private Duration standDown = Duration.ZERO;
     private Tick standDownSince;
 
@@ -248,25 +253,32 @@ class ElectionState {
         }
     }
 
-    void supervise() {
-        isSupervised = true;
+    void supervise(boolean now) {
+        isSupervised = now;
         if (phase.contender() != null) {
             emit(new ElectionEvent.HolderChanged(holder(phase)));
         }
     }
 
     void stand(Standing now) {
-        if (standing != now && phase instanceof Campaigning(var contender)) {
-            contender.stand(now, preference);
+        if (standing != now) {
+            standing = now;
+            takePlace();
         }
-        standing = now;
     }
 
     void prefer(int rank) {
-        if (preference != rank && phase instanceof Campaigning(var contender)) {
-            contender.stand(standing, rank);
+        if (preference != rank) {
+            preference = rank;
+            takePlace();
         }
-        preference = rank;
+    }
+
+    /** No holder must hand over to a process that would not take the lock. */
+    private void takePlace() {
+        if (phase instanceof Campaigning(var contender)) {
+            contender.stand(standsDownLong ? Standing.LEAVING : standing, preference);
+        }
     }
 
     void change(Lock settings) {
@@ -382,8 +394,13 @@ class ElectionState {
         } else if (mayCampaign()) {
             Contender contender = new CampaignListener().contender;
             enter(new Campaigning(contender));
-            contender.stand(standing, preference);
-            contender.start(standDown.minusNanos(redlock.now().leastSince(standDownSince)));
+            Duration left = standDown.minusNanos(redlock.now().leastSince(standDownSince));
+            standsDownLong = left.compareTo(STAND_DOWN) > 0;
+            takePlace();
+            contender.start(left);
+            if (standsDownLong) {
+                after(left.minus(STAND_DOWN), () -> onStandDownEnding(contender));
+            }
         } else {
             Contender contender = new CampaignListener().contender;
             enter(new Watching(contender));
@@ -392,6 +409,13 @@ class ElectionState {
         }
         if (last instanceof Releasing releasing) {
             releasing.finished().complete(null);
+        }
+    }
+
+    private void onStandDownEnding(Contender of) {
+        if (of == phase.contender()) {
+            standsDownLong = false;
+            takePlace();
         }
     }
 
@@ -423,19 +447,33 @@ class ElectionState {
 
     private void awaitPromises(Term term, Reason reason) {
         enter(new HandingOver(term));
-        term.lease
-                .stopPromising()
-                .thenCompose(_ -> mayRelease)
-                .thenRun(() -> driver.submit(() -> {
-                    if (phase.term() == term) { // Otherwise it was lost or released meanwhile.
-                        if (!term.worker().isEmpty() && mayProlong(term)) {
-                            // A worker resigns when it has stopped, so this one may still work.
-                            handOver(Reason.UNHEALTHY, "", Duration.ZERO);
-                        }
-                        onPromisesEnded(term);
-                    }
-                }));
+        term.lease.stopPromising().thenCompose(_ -> mayRelease).thenRun(() -> driver.submit(() -> awaitWorker(term)));
         emit(new ElectionEvent.HandingOver(term.lease.fencingToken(), reason, term.lease.promise()));
+    }
+
+    /** A worker resigns when it has stopped, so one that has not may still work. */
+    private void awaitWorker(Term term) {
+        if (phase.term() != term) {
+            return; // It was lost or released meanwhile.
+        }
+        if (!term.worker().isEmpty() && mayProlong(term)) {
+            Tick now = redlock.now();
+            Duration wait = Collections.min(List.of(term.keptFor(now), term.handOverLeft(now), WORKER_CHECK_PERIOD));
+            if (wait.isPositive() && !hasReachedMaxHold(term)) {
+                after(wait, () -> awaitWorker(term));
+                return;
+            }
+            handOver(Reason.UNHEALTHY, "", Duration.ZERO);
+        }
+        onPromisesEnded(term);
+    }
+
+    /** A lease does not report that during a hand-over. */
+    private boolean hasReachedMaxHold(Term term) {
+        return lock.maxHold()
+                .filter(limit ->
+                        Duration.between(term.since, redlock.wallTime()).compareTo(limit) >= 0)
+                .isPresent();
     }
 
     /** The application has stopped, so it relies on no promise any more. */
@@ -505,6 +543,10 @@ class ElectionState {
     private void enter(ElectionPhase next) {
         assert driver.isInInput();
         phase = next;
+    }
+
+    private void after(Duration time, Runnable input) {
+        driver.submitAfter(new CompletableFuture<>(), time, input);
     }
 
     private void await(CompletableFuture<?> work, Runnable input) {

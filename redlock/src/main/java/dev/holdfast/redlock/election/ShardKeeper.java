@@ -151,6 +151,10 @@ final class ShardKeeper {
                         : Optional.empty());
     }
 
+    synchronized boolean hasOtherMember(boolean thatTakes) {
+        return others.stream().anyMatch(other -> !thatTakes || other.stance() == Stance.TAKES);
+    }
+
     boolean isSuspended() {
         return isSuspended;
     }

@@ -152,6 +152,15 @@ public final class Shards implements AutoCloseable {
         return keeper.obstacle();
     }
 
+    /**
+     * Whether the roster has shown another process at the last poll. This process polls it while it takes part or stands down.
+     *
+     * @param thatTakes whether that process must also want more shards
+     */
+    public boolean hasOtherMember(boolean thatTakes) {
+        return keeper.hasOtherMember(thatTakes);
+    }
+
     /** How long after its application's last request this process takes part. */
     public Duration pollTimeout() {
         return Presence.timeout(settings.leaseDuration());

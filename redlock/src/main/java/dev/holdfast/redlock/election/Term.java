@@ -20,12 +20,16 @@ final class Term {
     /** No response promises more than this, so a hand-over need not take longer, even with long leases. */
     static final Duration LONGEST_PROMISE = Duration.ofSeconds(10);
 
+    /** As long as Kubernetes gives a pod by default. */
+    private static final Duration LONGEST_HAND_OVER = Duration.ofSeconds(30);
+
     /** Begins each note. Another form of the note needs another word. */
     private static final String FORM = "term1";
 
     private static final String OF = " shards=";
     private static final String WORKER = " worker=";
     private static final String LEAVING = " leaving=";
+    private static final String KEPT = " kept=";
 
     /** Without spaces, so that it cannot pass for another field of the note. */
     private static final Pattern WORKER_NAME = Pattern.compile("[\\w-]{1,64}");
@@ -43,6 +47,7 @@ final class Term {
     private Duration standDown = Duration.ZERO;
     private String worker = "";
     private @Nullable Tick leavingSince;
+    private Optional<Tick> keptSince = Optional.empty();
     private boolean mayBeProlonged = true;
 
     private Term(Lease lease, Instant since, int shards) {
@@ -66,6 +71,7 @@ final class Term {
         term.standDown = note.standDown;
         term.worker = note.worker;
         term.leavingSince = note.leavingSince.orElse(null);
+        term.keptSince = note.keptSince;
         return term;
     }
 
@@ -105,13 +111,26 @@ final class Term {
         return worker;
     }
 
-    /** If an older version has begun the hand-over, it counts from the first call. */
-    synchronized Duration handingOverFor(Tick now) {
+    /** @param since the worker's last poll; empty if it has stopped */
+    synchronized void keep(Optional<Tick> since) {
+        keptSince = since;
+        save();
+    }
+
+    synchronized Duration keptFor(Tick now) {
+        return keptSince
+                .map(since -> lease.leaseDuration().minusNanos(now.leastSince(since)))
+                .filter(Duration::isPositive)
+                .orElse(Duration.ZERO);
+    }
+
+    /** How long the hand-over may still wait for the worker. If an older version has begun it, it counts from the first call. */
+    synchronized Duration handOverLeft(Tick now) {
         if (leavingSince == null) {
             leavingSince = now;
             save();
         }
-        return Duration.ofNanos(now.mostSince(leavingSince));
+        return LONGEST_HAND_OVER.minusNanos(now.mostSince(leavingSince));
     }
 
     synchronized void stopProlonging() {
@@ -127,7 +146,7 @@ final class Term {
     private void save() {
         String to = successor.length() > LONGEST_SUCCESSOR ? "" : successor;
         Optional<Tick> leaving = Optional.ofNullable(leavingSince).filter(_ -> !worker.isEmpty());
-        lease.save(new Note(since, reason(), departure, standDown, to, worker, leaving, shards).toText());
+        lease.save(new Note(since, reason(), departure, standDown, to, worker, leaving, keptSince, shards).toText());
     }
 
     /** The first reason to end; empty if there is none yet. */
@@ -150,6 +169,7 @@ final class Term {
 
     /**
      * A term without its lease. Older versions read the fields after the successor as part of it, which then matches no waiter.
+     * Version 0.0.5 reads {@code keptSince} as a part of {@code leavingSince}, which it then takes for unknown.
      *
      * @param worker empty for none or unknown
      * @param shards how many the lock had; 0 for none or unknown
@@ -162,6 +182,7 @@ final class Term {
             String successor,
             String worker,
             Optional<Tick> leavingSince,
+            Optional<Tick> keptSince,
             int shards) {
         String toText() {
             return String.join(
@@ -173,7 +194,9 @@ final class Term {
                     standDown.toString(),
                     successor
                             + (worker.isEmpty() ? "" : WORKER + worker)
-                            + leavingSince.map(tick -> LEAVING + tick.toText()).orElse("")
+                            + (leavingSince.isPresent() || keptSince.isPresent() ? LEAVING : "")
+                            + leavingSince.map(Tick::toText).orElse("")
+                            + keptSince.map(tick -> KEPT + tick.toText()).orElse("")
                             + (shards == 0 ? "" : OF + shards));
         }
 
@@ -184,7 +207,8 @@ final class Term {
                 return Optional.empty();
             }
             String[] last = parts[5].split(OF, 2);
-            String[] leaving = last[0].split(LEAVING, 2);
+            String[] kept = last[0].split(KEPT, 2);
+            String[] leaving = kept[0].split(LEAVING, 2);
             String[] names = leaving[0].split(WORKER, 2);
             try {
                 return Optional.of(new Note(
@@ -195,6 +219,7 @@ final class Term {
                         names[0],
                         names.length == 1 ? "" : names[1],
                         leaving.length == 1 ? Optional.empty() : Tick.parse(leaving[1]),
+                        kept.length == 1 ? Optional.empty() : Tick.parse(kept[1]),
                         last.length == 1 ? 0 : Integer.parseInt(last[1])));
             } catch (IllegalArgumentException | DateTimeParseException _) {
                 return Optional.empty();

@@ -2,12 +2,10 @@ package dev.holdfast.redlock.election;
 
 import dev.holdfast.redlock.election.ElectionEvent.Reason;
 import java.time.Duration;
+import java.util.Optional;
 
 /** Gives other threads access to a term. */
 record TermView(ElectionState state, Term term) implements ActiveTerm {
-
-    /** As long as Kubernetes gives a pod by default. */
-    private static final Duration LONGEST_HAND_OVER = Duration.ofSeconds(30);
 
     @Override
     public long fencingToken() {
@@ -42,7 +40,7 @@ record TermView(ElectionState state, Term term) implements ActiveTerm {
     @Override
     public Duration prolong() {
         if (term.reason().isPresent() && state.mayProlong(term)) {
-            Duration left = LONGEST_HAND_OVER.minus(term.handingOverFor(state.redlock.now()));
+            Duration left = term.handOverLeft(state.redlock.now());
             term.lease.prolong(left.compareTo(Term.LONGEST_PROMISE) < 0 ? left : Term.LONGEST_PROMISE);
         }
         return promise();
@@ -51,6 +49,21 @@ record TermView(ElectionState state, Term term) implements ActiveTerm {
     @Override
     public void stopProlonging() {
         term.stopProlonging();
+    }
+
+    @Override
+    public void keep() {
+        term.keep(Optional.of(state.redlock.now()));
+    }
+
+    @Override
+    public void stopKeeping() {
+        term.keep(Optional.empty());
+    }
+
+    @Override
+    public Duration keptFor() {
+        return term.keptFor(state.redlock.now());
     }
 
     @Override

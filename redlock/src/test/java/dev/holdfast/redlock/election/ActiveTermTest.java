@@ -21,12 +21,14 @@ import java.util.function.Consumer;
 import org.junit.jupiter.api.Named;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** How long a hand-over waits for a worker, and what follows it. Uses the real engine in virtual time. */
 class ActiveTermTest {
 
     private static final Duration LEASE = ofSeconds(10);
+    private static final Duration LONGEST_LEASE = ofSeconds(60);
     private static final Duration LOCK_DELAY = ofSeconds(5);
     private static final Duration STEP = ofMillis(100);
     private static final Lock LOCK = lock(Optional.empty());
@@ -42,8 +44,9 @@ class ActiveTermTest {
 
     private Election start(String pod) {
         VirtualProcess process = new VirtualProcess(nodes);
-        Election election =
-                new VirtualElection(nodes.client(pod, LEASE, process), LOCK, process, ElectionFault.NONE).election;
+        Election election = new VirtualElection(
+                        nodes.client(pod, LONGEST_LEASE, process), LOCK, process, ElectionFault.NONE)
+                .election;
         election.start();
         nodes.pass(ofSeconds(1));
         return election;
@@ -108,6 +111,69 @@ class ActiveTermTest {
 
         assertAbout(untilStandbyLeads(), validFor.plus(LOCK_DELAY));
         assertThat(term.prolong()).isZero();
+    }
+
+    /** Its worker polls, and then blocks. */
+    private ActiveTerm keptTerm(Duration lease, Optional<Duration> maxHold) {
+        leader.change(new Lock("payments", lease, ZERO, maxHold, true));
+        standby.suspend(true);
+        term.handOver(false);
+        nodes.pass(ofSeconds(1));
+        standby.suspend(false);
+        ActiveTerm kept = leader.term().orElseThrow();
+        kept.assign("w1");
+        kept.promise();
+        kept.keep();
+        leader.handOver(kept.fencingToken(), "pod-b");
+        return kept;
+    }
+
+    @ParameterizedTest
+    @CsvSource({"20, 20", "60, 30"})
+    void handOverWaitsForTheLeaseOfASilentWorkerWithinItsLimit(int lease, int waits) {
+        keptTerm(ofSeconds(lease), Optional.empty());
+
+        assertAbout(untilStandbyLeads(), ofSeconds(waits).plus(LOCK_DELAY));
+    }
+
+    @Test
+    void handOverStopsWaitingForASilentWorkerThatHasEnded() {
+        ActiveTerm kept = keptTerm(ofSeconds(60), Optional.empty());
+        nodes.pass(ofMillis(15_200));
+
+        kept.stopKeeping();
+
+        assertAbout(untilStandbyLeads(), LOCK_DELAY);
+    }
+
+    @ParameterizedTest
+    @MethodSource("limits")
+    void handOverKeepsItsLimitWithASilentWorker(Consumer<Election> limit) {
+        keptTerm(ofSeconds(60), Optional.empty());
+        limit.accept(leader);
+        nodes.pass(Term.LONGEST_PROMISE.plus(STEP));
+
+        assertThat(leader.term()).isEmpty();
+    }
+
+    @Test
+    void maxHoldEndsTheWaitForASilentWorker() {
+        keptTerm(ofSeconds(60), Optional.of(ofSeconds(16)));
+        nodes.pass(ofMillis(15_500));
+
+        assertThat(leader.term()).isEmpty();
+    }
+
+    @Test
+    void podThatStandsDownIsNoBetterWaiterUntilItsLastSecond() {
+        leader.resign(term.fencingToken(), Optional.of(ofSeconds(60)));
+
+        for (int seconds : List.of(1, 57, 2)) {
+            nodes.pass(ofSeconds(seconds));
+            var isWaiting = standby.isBetterWaiting(Standing.FAILING);
+            nodes.pass(STEP);
+            assertThat(isWaiting).isCompletedWithValue(seconds == 2);
+        }
     }
 
     @Test

@@ -201,6 +201,7 @@ class RestartTest {
                 "pod b",
                 "",
                 Optional.empty(),
+                Optional.empty(),
                 0);
         String released = "term1 2026-01-02T03:04:05.000006Z UNHEALTHY VANISHED PT7S pod b";
 
@@ -222,6 +223,7 @@ class RestartTest {
                 successor,
                 "w-1",
                 Optional.of(new Tick(1, 2, -3)),
+                Optional.empty(),
                 shards);
         String text = "term1 2026-01-02T03:04:05Z HANDED_OVER IN_ORDER PT1S " + end.replace(';', ',');
 
@@ -229,11 +231,25 @@ class RestartTest {
         assertThat(Term.Note.parse(text)).contains(note);
     }
 
+    /** Version 0.0.5 reads a time that it cannot parse as unknown, and would take any other place for the worker or the successor. */
+    @Test
+    void noteHasTheLastPollAfterTheBeginningOfTheHandOver() {
+        String text = "term1 2026-01-02T03:04:05Z  IN_ORDER PT0S  worker=w-1 leaving= kept=1,2,3 shards=4";
+
+        Term.Note note = Term.Note.parse(text).orElseThrow();
+
+        assertThat(note.keptSince()).contains(new Tick(1, 2, 3));
+        assertThat(note.leavingSince()).isEmpty();
+        assertThat(note.toText()).isEqualTo(text);
+        assertThat(Tick.parse(" kept=1,2,3")).isEmpty();
+    }
+
     @Test
     void termGoesOnWithItsWorkerAndItsHandOverWithItsLimit() {
         Sidecar first = new Sidecar(LOCK);
         long token = first.lead().fencingToken();
         first.election.term().orElseThrow().assign("w1");
+        first.election.term().orElseThrow().keep();
         first.election.promise();
         first.election.handOver(token, "pod-b");
         await().until(() -> first.leading().handingOver());
@@ -247,7 +263,8 @@ class RestartTest {
         Duration promised = view.promisedFor();
         assertThat(view.worker()).isEqualTo("w1");
         assertThat(view.term().successor()).isEqualTo("pod-b");
-        assertThat(view.term().handingOverFor(afterBeginning)).isPositive();
+        assertThat(view.term().handOverLeft(afterBeginning)).isLessThan(Duration.ofSeconds(30));
+        assertThat(view.term().keptFor(afterBeginning)).isPositive().isLessThan(LOCK.leaseDuration());
         assertThat(view.prolong()).isGreaterThan(promised);
     }
 
