@@ -2,21 +2,23 @@ package dev.holdfast.sidecar;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
-import static java.nio.file.StandardOpenOption.APPEND;
 import static java.nio.file.StandardOpenOption.CREATE;
+import static java.nio.file.StandardOpenOption.TRUNCATE_EXISTING;
 
+import dev.holdfast.sidecar.workers.Workers.History;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentSkipListMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The Leader locks for which this pod has ever had a worker, one on each line of a file. A standby has no saved lease, so its
+ * The locks for which this pod has had a worker, one on each line of a file. A standby has no saved lease, so its
  * next sidecar would otherwise take the lock for workers that have gone. Thread-safe.
  */
 final class SeenWorkers {
@@ -26,38 +28,50 @@ final class SeenWorkers {
     /** In bytes. The application can write to the same directory. */
     private static final int LARGEST = 64 << 10;
 
+    /** Follows the name on a second line, which version 0.0.5 takes for another lock. */
+    private static final String ONCE = " once";
+
     private final Optional<Path> file;
-    private final Set<String> locks = ConcurrentHashMap.newKeySet();
+    private final Map<String, History> histories = new ConcurrentSkipListMap<>();
 
     SeenWorkers(Optional<Path> file) {
         this.file = file;
         file.filter(path -> Files.isRegularFile(path, NOFOLLOW_LINKS)).ifPresent(this::read);
     }
 
-    Set<String> locks() {
-        return Set.copyOf(locks);
+    /** Lacks the locks that have had no worker. */
+    Map<String, History> histories() {
+        return Map.copyOf(histories);
     }
 
     /** Never blocks. */
-    void add(String lock) {
-        if (locks.add(lock)) {
-            file.ifPresent(path -> Thread.ofVirtual().name("save-workers").start(() -> append(path, lock)));
+    void put(String lock, History now) {
+        History before = now == History.NONE ? histories.remove(lock) : histories.put(lock, now);
+        if (now != (before == null ? History.NONE : before)) {
+            file.ifPresent(path -> Thread.ofVirtual().name("save-workers").start(() -> write(path)));
         }
     }
 
     private void read(Path path) {
         try (InputStream in = Files.newInputStream(path)) {
-            new String(in.readNBytes(LARGEST), UTF_8).lines().forEach(locks::add);
+            List<String> lines =
+                    new String(in.readNBytes(LARGEST), UTF_8).lines().toList();
+            lines.stream().filter(line -> !line.endsWith(ONCE)).forEach(lock -> histories.put(lock, History.LASTING));
+            histories.replaceAll((lock, history) -> lines.contains(lock + ONCE) ? History.ONCE : history);
         } catch (IOException e) {
             log.warn("cannot read which locks have had workers: {}", e.toString());
         }
     }
 
-    private static void append(Path path, String lock) {
+    /** Each call writes the latest state, so their order does not matter. */
+    private synchronized void write(Path path) {
+        StringBuilder text = new StringBuilder();
+        histories.forEach(
+                (lock, history) -> text.append(lock + '\n' + (history == History.ONCE ? lock + ONCE + '\n' : "")));
         try {
-            Files.writeString(path, lock + '\n', CREATE, APPEND, NOFOLLOW_LINKS);
+            Files.writeString(path, text, CREATE, TRUNCATE_EXISTING, NOFOLLOW_LINKS);
         } catch (IOException e) {
-            log.warn("cannot save that lock {} has workers: {}", lock, e.toString());
+            log.warn("cannot save which locks have had workers: {}", e.toString());
         }
     }
 }

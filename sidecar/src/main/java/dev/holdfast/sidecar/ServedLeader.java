@@ -3,12 +3,10 @@ package dev.holdfast.sidecar;
 import dev.holdfast.contract.LockFile.AppHealth;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.contract.ResignRequest;
-import dev.holdfast.redlock.Standing;
 import dev.holdfast.redlock.election.ActiveTerm;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Election.Condition;
 import dev.holdfast.sidecar.config.LockConfig;
-import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -28,12 +26,13 @@ final class ServedLeader implements ServedLock {
     private volatile LockConfig config;
     private @Nullable ApplicationProbe probe;
     private volatile boolean isResumed;
-    private final Priority priority = new Priority();
+    private final Priority priority;
 
     /** @param onHealthy runs after each health check that succeeds */
     ServedLeader(Election election, LockConfig config, boolean startsWhenHeld, Runnable onHealthy) {
         this.election = election;
         this.rank = new PreferenceRank(election.lock(), election::prefer);
+        this.priority = new Priority(election, startsWhenHeld);
         this.config = config;
         this.startsWhenHeld = startsWhenHeld;
         this.onHealthy = onHealthy;
@@ -118,19 +117,9 @@ final class ServedLeader implements ServedLock {
         rank.onLabels(labels);
     }
 
-    /** Sets the priority that this pod has for all its locks. Never blocks. */
-    void stand(Standing ofPod) {
-        priority.onPod(ofPod);
-    }
-
-    /** Lowers the priority for this lock while all its workers have gone. Never blocks. */
-    void onWorkers(boolean haveGone) {
-        priority.onWorkers(haveGone);
-    }
-
-    /** Lets pods with enough CPU go first. Never blocks. */
-    void onStarved(boolean isStarved) {
-        priority.onStarved(isStarved);
+    /** It has a monitor of its own, because the event loop must not wait for a change of the health check. */
+    Priority priority() {
+        return priority;
     }
 
     /** Does nothing if this pod does not lead with the token of the request. */
@@ -159,35 +148,5 @@ final class ServedLeader implements ServedLock {
         return config.sharing()
                 .map(sharing -> sharing.successor(request.successor()))
                 .orElse(request.successor());
-    }
-
-    /** It has a monitor of its own, because the event loop must not wait for a change of the health check. */
-    private final class Priority {
-        private Standing ofPod = Standing.WORKS;
-        private boolean lacksWorker;
-        private boolean lacksCpu;
-
-        synchronized void onPod(Standing now) {
-            ofPod = now;
-            Standing best =
-                    lacksWorker && !startsWhenHeld ? Standing.FAILING : lacksCpu ? Standing.STARTING : Standing.WORKS;
-            election.stand(Collections.max(List.of(now, best)));
-        }
-
-        synchronized void onStarved(boolean isStarved) {
-            lacksCpu = isStarved;
-            onPod(ofPod);
-        }
-
-        synchronized void onWorkers(boolean haveGone) {
-            if (lacksWorker != haveGone) {
-                lacksWorker = haveGone;
-                LoggerFactory.getLogger("application")
-                        .atInfo()
-                        .addKeyValue("lock", name())
-                        .log(haveGone ? "all workers have ended or are silent" : "a worker polls again");
-                onPod(ofPod);
-            }
-        }
     }
 }

@@ -4,12 +4,14 @@ import dev.holdfast.contract.ResignRequest;
 import dev.holdfast.contract.Sharing;
 import dev.holdfast.contract.Start;
 import dev.holdfast.redlock.Redlock;
+import dev.holdfast.redlock.Standing;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Election.Condition;
 import dev.holdfast.redlock.election.ElectionEvent;
 import dev.holdfast.redlock.election.Leadership;
 import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.sidecar.config.LockConfig;
+import dev.holdfast.sidecar.workers.Workers;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
@@ -122,8 +124,15 @@ record ServedLocks(List<ServedLock> all, Map<String, Redlock> engines) {
         only(ServedLeader.class).forEach(lock -> lock.onLabels(labels));
     }
 
-    void onWorkers(String name, boolean haveGone) {
-        only(ServedLeader.class).filter(lock -> lock.name().equals(name)).forEach(lock -> lock.onWorkers(haveGone));
+    /** Sets what the pod's containers show, for all Leader locks. */
+    void stand(Standing ofPod) {
+        only(ServedLeader.class).forEach(lock -> lock.priority().onPod(ofPod));
+    }
+
+    void onWorkers(String name, Workers.Report report) {
+        only(ServedLeader.class)
+                .filter(lock -> lock.name().equals(name))
+                .forEach(lock -> lock.priority().onWorkers(report));
     }
 
     void handOver(String name, ResignRequest request) {

@@ -122,7 +122,7 @@ public final class SidecarMain {
                 .map(note -> new UnstartedHolder(
                         environment,
                         pod,
-                        new UnstartedHolder.Elections(elections),
+                        new UnstartedHolder.Elections(elections, locks::stand),
                         note,
                         "".equals(System.getenv(SidecarVariables.MAY_START))));
         // With WhenHeld, Kubernetes restarts containers without asking again, so the pod keeps its locks.
@@ -213,11 +213,7 @@ public final class SidecarMain {
     }
 
     private Candidacy candidacy(OwnPod pod, List<Election> elections) {
-        Candidacy candidacy = new Candidacy(
-                environment,
-                pod,
-                standing -> locks.only(ServedLeader.class).forEach(lock -> lock.stand(standing)),
-                () -> elections.forEach(Election::giveWay));
+        Candidacy candidacy = new Candidacy(environment, pod, locks::stand, () -> elections.forEach(Election::giveWay));
         elections.forEach(election -> election.observe(event -> {
             if (event instanceof ElectionEvent.Acquired || event instanceof ElectionEvent.Lost) {
                 candidacy.onHeld(event instanceof ElectionEvent.Acquired);
@@ -302,10 +298,12 @@ public final class SidecarMain {
 
     private ApiServer.WorkerSettings workerSettings() {
         SeenWorkers seen = new SeenWorkers(state.seenWorkers());
-        return new ApiServer.WorkerSettings(startsWhenHeld(), seen.locks(), cpu::isStarved, (lock, status) -> {
-            seen.add(lock);
-            locks.onWorkers(lock, status != Workers.Status.PRESENT);
-            conditions.ifPresent(kept -> kept.reportWorkers(lock, status == Workers.Status.ABSENT));
+        WorkerLog workerLog = new WorkerLog();
+        return new ApiServer.WorkerSettings(startsWhenHeld(), seen.histories(), cpu::isStarved, (lock, report) -> {
+            seen.put(lock, report.history());
+            workerLog.onReport(lock, report);
+            locks.onWorkers(lock, report);
+            conditions.ifPresent(kept -> kept.reportWorkers(lock, report.status() == Workers.Status.ABSENT));
         });
     }
 
@@ -342,7 +340,7 @@ public final class SidecarMain {
     }
 
     private void onStarved(boolean isStarved) {
-        locks.only(ServedLeader.class).forEach(lock -> lock.onStarved(isStarved));
+        locks.only(ServedLeader.class).forEach(lock -> lock.priority().onStarved(isStarved));
         conditions.ifPresent(kept -> kept.reportCpu(isStarved));
     }
 

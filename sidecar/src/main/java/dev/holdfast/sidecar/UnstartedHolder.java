@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -82,8 +83,12 @@ final class UnstartedHolder {
         CompletableFuture<?> giveBack();
     }
 
-    /** The locks of these elections. */
-    record Elections(List<Election> all) implements PodLocks {
+    /**
+     * The locks of these elections.
+     *
+     * @param onStanding sets the pod's {@link Priority} for all of them
+     */
+    record Elections(List<Election> all, Consumer<Standing> onStanding) implements PodLocks {
 
         @Override
         public boolean isAnyHeld() {
@@ -106,7 +111,7 @@ final class UnstartedHolder {
 
         @Override
         public CompletableFuture<?> giveBack() {
-            all.forEach(election -> election.stand(Standing.FAILING));
+            onStanding.accept(Standing.FAILING);
             return CompletableFuture.allOf(all.stream()
                     .map(election -> election.handOver(Optional.empty()))
                     .toArray(CompletableFuture[]::new));

@@ -1,5 +1,9 @@
 package dev.holdfast.sidecar;
 
+import static com.tngtech.archunit.core.domain.JavaAccess.Predicates.target;
+import static com.tngtech.archunit.core.domain.JavaClass.Predicates.type;
+import static com.tngtech.archunit.core.domain.properties.HasName.Predicates.name;
+import static com.tngtech.archunit.core.domain.properties.HasOwner.Predicates.With.owner;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.fields;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static com.tngtech.archunit.library.Architectures.layeredArchitecture;
@@ -9,6 +13,7 @@ import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
+import dev.holdfast.redlock.election.Election;
 
 /** Restricts the dependencies between packages. */
 @AnalyzeClasses(
@@ -92,6 +97,14 @@ class ArchitectureTest {
             .should()
             .dependOnClassesThat()
             .resideInAnyPackage("io.vertx..impl..", "io.vertx..internal..");
+
+    /** A second one would overwrite it. */
+    @ArchTest
+    static final ArchRule ONE_CLASS_SETS_THE_PRIORITY = noClasses()
+            .that()
+            .doNotBelongToAnyOf(Priority.class)
+            .should()
+            .accessTargetWhere(target(owner(type(Election.class))).and(target(name("stand"))));
 
     @ArchTest
     static final ArchRule NO_CYCLES =

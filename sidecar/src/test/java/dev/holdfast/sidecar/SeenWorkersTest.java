@@ -3,9 +3,11 @@ package dev.holdfast.sidecar;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.sidecar.workers.Workers.History;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -23,36 +25,39 @@ class SeenWorkersTest {
     }
 
     @Test
-    void nextSidecarKnowsEachLockFromOneLine() throws IOException {
+    void nextSidecarKnowsEachLock() throws IOException {
         Files.writeString(file, "payments\n");
         SeenWorkers seen = start();
 
-        seen.add("payments");
-        seen.add("reports");
-        seen.add("reports");
+        seen.put("payments", History.LASTING);
+        seen.put("reports", History.ONCE);
+        seen.put("setup", History.ONCE);
+        seen.put("setup", History.NONE);
 
-        await().untilAsserted(() -> assertThat(start().locks()).containsOnly("payments", "reports"));
-        assertThat(file).hasContent("payments\nreports\n");
+        await().untilAsserted(() -> {
+            assertThat(file).hasContent("payments\nreports\nreports once\n");
+            assertThat(start().histories()).isEqualTo(Map.of("payments", History.LASTING, "reports", History.ONCE));
+        });
     }
 
     @Test
     void fileOfAReleasedSidecarOpens() throws IOException {
         Files.copy(Path.of("../compatibility/eaf571bc/saved-leases/workers"), file);
 
-        assertThat(start().locks()).containsOnly("reports", "workers");
+        assertThat(start().histories()).isEqualTo(Map.of("reports", History.LASTING, "workers", History.LASTING));
     }
 
     @Test
     void onlyTheBeginningOfALargeFileIsRead() throws IOException {
         Files.writeString(file, "payments\n".repeat(10_000) + "reports\n");
 
-        assertThat(start().locks()).contains("payments").doesNotContain("reports");
+        assertThat(start().histories()).containsKey("payments").doesNotContainKey("reports");
     }
 
     @Test
     void linkIsNotFollowed() throws IOException {
         Files.createSymbolicLink(file, Files.writeString(file.resolveSibling("other"), "payments\n"));
 
-        assertThat(start().locks()).isEmpty();
+        assertThat(start().histories()).isEmpty();
     }
 }

@@ -16,6 +16,9 @@ import dev.holdfast.redlock.election.VirtualElection;
 import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.redlock.redis.NodeSet.Security;
 import dev.holdfast.sidecar.config.LockConfig;
+import dev.holdfast.sidecar.workers.Workers.History;
+import dev.holdfast.sidecar.workers.Workers.Report;
+import dev.holdfast.sidecar.workers.Workers.Status;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -50,37 +53,54 @@ class ServedLeaderTest {
         return election.standing();
     }
 
+    private static Report workers(Status status, boolean isCrashLooping) {
+        return new Report(status, History.LASTING, isCrashLooping);
+    }
+
     @ParameterizedTest
     @CsvSource({"WORKS, FAILING", "STARTING, FAILING", "LEAVING, LEAVING"})
     void priorityIsLowWhileAllWorkersHaveGone(Standing ofPod, Standing withoutWorkers) {
-        ServedLeader leader = start(false);
+        Priority priority = start(false).priority();
 
-        leader.onWorkers(true);
+        priority.onWorkers(workers(Status.LEAVING, false));
         assertThat(standing()).isEqualTo(Standing.FAILING);
-        leader.stand(ofPod);
+        priority.onPod(ofPod);
         assertThat(standing()).isEqualTo(withoutWorkers);
-        leader.onWorkers(false);
+        priority.onWorkers(workers(Status.PRESENT, false));
         assertThat(standing()).isEqualTo(ofPod);
     }
 
-    @Test
-    void starvedPodComesAfterThoseWithCpuAndBeforeThoseWithoutAWorker() {
-        ServedLeader leader = start(false);
+    @ParameterizedTest
+    @CsvSource({"true, false", "false, true"})
+    void podThatWorksBadlyComesAfterOneThatWorksAndBeforeOneThatHasNotStarted(boolean isStarved, boolean crashes) {
+        Priority priority = start(false).priority();
 
-        leader.onStarved(true);
-        assertThat(standing()).isEqualTo(Standing.STARTING);
-        leader.onWorkers(true);
+        priority.onStarved(isStarved);
+        priority.onWorkers(workers(Status.PRESENT, crashes));
+        assertThat(standing()).isStrictlyBetween(Standing.WORKS, Standing.STARTING);
+        priority.onWorkers(workers(Status.ABSENT, crashes));
         assertThat(standing()).isEqualTo(Standing.FAILING);
-        leader.onWorkers(false);
-        leader.onStarved(false);
+        priority.onWorkers(workers(Status.PRESENT, false));
+        priority.onStarved(false);
         assertThat(standing()).isEqualTo(Standing.WORKS);
     }
 
     @Test
     void priorityStaysWithWhenHeld() {
-        start(true).onWorkers(true);
+        start(true).priority().onWorkers(workers(Status.ABSENT, false));
 
         assertThat(standing()).isEqualTo(Standing.WORKS);
+    }
+
+    @Test
+    void podThatCannotStartStaysLastWhateverItsCpu() {
+        Priority priority = start(true).priority();
+        new UnstartedHolder.Elections(List.of(election), priority::onPod).giveBack();
+
+        priority.onStarved(true);
+        priority.onStarved(false);
+
+        assertThat(standing()).isEqualTo(Standing.FAILING);
     }
 
     @ParameterizedTest

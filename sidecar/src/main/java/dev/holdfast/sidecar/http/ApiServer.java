@@ -16,6 +16,7 @@ import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.BiConsumer;
@@ -45,17 +46,17 @@ public final class ApiServer {
     private volatile HostCheck hosts = HostCheck.POD;
 
     /**
-     * What the workers of Leader locks need from the rest of the sidecar.
+     * What workers need from the rest of the sidecar.
      *
-     * @param locksWithWorkers those for which an earlier sidecar of this pod has seen a worker
-     * @param onStatus receives the name of a lock and each change, on the event loop
+     * @param histories what an earlier sidecar of this pod has saved, by the name of the lock
+     * @param onReport receives the name of a lock and each change, on the event loop
      */
     public record WorkerSettings(
             boolean startsWhenHeld,
-            Set<String> locksWithWorkers,
+            Map<String, Workers.History> histories,
             BooleanSupplier lacksCpu,
-            BiConsumer<String, Workers.Status> onStatus) {
-        static final WorkerSettings DEFAULT = new WorkerSettings(false, Set.of(), () -> false, (_, _) -> {});
+            BiConsumer<String, Workers.Report> onReport) {
+        static final WorkerSettings DEFAULT = new WorkerSettings(false, Map.of(), () -> false, (_, _) -> {});
     }
 
     /**

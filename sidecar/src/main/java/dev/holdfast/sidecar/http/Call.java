@@ -48,6 +48,7 @@ final class Call {
     private final boolean endsConnection;
     private final boolean isFromSupervisor;
     private final boolean reportsKill;
+    private final boolean runsOnce;
     private final List<Runnable> atEnd = new ArrayList<>(4);
     private Optional<WorkerHeaders> worker = Optional.empty();
     private @Nullable Buffer body;
@@ -70,6 +71,7 @@ final class Call {
         String supervisor = request.getHeader("Holdfast-Supervisor");
         this.isFromSupervisor = supervisor != null;
         this.reportsKill = "killed".equals(supervisor);
+        this.runsOnce = request.headers().contains("Holdfast-Once");
         this.endsConnection = request.version() == HttpVersion.HTTP_1_0
                 || request.headers().contains(HttpHeaders.CONNECTION, HttpHeaders.CLOSE, true);
         request.response().endHandler(_ -> end()).closeHandler(_ -> end()).exceptionHandler(_ -> end());
@@ -96,6 +98,11 @@ final class Call {
     /** Whether holdfast-run's program has ended with SIGKILL, so that its requests may still be running. */
     boolean reportsKill() {
         return reportsKill;
+    }
+
+    /** Whether the caller is a holdfast-run that ends after one term. */
+    boolean runsOnce() {
+        return runsOnce;
     }
 
     /** Reads the worker's headers, which are dropped before a body arrives. Throws as {@link WorkerHeaders#of}. */

@@ -36,7 +36,10 @@ final class ElectorRoutes {
     private Consumer<Call> onLock(BiConsumer<Call, LeaderLock> action) {
         return call -> {
             Input.ofQuery(call);
-            first.ifPresent(lock -> lock.events().onRequest());
+            first.ifPresent(lock -> {
+                lock.events().onRequest();
+                lock.workers().onRequest(call);
+            });
             first.ifPresentOrElse(
                     lock -> action.accept(call, lock),
                     () -> call.refuse(Problem.notFound("this pod has no lock of mode Leader; see /v1/locks")));

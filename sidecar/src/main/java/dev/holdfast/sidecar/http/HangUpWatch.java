@@ -16,6 +16,7 @@ final class HangUpWatch extends ChannelDuplexHandler {
     private final DuplexChannel channel;
     private boolean isReset;
     private boolean isClosedHere;
+    private boolean hasMoreInput;
 
     private HangUpWatch(DuplexChannel channel) {
         this.channel = channel;
@@ -32,6 +33,17 @@ final class HangUpWatch extends ChannelDuplexHandler {
     /** Whether the caller's side has closed the connection, before this side did. */
     boolean hasCallerHungUp() {
         return !isClosedHere && (isReset || channel.isInputShutdown());
+    }
+
+    /** Whether the caller has sent anything after its request. */
+    boolean hasMoreInput() {
+        return hasMoreInput;
+    }
+
+    @Override
+    public void channelRead(ChannelHandlerContext context, Object bytes) {
+        hasMoreInput = true;
+        context.fireChannelRead(bytes);
     }
 
     /** Netty does not come here when it has read the end of the input. */

@@ -13,6 +13,8 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BiConsumer;
+import java.util.function.Consumer;
 import java.util.function.ToIntFunction;
 import org.jspecify.annotations.Nullable;
 
@@ -30,7 +32,8 @@ final class LeaderRoutes {
 
     void addTo(Routes routes) {
         routes.get("/v1/locks", this::list)
-                .get("/v1/locks/:lock", locks.shardsOr(ShardRoutes::state, this::state))
+                .get("/v1/locks/:lock", locks.shardsOr(ShardRoutes::state, mutexOr(LeaderRoutes::state)))
+                .list("/v1/locks/:lock/status", locks.shardsOr(ShardRoutes::status, mutexOr(LeaderRoutes::status)))
                 .get("/v1/locks/:lock/held", locks.leader(LeaderRoutes::held))
                 .get("/v1/locks/:lock/events", locks.shardsOr(ShardRoutes::events, locks.leader(LeaderRoutes::events)))
                 .post(
@@ -56,14 +59,23 @@ final class LeaderRoutes {
         call.answer(states);
     }
 
-    private void state(Call call) {
-        Mutex mutex = locks.mutexes().get(call.parameter("lock"));
-        if (mutex == null) {
-            locks.leader(LeaderRoutes::state).accept(call);
-        } else {
-            Input.ofQuery(call);
-            call.answer(200, LockState.of(mutex));
-        }
+    /** A lock of mode Mutex has only one state, which claims nothing. */
+    private Consumer<Call> mutexOr(BiConsumer<Call, LeaderLock> action) {
+        return call -> {
+            Mutex mutex = locks.mutexes().get(call.parameter("lock"));
+            if (mutex == null) {
+                locks.leader(action).accept(call);
+            } else {
+                Input.ofQuery(call);
+                call.answer(200, LockState.of(mutex));
+            }
+        };
+    }
+
+    private static void status(Call call, LeaderLock lock) {
+        Input.ofQuery(call);
+        call.answer(
+                200, LockState.of(lock.election(), lock.election().leadership()).put("validForMs", 0));
     }
 
     /**
@@ -84,6 +96,7 @@ final class LeaderRoutes {
         if (until.isEmpty() || call.worker().isPresent()) {
             poll(call, lock, _ -> 200);
         } else if (call.mayWait()) {
+            lock.workers().onRequest(call);
             Tick asked = election.now();
             LockEvents.await(call, List.of(lock.events()), lock::isHeld, timeout.orElse(DEFAULT_TIMEOUT), () -> {
                 // Read before the promise. The caller adds both, so a freeze between them must not count.
@@ -111,9 +124,10 @@ final class LeaderRoutes {
 
     private static void poll(Call call, LeaderLock lock, ToIntFunction<Leadership> status) {
         lock.events().onRequest();
+        lock.workers().onRequest(call);
         Optional<Workers.Response> polled = call.worker()
                 .map(worker -> new Workers.Poll(
-                        worker.id(), worker.tokens(), worker.tokens().isEmpty()))
+                        worker.id(), worker.tokens(), worker.tokens().isEmpty(), call.runsOnce()))
                 .map(lock.workers().state()::poll);
         Leadership leadership = polled.map(it -> LockWorkers.view(lock.election(), it.validity()))
                 .orElseGet(lock::promise);
@@ -165,6 +179,7 @@ final class LeaderRoutes {
             lock.events().listen(call, () -> {});
             lock.workers().stream(call, call.worker().get().id());
         } else if (call.mayWait()) {
+            lock.workers().onRequest(call);
             EventStream stream = new EventStream(call, new StateEvents(lock));
             lock.events().listen(call, stream::poke);
             stream.start();

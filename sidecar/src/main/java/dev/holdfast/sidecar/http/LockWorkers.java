@@ -6,6 +6,7 @@ import dev.holdfast.redlock.election.ActiveTerm;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.ElectionEvent;
 import dev.holdfast.redlock.election.Leadership;
+import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.sidecar.http.EventStream.State;
 import dev.holdfast.sidecar.workers.Workers;
 import io.vertx.core.Context;
@@ -41,7 +42,8 @@ final class LockWorkers implements Workers.Host {
     private final Context context;
     private final BooleanSupplier lacksCpu;
     private final Supplier<List<Election>> elections;
-    private final Consumer<Workers.Status> onStatus;
+    private final Optional<Shards> shards;
+    private final Consumer<Workers.Report> onReport;
     private final Election first;
     private final long origin;
     private final Workers workers;
@@ -51,26 +53,47 @@ final class LockWorkers implements Workers.Host {
     private long timer = -1;
     private long timerAt = Long.MAX_VALUE;
 
-    /** Create it after the terms are resumed, on the thread that starts the server. */
-    LockWorkers(
+    /**
+     * Create it after the terms are resumed, on the thread that starts the server.
+     *
+     * @param shards empty for a Leader lock
+     */
+    private LockWorkers(
             Context context,
-            Workers.Kind kind,
             Supplier<List<Election>> elections,
-            boolean hadWorkers,
-            BooleanSupplier lacksCpu,
-            Consumer<Workers.Status> onStatus) {
+            Optional<Shards> shards,
+            ApiServer.WorkerSettings settings) {
         this.context = context;
         this.elections = elections;
-        this.lacksCpu = lacksCpu;
-        this.onStatus = onStatus;
+        this.shards = shards;
+        this.lacksCpu = settings.lacksCpu();
         this.first = elections.get().getFirst();
         this.origin = first.now().monotonic();
-        this.workers = new Workers(kind, this, hadWorkers);
+        String lock = shards.map(Shards::lock).orElseGet(first::lock);
+        this.onReport = report -> settings.onReport().accept(lock, report);
+        Workers.Kind ofLeader = settings.startsWhenHeld() ? Workers.Kind.WHEN_HELD : Workers.Kind.LEADER;
+        this.workers = new Workers(
+                shards.isPresent() ? Workers.Kind.SHARDS : ofLeader,
+                this,
+                settings.histories().getOrDefault(lock, Workers.History.NONE));
         later(workers::update);
     }
 
-    /** Call it for each election before that starts. Thread-safe. */
-    void follow(Election election) {
+    /** Create it before the election starts. */
+    static LockWorkers of(Context context, Election election, ApiServer.WorkerSettings settings) {
+        LockWorkers workers = new LockWorkers(context, () -> List.of(election), Optional.empty(), settings);
+        workers.follow(election);
+        return workers;
+    }
+
+    /** Create it before the shards start. */
+    static LockWorkers of(Context context, Shards shards, ApiServer.WorkerSettings settings) {
+        LockWorkers workers = new LockWorkers(context, shards::elections, Optional.of(shards), settings);
+        shards.forEachElection((election, _) -> workers.follow(election));
+        return workers;
+    }
+
+    private void follow(Election election) {
         election.observe(event -> {
             switch (event) {
                 case ElectionEvent.Acquired _, ElectionEvent.HandingOver _, ElectionEvent.Lost _ ->
@@ -96,6 +119,13 @@ final class LockWorkers implements Workers.Host {
                     "a lock has at most " + Workers.MOST + " workers; send the same id with each request of a worker"));
         }
         return admits;
+    }
+
+    /** Call it for each request with which an application asks for a Leader lock. */
+    void onRequest(Call call) {
+        if (call.worker().isEmpty()) {
+            workers.onClaim();
+        }
     }
 
     /** The state for a response to a request without an id. */
@@ -168,7 +198,8 @@ final class LockWorkers implements Workers.Host {
         workers.onConnected(worker);
         call.atEnd(() -> {
             streams.remove(stream);
-            workers.onDisconnected(worker, watch.hasCallerHungUp());
+            Workers.Close byWorker = watch.hasMoreInput() ? Workers.Close.BY_EXIT : Workers.Close.BY_WORKER;
+            workers.onDisconnected(worker, watch.hasCallerHungUp() ? byWorker : Workers.Close.BY_SIDECAR);
         });
         stream.start();
     }
@@ -217,16 +248,38 @@ final class LockWorkers implements Workers.Host {
     @Override
     public void checkForStandby(Consumer<Boolean> result) {
         boolean waitsForOwn = lacksCpu.getAsBoolean() && standbyChecks++ < CHECKS_WHILE_STARVED;
-        first.isBetterWaiting(waitsForOwn ? Standing.STARTING : Standing.FAILING)
+        first.isBetterWaiting(waitsForOwn ? Standing.DEGRADED : Standing.FAILING)
                 .thenAccept(isWaiting -> later(() -> result.accept(isWaiting)));
     }
 
     @Override
-    public void onStatus(Workers.Status status) {
-        if (status == Workers.Status.PRESENT) {
+    public boolean hasOtherMember(boolean thatTakes) {
+        return shards.orElseThrow().hasOtherMember(thatTakes);
+    }
+
+    @Override
+    public void standDown(Duration time) {
+        shards.orElseThrow().handOver(Optional.of(time));
+    }
+
+    @Override
+    public void endSupervision() {
+        first.endSupervision();
+    }
+
+    @Override
+    public void onReport(Workers.Report report) {
+        if (!report.haveGone()) {
             standbyChecks = 0;
+        } else if (shards.isPresent() && !hasResigned()) {
+            standDown(Duration.ZERO); // Otherwise shards would still come for ten seconds after the last poll.
         }
-        onStatus.accept(status);
+        onReport.accept(report);
+    }
+
+    /** For shards: whether this pod has left the roster, and no request joins yet. */
+    boolean hasResigned() {
+        return shards.flatMap(Shards::obstacle).equals(Optional.of(Shards.Obstacle.RESIGNED));
     }
 
     private void later(Runnable task) {

@@ -3,7 +3,6 @@ package dev.holdfast.sidecar.http;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.sidecar.mutex.Mutex;
-import dev.holdfast.sidecar.workers.Workers;
 import io.vertx.core.Context;
 import io.vertx.core.Vertx;
 import java.util.List;
@@ -34,19 +33,12 @@ record Locks(Map<String, LeaderLock> leaders, Map<String, Mutex> mutexes, Map<St
         Context context = vertx.getOrCreateContext();
         Locks locks = new Locks(new TreeMap<>(), new TreeMap<>(), new TreeMap<>());
         for (Election election : elections) {
-            String name = election.lock();
-            LockWorkers workers = new LockWorkers(
-                    context,
-                    settings.startsWhenHeld() ? Workers.Kind.WHEN_HELD : Workers.Kind.LEADER,
-                    () -> List.of(election),
-                    settings.locksWithWorkers().contains(name),
-                    settings.lacksCpu(),
-                    status -> settings.onStatus().accept(name, status));
-            workers.follow(election);
-            locks.leaders.put(name, new LeaderLock(election, new LockEvents(election), workers));
+            LockWorkers workers = LockWorkers.of(context, election, settings);
+            locks.leaders.put(election.lock(), new LeaderLock(election, new LockEvents(election), workers));
         }
         mutexes.forEach(mutex -> locks.mutexes.put(mutex.lock(), mutex));
-        sharded.forEach(shards -> locks.sharded.put(shards.lock(), new ShardState(context, shards)));
+        sharded.forEach(shards ->
+                locks.sharded.put(shards.lock(), new ShardState(shards, LockWorkers.of(context, shards, settings))));
         return locks;
     }
 

@@ -49,7 +49,7 @@ final class Routes {
     }
 
     /**
-     * A list for people and their tools, so a call is no sign of the application. The path must not end with a slash,
+     * A list or a status for people and their tools, so a call is no sign of the application. The path must not end with a slash,
      * because that is the path of an item whose name is empty.
      */
     Routes list(String path, Consumer<Call> action) {

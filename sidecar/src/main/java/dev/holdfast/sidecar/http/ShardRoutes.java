@@ -41,12 +41,18 @@ final class ShardRoutes {
         if (isFinished || call.worker().isPresent()) {
             lock.pace().onEarlyRelease();
         }
+        boolean takes = (wantsMore || othersWantMore) && lock.workers().state().takesShards();
         // A worker never waits, because it might be frozen by then.
-        if (lock.shards().asked(wantsMore || othersWantMore) && call.worker().isEmpty()) {
+        if (lock.shards().asked(takes) && call.worker().isEmpty()) {
             call.when(lock.whenJoined(), _ -> answer.run());
         } else {
             answer.run();
         }
+    }
+
+    static void status(Call call, ShardState lock) {
+        Input.ofQuery(call);
+        call.answer(200, lock.look());
     }
 
     static void events(Call call, ShardState lock) {

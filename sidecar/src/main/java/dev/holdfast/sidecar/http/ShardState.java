@@ -7,7 +7,6 @@ import dev.holdfast.redlock.election.Leadership;
 import dev.holdfast.redlock.election.Participation;
 import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.sidecar.workers.Workers;
-import io.vertx.core.Context;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.time.Duration;
@@ -39,24 +38,11 @@ final class ShardState {
     private volatile CompletableFuture<Boolean> joined = new CompletableFuture<>();
 
     /** Create it before the shards start, or it misses events. */
-    ShardState(Context context, Shards shards) {
+    ShardState(Shards shards, LockWorkers workers) {
         this.shards = shards;
         this.events = new ShardEvents(shards);
-        this.workers =
-                new LockWorkers(context, Workers.Kind.SHARDS, shards::elections, false, () -> false, this::onWorkers);
-        shards.forEachElection((election, _) -> workers.follow(election));
+        this.workers = workers;
         shards.observe(this::checkJoined);
-    }
-
-    /** Without this, shards would still come to this pod for ten seconds after its last poll. */
-    private void onWorkers(Workers.Status status) {
-        if (status == Workers.Status.ABSENT && !hasResigned()) {
-            shards.handOver(Optional.of(Duration.ZERO));
-        }
-    }
-
-    private boolean hasResigned() {
-        return shards.obstacle().equals(Optional.of(Shards.Obstacle.RESIGNED));
     }
 
     LockWorkers workers() {
@@ -109,10 +95,13 @@ final class ShardState {
             return json(workers::promise, true, finishes);
         }
         WorkerHeaders worker = call.worker().get();
-        Workers.Response polled = workers.state().poll(new Workers.Poll(worker.id(), worker.tokens(), wantsMore));
+        Workers.Response polled =
+                workers.state().poll(new Workers.Poll(worker.id(), worker.tokens(), wantsMore, false));
         long pollAfter = polled.pollAfter().toMillis();
         return json(election -> LockWorkers.view(election, polled.validity()), true, finishes)
-                .put("pollAfterMs", wantsMore && hasResigned() ? Math.min(pollAfter, REJOIN.toMillis()) : pollAfter);
+                .put(
+                        "pollAfterMs",
+                        wantsMore && workers.hasResigned() ? Math.min(pollAfter, REJOIN.toMillis()) : pollAfter);
     }
 
     JsonObject afterResignation(Call call) {
@@ -194,6 +183,14 @@ final class ShardState {
     }
 
     private String whyNone() {
+        if (!workers.state().takesShards()) {
+            return "this pod leaves the shards to other pods for some minutes, because its workers crash again and again";
+        }
+        if (workers.state().standsDown()) {
+            return "this pod has had workers, and none took its shards, so it has given them back; it joins again when a"
+                    + " worker polls, or in some minutes; to read the state, use GET /v1/locks/" + shards.lock()
+                    + "/status";
+        }
         return switch (shards.obstacle().orElse(null)) {
             case SUSPENDED -> "the lock is paused, by spec.suspend or for a new number of shards";
             case RESIZING -> "the number of shards changes; this pod joins again in a moment";

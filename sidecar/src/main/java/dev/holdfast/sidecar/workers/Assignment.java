@@ -6,12 +6,15 @@ import dev.holdfast.redlock.election.ActiveTerm;
  * Who works under one term. Only {@link Workers} changes it, and all times are readings of its clock.
  *
  * <pre>
- * VACANT or UNKNOWN → ASSIGNED → EXPIRED → ENDED
+ * VACANT or UNKNOWN → ASSIGNED → SILENT → EXPIRED → ENDED
  * </pre>
  */
 final class Assignment {
 
     static final long NEVER = Long.MAX_VALUE;
+
+    /** For {@link #closedAfter}: no later worker continues the term. */
+    static final long ALL = NEVER - 1;
 
     enum Phase {
         /** No worker has had the term. */
@@ -19,7 +22,9 @@ final class Assignment {
         /** An earlier sidecar has given out validity, and has saved no worker. */
         UNKNOWN,
         ASSIGNED,
-        /** The worker's validity has ended. The term lasts until another worker or pod wants the lock. */
+        /** The worker's validity has ended, but a step that blocks it may still run. */
+        SILENT,
+        /** The worker has lost the term, which lasts until another worker or pod wants the lock. */
         EXPIRED,
         /** The release is under way. */
         ENDED
@@ -28,6 +33,11 @@ final class Assignment {
     final ActiveTerm term;
     Phase phase = Phase.VACANT;
     long validUntil;
+
+    /** A lease after the worker's last poll, or when it has stopped. */
+    long keptUntil;
+
+    long assignedAt;
 
     /** From then on, the worker is overdue. */
     long dueAt = NEVER;
@@ -53,7 +63,20 @@ final class Assignment {
 
     /** Whether a worker that may be alive has the term, and need not give it up. */
     boolean isKept() {
-        return isValid() && closedAfter == NEVER && !term.isHandingOver();
+        return hasWorker() && closedAfter == NEVER && !term.isHandingOver();
+    }
+
+    boolean hasWorker() {
+        return isValid() || phase == Phase.SILENT;
+    }
+
+    long expiresAt() {
+        return Math.max(validUntil, keptUntil);
+    }
+
+    void stopKeeping(long now) {
+        keptUntil = Math.min(keptUntil, now);
+        term.stopKeeping();
     }
 
     /** Whether a worker may rely on it. */

@@ -37,12 +37,18 @@ public class Workers {
 
     private static final long STANDBY_CHECK_PERIOD = Duration.ofSeconds(1).toNanos();
 
+    /** A process that exits this soon after it got a term has done no work, however orderly its exit is. */
+    private static final long AT_ONCE = Duration.ofSeconds(1).toNanos();
+
     private final Kind kind;
     private final Host host;
     private final Map<String, Worker> workers = new HashMap<>();
     private final Map<ActiveTerm, Assignment> assignments = new LinkedHashMap<>();
+    private final Crashes crashes = new Crashes();
+    private final ShardBackOff backOff;
     private long appeared;
-    private Status status;
+    private History history;
+    private Report report;
 
     /** What becomes of a term whose worker has gone. */
     public enum Kind {
@@ -56,13 +62,38 @@ public class Workers {
 
     /** Whether this pod has a worker for the lock. */
     public enum Status {
-        /** None has ever appeared, so the sidecar leads for the whole pod. */
+        /** It has no {@link History} of workers, so the sidecar leads for the whole pod. */
         UNUSED,
         PRESENT,
         /** All have gone, and this pod looks for a standby that can take its term. */
         LEAVING,
         /** All have gone. If this pod holds the lock, no other one can take over. */
         ABSENT
+    }
+
+    /** Which workers this pod has had. It outlasts a restart of the sidecar. */
+    public enum History {
+        NONE,
+        /** Each was a holdfast-run with {@code --once}. After them, a request without an id counts as in a new pod. */
+        ONCE,
+        LASTING
+    }
+
+    /** What the rest of the sidecar needs to know. */
+    public record Report(Status status, History history, boolean isCrashLooping) {
+        public boolean haveGone() {
+            return status == Status.LEAVING || status == Status.ABSENT;
+        }
+    }
+
+    /** How a dedicated connection has ended. */
+    public enum Close {
+        /** That says nothing about the worker. */
+        BY_SIDECAR,
+        /** The worker's work has ended. If it had not resigned, it has crashed. */
+        BY_WORKER,
+        /** The worker's process has said that it exits in order. */
+        BY_EXIT
     }
 
     /** The lock and the sidecar around the state machine. No method calls back before it returns. */
@@ -85,7 +116,16 @@ public class Workers {
         /** Finds out whether a pod waits that could work. */
         void checkForStandby(Consumer<Boolean> result);
 
-        void onStatus(Status status);
+        /** For shards: whether another pod is in the roster, and perhaps also wants more shards. */
+        boolean hasOtherMember(boolean thatTakes);
+
+        /** For shards: hands all over, and lets no request join for this long. It replaces an earlier time. */
+        void standDown(Duration time);
+
+        /** The last holdfast-run with {@code --once} has ended. This may be called many times. */
+        void endSupervision();
+
+        void onReport(Report report);
     }
 
     /**
@@ -93,8 +133,9 @@ public class Workers {
      *
      * @param tokens of the terms under which the worker still works, even if it is stopping
      * @param wantsMore whether it would begin another term
+     * @param runsOnce whether it is a holdfast-run with {@code --once}
      */
-    public record Poll(String worker, Set<Long> tokens, boolean wantsMore) {}
+    public record Poll(String worker, Set<Long> tokens, boolean wantsMore, boolean runsOnce) {}
 
     /** The validity of each term of the worker, and when it polls again. */
     public record Response(Map<ActiveTerm, Duration> validity, Duration pollAfter) {}
@@ -114,23 +155,27 @@ public class Workers {
     /**
      * Takes over the terms that the sidecar has resumed. Call {@link #update} next.
      *
-     * @param hadWorkers whether an earlier sidecar of this pod has seen a worker
+     * @param saved by an earlier sidecar of this pod
      */
-    public Workers(Kind kind, Host host, boolean hadWorkers) {
+    public Workers(Kind kind, Host host, History saved) {
         this.kind = kind;
         this.host = host;
-        this.status = hadWorkers ? Status.PRESENT : Status.UNUSED;
+        this.backOff = new ShardBackOff(host);
+        this.history = saved;
         for (ActiveTerm term : host.terms()) {
             Assignment resumed = new Assignment(term);
             resumed.validUntil = after(term.promisedFor());
             resumed.phase = Phase.UNKNOWN;
             if (!term.worker().isEmpty()) {
                 resumed.phase = Phase.ASSIGNED;
+                resumed.keptUntil = after(term.keptFor());
+                resumed.assignedAt = host.now() - AT_ONCE;
                 resumed.dueAt = host.now();
-                status = Status.PRESENT;
+                history = saved == History.NONE ? History.LASTING : saved;
             }
             assignments.put(term, resumed);
         }
+        this.report = new Report(history == History.NONE ? Status.UNUSED : Status.PRESENT, history, false);
     }
 
     /** Whether a request of this worker stays within {@link #MOST}. */
@@ -142,6 +187,11 @@ public class Workers {
 
     /** Only a poll gives validity, so a frozen worker gets no term. */
     public Response poll(Poll poll) {
+        for (Assignment each : assignments.values()) {
+            if (each.phase == Phase.SILENT && each.belongsTo(poll.worker()) && !isNamed(each, poll)) {
+                each.stopKeeping(host.now());
+            }
+        }
         followTerms();
         Worker worker = worker(poll.worker());
         worker.wantsMore = poll.wantsMore();
@@ -162,11 +212,13 @@ public class Workers {
             }
         }
         worker.presentUntil = host.now() + pollAfter + GRACE;
-        if (status == Status.UNUSED) {
-            report(Status.PRESENT);
-        }
+        history = poll.runsOnce() && history != History.LASTING ? History.ONCE : History.LASTING;
         update();
         return new Response(validity, Duration.ofNanos(pollAfter));
+    }
+
+    private static boolean isNamed(Assignment it, Poll poll) {
+        return poll.tokens().contains(it.term.fencingToken());
     }
 
     /** A little more than the time between two renewals. So even with a short lease, a frozen standby is noticed in time. */
@@ -190,8 +242,9 @@ public class Workers {
         boolean replacesCrashed = takes && workerNumber > it.closedAfter;
         return switch (it.phase) {
             case VACANT -> takes;
-            case UNKNOWN -> poll.tokens().contains(it.term.fencingToken());
+            case UNKNOWN -> isNamed(it, poll);
             case ASSIGNED -> isOwn || replacesCrashed;
+            case SILENT -> kind == Kind.WHEN_HELD && isOwn;
             case EXPIRED ->
                 replacesCrashed || (kind == Kind.WHEN_HELD && (isOwn || (takes && untilDelayIsOver(it) <= 0)));
             case ENDED -> false;
@@ -199,14 +252,16 @@ public class Workers {
     }
 
     long untilDelayIsOver(Assignment it) {
-        return it.validUntil + host.lockDelay().toNanos() - host.now();
+        return it.expiresAt() + host.lockDelay().toNanos() - host.now();
     }
 
     Duration grant(Assignment it, Poll poll) {
-        boolean isStopping = it.handOverEnd != NEVER && poll.tokens().contains(it.term.fencingToken());
+        boolean isStopping = it.handOverEnd != NEVER && isNamed(it, poll);
         Duration validFor = isStopping ? it.term.prolong() : it.term.promise();
         if (validFor.isPositive()) {
+            it.assignedAt = it.belongsTo(poll.worker()) ? it.assignedAt : host.now();
             it.term.assign(poll.worker());
+            keep(it);
             it.phase = Phase.ASSIGNED;
             it.validUntil = Math.max(it.validUntil, after(validFor));
             it.dueAt = host.now() + Math.min(it.term.untilRenewal().toNanos(), LONGEST_POLL);
@@ -214,6 +269,35 @@ public class Workers {
             it.hasNoStandby = false;
         }
         return validFor;
+    }
+
+    void keep(Assignment it) {
+        it.term.keep();
+        it.keptUntil = after(it.term.keptFor());
+    }
+
+    /** A request without an id asks for a Leader lock. */
+    public void onClaim() {
+        if (isDone()) {
+            history = History.NONE;
+            update();
+        }
+    }
+
+    boolean isDone() {
+        return history == History.ONCE
+                && workers.isEmpty()
+                && assignments.keySet().stream().allMatch(term -> term.worker().isEmpty());
+    }
+
+    /** False while this pod leaves the shards to others after a crash loop. */
+    public boolean takesShards() {
+        return !backOff.givesWay();
+    }
+
+    /** Whether this pod has given its shards back, because no worker has taken them. */
+    public boolean standsDown() {
+        return backOff.standsDown();
     }
 
     /** What is left of a worker's validity for each of its terms. */
@@ -238,7 +322,7 @@ public class Workers {
         if (it == null || term.worker().isEmpty()) {
             return Optional.empty();
         }
-        boolean isOverdue = host.now() >= it.dueAt && kind != Kind.WHEN_HELD && status != Status.ABSENT;
+        boolean isOverdue = host.now() >= it.dueAt && kind != Kind.WHEN_HELD && report.status() != Status.ABSENT;
         long limit = Math.min(it.handOverEnd, isOverdue ? it.validUntil : NEVER);
         return limit == NEVER ? Optional.empty() : Optional.of(until(limit));
     }
@@ -279,24 +363,35 @@ public class Workers {
     /** A worker has opened its dedicated connection. That is no presence, because it stays open when the worker freezes. */
     public void onConnected(String id) {
         worker(id).connections++;
-        markClosed(id, NEVER);
+        crashes.retract(id);
+        termsOf(id).forEach(each -> each.closedAfter = NEVER);
     }
 
-    /**
-     * A dedicated connection has ended.
-     *
-     * @param isByWorker whether the worker's side has closed it, which proves that its work has ended
-     */
-    public void onDisconnected(String id, boolean isByWorker) {
-        if (--worker(id).connections == 0 && isByWorker) {
+    public void onDisconnected(String id, Close close) {
+        if (--worker(id).connections == 0 && close != Close.BY_SIDECAR) {
             workers.remove(id);
-            markClosed(id, appeared);
+            List<Assignment> own = termsOf(id);
+            boolean isLoop = own.stream().anyMatch(each -> isCrash(each, close)) && crashes.add(id, host.now());
+            if (isLoop && kind == Kind.SHARDS) {
+                backOff.onCrashLoop();
+            }
+            for (Assignment each : own) {
+                each.stopKeeping(host.now());
+                each.closedAfter = isLoop ? Assignment.ALL : appeared;
+            }
         }
         update();
     }
 
-    private void markClosed(String id, long after) {
-        assignments.values().stream().filter(each -> each.belongsTo(id)).forEach(each -> each.closedAfter = after);
+    boolean isCrash(Assignment it, Close close) {
+        return kind != Kind.WHEN_HELD
+                && it.phase != Phase.ENDED
+                && !it.term.isHandingOver()
+                && (close != Close.BY_EXIT || host.now() - it.assignedAt < AT_ONCE);
+    }
+
+    private List<Assignment> termsOf(String id) {
+        return assignments.values().stream().filter(each -> each.belongsTo(id)).toList();
     }
 
     /** Call it when a term has begun, is handed over or has ended, and when {@link Host#updateWithin} asks for it. */
@@ -305,14 +400,20 @@ public class Workers {
         followTerms();
         workers.values().removeIf(each -> each.connections == 0 && each.presentUntil <= now);
         boolean isAbsent = isAbsent();
-        long next = NEVER;
+        long next = now < crashes.loopEnd() ? crashes.loopEnd() : NEVER;
         for (Assignment each : assignments.values()) {
-            if (each.isValid()) {
-                next = Math.min(next, each.validUntil);
-            } else if (kind == Kind.LEADER && isIdle(each)) {
+            if (each.hasWorker()) {
+                next = Math.min(next, each.isValid() ? each.validUntil : each.expiresAt());
+            } else if (kind != Kind.WHEN_HELD && isIdle(each)) {
                 offer(each);
                 next = Math.min(next, each.nextStandbyCheck);
             }
+        }
+        if (backOff.givesWay()) {
+            assignments.keySet().forEach(term -> term.handOver(false));
+        }
+        if (backOff.update(isAnyPresent(_ -> true))) {
+            next = Math.min(next, now + STANDBY_CHECK_PERIOD);
         }
         for (Worker each : workers.values()) {
             next = Math.min(next, each.presentUntil > now ? each.presentUntil : NEVER);
@@ -320,11 +421,18 @@ public class Workers {
         if (next != NEVER) {
             host.updateWithin(next - now);
         }
-        if (status != Status.UNUSED) {
-            boolean mayMove =
-                    kind == Kind.LEADER && assignments.values().stream().anyMatch(it -> !it.hasNoStandby);
-            report(!isAbsent ? Status.PRESENT : mayMove ? Status.LEAVING : Status.ABSENT);
+        if (isDone()) {
+            host.endSupervision();
         }
+        report(new Report(status(isAbsent), history, now < crashes.loopEnd()));
+    }
+
+    private Status status(boolean isAbsent) {
+        if (history == History.NONE) {
+            return Status.UNUSED;
+        }
+        boolean mayMove = kind == Kind.LEADER && assignments.values().stream().anyMatch(it -> !it.hasNoStandby);
+        return !isAbsent ? Status.PRESENT : mayMove ? Status.LEAVING : Status.ABSENT;
     }
 
     private void followTerms() {
@@ -343,14 +451,16 @@ public class Workers {
                 it.handOverEnd = after(term.promisedFor());
                 host.wakeWorkers();
             }
-            if (it.isValid() && host.now() >= it.validUntil) {
+            if (it.hasWorker() && host.now() >= it.expiresAt()) {
                 expire(it);
+            } else if (it.isValid() && host.now() >= it.validUntil) {
+                it.phase = Phase.SILENT;
             }
         }
     }
 
     void expire(Assignment it) {
-        it.phase = status == Status.UNUSED ? Phase.VACANT : Phase.EXPIRED;
+        it.phase = history == History.NONE ? Phase.VACANT : Phase.EXPIRED;
         if (it.phase == Phase.EXPIRED && kind == Kind.SHARDS) {
             end(it);
         }
@@ -365,10 +475,14 @@ public class Workers {
         host.wakeWorkers();
     }
 
-    private void offer(Assignment it) {
+    void offer(Assignment it) {
         if (host.now() >= it.nextStandbyCheck) {
             it.nextStandbyCheck = host.now() + STANDBY_CHECK_PERIOD;
-            host.checkForStandby(isWaiting -> onStandbyCheck(it, isWaiting));
+            if (kind == Kind.LEADER) {
+                host.checkForStandby(isWaiting -> onStandbyCheck(it, isWaiting));
+            } else if (!it.term.isHandingOver() && backOff.leave()) {
+                it.phase = Phase.ENDED;
+            }
         }
     }
 
@@ -394,8 +508,8 @@ public class Workers {
 
     /** A leader whose work outlasts its term cannot begin another one, so it does not count. */
     boolean isAbsent() {
-        return status != Status.UNUSED
-                && assignments.values().stream().noneMatch(Assignment::isValid)
+        return history != History.NONE
+                && assignments.values().stream().noneMatch(Assignment::hasWorker)
                 && !isAnyPresent(each -> each.wantsMore || kind == Kind.SHARDS);
     }
 
@@ -404,10 +518,10 @@ public class Workers {
         return workers.values().stream().anyMatch(each -> each.presentUntil > now && test.test(each));
     }
 
-    private void report(Status now) {
-        if (status != now) {
-            status = now;
-            host.onStatus(now);
+    private void report(Report now) {
+        if (!report.equals(now)) {
+            report = now;
+            host.onReport(now);
         }
     }
 

@@ -47,14 +47,15 @@ tags:
       1. It opens `/events` as its dedicated connection, and opens it again if the sidecar closes it.
       2. It polls the lock's state at once, after each event, and after `pollAfterMs`. Only a poll gives it validity. If no work runs yet, it repeats once a poll whose response took longer than `pollAfterMs`.
       3. It names its terms in `Holdfast-Tokens` until their work has stopped. Then it resigns with the token.
-      4. It closes its connection only after its work has stopped.
+      4. It closes its connection only after its work has stopped. If its process exits in order and cannot resign, it sends a line break (CRLF) on that connection first.
 
       | if a worker | then |
       |---|---|
-      | stops polling | No response extends its validity. After that and `lockDelay`, another worker or pod gets a new token. With `WhenHeld`, the pod keeps the lock and its token for its next worker. |
+      | stops polling | No response extends its validity. One lease after its last poll, and after `lockDelay`, another worker or pod gets a new token. With `WhenHeld`, the pod keeps the lock and its token for its next worker. |
       | closes its connection without resigning | A worker of this pod that first appears afterwards continues the term at once, with the same token. |
-      | is the last of its pod to end or fall silent | The pod hands over when the validity has ended and another pod waits. It gives up its shards in any case. |
-      | still names its token during a hand-over | Its validity is extended for up to 30 seconds. That does not apply to a pause, `maxHold`, a failed `appHealth`, the pod's end and `holdfast-run`. |
+      | is the second of its pod to do so within ten minutes | The term ends with its validity, and other pods go first. That does not apply with `WhenHeld`, or after the line break of a worker that has had the term for a second. |
+      | is the last of its pod to end or fall silent | The pod hands over when the term has ended and another pod waits. It gives up its shards in any case. Shards that a request without an id brings back go to the other pods again, if there are any. |
+      | still names its token during a hand-over | Its validity is extended for up to 30 seconds. Within those, the hand-over also waits for the lease of a silent worker. That does not apply to a pause, `maxHold`, a failed `appHealth`, the pod's end and `holdfast-run`. |
   - name: keys
     description: Keys of locks of mode Mutex. Each has one holder at a time.
   - name: leases
@@ -129,6 +130,28 @@ paths:
         "403": {$ref: "#/components/responses/ForeignHost"}
         "404": {$ref: "#/components/responses/UnknownLock"}
         "429": {$ref: "#/components/responses/TooManyWaiting"}
+  /v1/locks/{lock}/status:
+    parameters:
+      - $ref: "#/components/parameters/Lock"
+    get:
+      operationId: getLockStatus
+      tags: [locks]
+      summary: The state of a lock, without a claim to it
+      description: |
+        For status pages and health checks. This call joins no shards, delays no hand-over, and does not count as a sign of an application
+        that works. It guarantees nothing, so each `validForMs` is 0. Do not guard work with it. Sidecars of 0.0.5 and older respond with 404.
+      responses:
+        "200":
+          description: The state at the instant of the response.
+          content:
+            application/json:
+              schema:
+                oneOf:
+                  - $ref: "#/components/schemas/LockState"
+                  - $ref: "#/components/schemas/ShardState"
+        "400": {$ref: "#/components/responses/Mistake"}
+        "403": {$ref: "#/components/responses/ForeignHost"}
+        "404": {$ref: "#/components/responses/UnknownLock"}
   /v1/locks/{lock}/held:
     parameters:
       - $ref: "#/components/parameters/Lock"

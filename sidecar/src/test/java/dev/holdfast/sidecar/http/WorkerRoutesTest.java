@@ -11,14 +11,15 @@ import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Leadership;
 import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.redlock.redis.FreePorts;
+import dev.holdfast.sidecar.workers.Workers.Report;
 import dev.holdfast.sidecar.workers.Workers.Status;
 import io.vertx.core.Future;
 import io.vertx.core.http.HttpServer;
 import io.vertx.core.json.JsonObject;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterAll;
@@ -63,16 +64,16 @@ class WorkerRoutesTest {
         LeaderPod(Duration lease) throws Exception {
             election = new Election(pods.cluster.client("pod-c"), Lock.named("lock-" + ++locks, lease));
             path = "/v1/locks/" + election.lock();
-            var settings = new ApiServer.WorkerSettings(false, Set.of(), () -> lacksCpu, this::onStatus);
+            var settings = new ApiServer.WorkerSettings(false, Map.of(), () -> lacksCpu, this::onReport);
             api = new ApiServer(pods.vertx, "pod-c", List.of(election), List.of(), List.of(), pods.leases, settings);
             server = join(api.listen(port));
             election.start();
         }
 
         /** Lowers the priority as a sidecar does. Otherwise this pod would win its own hand-overs. */
-        private void onStatus(String lock, Status status) {
-            statuses.add(status);
-            election.stand(status == Status.PRESENT ? Standing.WORKS : Standing.FAILING);
+        private void onReport(String lock, Report report) {
+            statuses.add(report.status());
+            election.stand(report.haveGone() ? Standing.FAILING : Standing.WORKS);
         }
 
         HttpWorker worker(String id) {
@@ -155,13 +156,47 @@ class WorkerRoutesTest {
         }
     }
 
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void processThatSaysThatItExitsHasNotCrashed(boolean saysSo) throws Exception {
+        try (LeaderPod pod = new LeaderPod(LONG)) {
+            DedicatedConnection first = pod.worker("a").connect();
+            pod.worker("a").lead();
+            first.close();
+            pod.awaitConnections(0);
+            DedicatedConnection second = pod.worker("b").connect();
+            pod.worker("b").lead();
+            Thread.sleep(1000); // An earlier exit counts as a crash.
+
+            if (saysSo) {
+                second.announceExit();
+            }
+            second.reset();
+            pod.awaitConnections(0);
+
+            assertThat(pod.worker("c").poll().getBoolean("held")).isEqualTo(saysSo);
+        }
+    }
+
+    @Test
+    void statusOfALeaderLockGivesNoValidity() throws Exception {
+        try (LeaderPod pod = new LeaderPod(LONG)) {
+            await().until(() -> pod.election.term().isPresent());
+
+            JsonObject status = pod.withoutId("/status");
+
+            assertThat(status.getMap()).containsEntry("state", "Leading").containsEntry("validForMs", 0);
+            assertThat(pod.election.promisedFor()).isZero();
+        }
+    }
+
     @Test
     void starvedPodWithASilentWorkerHandsOverOnlyToAPodWithEnoughCpu() throws Exception {
         try (LeaderPod pod = new LeaderPod(Duration.ofSeconds(1));
                 Election other = new Election(pods.cluster.client("pod-d"), pod.election.settings())) {
             pod.lacksCpu = true;
             pod.worker("a").lead();
-            other.stand(Standing.STARTING);
+            other.stand(Standing.DEGRADED);
             other.start();
 
             await().until(() -> pod.statuses.contains(Status.ABSENT));
@@ -181,7 +216,7 @@ class WorkerRoutesTest {
                 Election other = new Election(pods.cluster.client("pod-d"), pod.election.settings())) {
             pod.lacksCpu = true;
             pod.worker("a").lead();
-            other.stand(Standing.STARTING);
+            other.stand(Standing.DEGRADED);
             other.start();
 
             await().atMost(Duration.ofSeconds(60)).until(() -> other.leadership() instanceof Leadership.Leading);
@@ -255,6 +290,17 @@ class WorkerRoutesTest {
 
     private HttpWorker worker(ShardedPod pod, String id) {
         return new HttpWorker(pods, pod.port, pod.path, id);
+    }
+
+    @Test
+    void statusOfShardsDoesNotJoin() throws Exception {
+        try (ShardedPod pod = shardedPod()) {
+            JsonObject status =
+                    new JsonObject(pods.get(pod.port, pod.path + "/status").body());
+
+            pod.check(new EventReader.Event("", status));
+            assertThat(pod.shards.asked(true)).as("only this joins").isTrue();
+        }
     }
 
     @Test

@@ -24,16 +24,11 @@ class WorkerSimulationTest {
         Long only = Long.getLong("simulation.seed");
         LongStream seeds = only == null ? LongStream.rangeClosed(1, SCHEDULES) : LongStream.of(only);
 
-        // The first three rows of the next test are faults that are still open.
-        assertThat(seeds.boxed().flatMap(seed -> brokenRule(kind, seed, WorkersFault.NONE).stream()))
-                .isSubsetOf(WorkerRule.SOMEBODY_WORKS, WorkerRule.KEEPS_LOCK, WorkerRule.LONG_STEP);
+        seeds.forEach(seed -> new WorkerSimulation(kind, seed, WorkersFault.NONE).run());
     }
 
     @ParameterizedTest
     @CsvSource({
-        "NONE, LEADER, SOMEBODY_WORKS",
-        "NONE, LEADER, KEEPS_LOCK",
-        "NONE, SHARDS, LONG_STEP",
         "SHARES_A_TERM, LEADER, ONE_WORKER",
         "SHARES_A_TERM, SHARDS, ONE_WORKER",
         "GIVES_A_RESUMED_TERM_TO_ANYONE, LEADER, ONE_WORKER",
@@ -48,7 +43,15 @@ class WorkerSimulationTest {
         "TREATS_WHEN_HELD_AS_LEADER, WHEN_HELD, KEEPS_LOCK",
         "IS_NEVER_ABSENT, LEADER, TRUE_STATUS",
         "LETS_A_HEALTH_CHECK_EXTEND, LEADER, SOMEBODY_WORKS",
-        "NEVER_PROLONGS, LEADER, KEEPS_TERM"
+        "NEVER_PROLONGS, LEADER, KEEPS_TERM",
+        "COUNTS_NO_CRASH, LEADER, SOMEBODY_WORKS",
+        "COUNTS_NO_CRASH, SHARDS, SOMEBODY_WORKS",
+        "KEEPS_SHARDS_WITHOUT_A_WORKER, SHARDS, SOMEBODY_WORKS",
+        "NEVER_FORGETS_A_WORKER, LEADER, KEEPS_LOCK",
+        "FORGETS_EACH_WORKER, LEADER, SOMEBODY_WORKS",
+        "PROTECTS_ONLY_THE_VALIDITY, LEADER, LONG_STEP",
+        "PROTECTS_ONLY_THE_VALIDITY, WHEN_HELD, LONG_STEP",
+        "PROTECTS_ONLY_THE_VALIDITY, SHARDS, LONG_STEP"
     })
     void plantedFaultIsFound(WorkersFault fault, Kind kind, WorkerRule rule) {
         assertThat(LongStream.rangeClosed(1, 1_000)

@@ -2,13 +2,19 @@ package dev.holdfast.sidecar.workers;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.holdfast.sidecar.workers.Workers.Close;
+import dev.holdfast.sidecar.workers.Workers.History;
 import dev.holdfast.sidecar.workers.Workers.Kind;
 import dev.holdfast.sidecar.workers.Workers.Poll;
 import dev.holdfast.sidecar.workers.Workers.Status;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** What the rules of {@link WorkerSimulation} leave open. Times are in milliseconds. */
@@ -17,7 +23,7 @@ class WorkersTest {
     private final ModelLock lock = new ModelLock(10_000, 1_500);
 
     private static Workers.Response poll(Workers workers, String id, Long... tokens) {
-        return workers.poll(new Poll(id, Set.of(tokens), tokens.length == 0));
+        return workers.poll(new Poll(id, Set.of(tokens), tokens.length == 0, false));
     }
 
     private void pass(Workers workers, long millis) {
@@ -31,7 +37,7 @@ class WorkersTest {
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
     void steadyWorkerPollsOnceForEachRenewalAndCausesNothingElse(boolean leads) {
-        Workers workers = new Workers(Kind.LEADER, lock, false);
+        Workers workers = new Workers(Kind.LEADER, lock, History.NONE);
         if (leads) {
             lock.acquire(0);
         }
@@ -52,7 +58,7 @@ class WorkersTest {
 
     @Test
     void workerPollsAgainBeforeAShortValidityEnds() {
-        Workers workers = new Workers(Kind.LEADER, lock, false);
+        Workers workers = new Workers(Kind.LEADER, lock, History.NONE);
         ModelTerm term = lock.acquire(0);
         poll(workers, "a");
         term.beginHandOver(false);
@@ -63,13 +69,13 @@ class WorkersTest {
 
     @Test
     void standbyInThisPodGoesBeforeAnotherPod() {
-        Workers workers = new Workers(Kind.LEADER, lock, false);
+        Workers workers = new Workers(Kind.LEADER, lock, History.NONE);
         ModelTerm term = lock.acquire(0);
         lock.hasStandby = true;
         poll(workers, "a");
         pass(workers, 8_000);
         poll(workers, "b");
-        pass(workers, 1_500);
+        pass(workers, 2_500);
 
         assertThat(term.isGivenUp).isFalse();
         assertThat(workers.limitWithoutId(term)).contains(Duration.ZERO);
@@ -79,10 +85,10 @@ class WorkersTest {
 
     @Test
     void withWhenHeldAStandbyPollsWhenLockDelayIsOverAndKeepsTheToken() {
-        Workers workers = new Workers(Kind.WHEN_HELD, lock, false);
+        Workers workers = new Workers(Kind.WHEN_HELD, lock, History.NONE);
         ModelTerm term = lock.acquire(0);
         poll(workers, "a");
-        pass(workers, 9_000);
+        pass(workers, 10_000);
 
         Duration pollAfter = poll(workers, "b").pollAfter();
         pass(workers, pollAfter.toMillis());
@@ -93,10 +99,10 @@ class WorkersTest {
 
     @Test
     void restartedStandbyKnowsThatItsWorkersHaveGone() {
-        new Workers(Kind.LEADER, lock, false).update();
+        new Workers(Kind.LEADER, lock, History.NONE).update();
         assertThat(lock.status).isEqualTo(Status.UNUSED);
 
-        new Workers(Kind.LEADER, lock, true).update();
+        new Workers(Kind.LEADER, lock, History.LASTING).update();
         assertThat(lock.status).isEqualTo(Status.ABSENT);
     }
 
@@ -104,7 +110,7 @@ class WorkersTest {
     void resumedTermWithoutASavedWorkerGoesToTheFirstOneWithItsToken() {
         ModelTerm term = lock.acquire(0);
         term.promise();
-        Workers workers = new Workers(Kind.LEADER, lock, false);
+        Workers workers = new Workers(Kind.LEADER, lock, History.NONE);
 
         assertThat(poll(workers, "a").validity()).isEmpty();
         assertThat(poll(workers, "b", term.token).validity()).containsOnlyKeys(term);
@@ -116,15 +122,159 @@ class WorkersTest {
         ModelTerm term = lock.acquire(0);
         term.promise();
         term.assign("a");
-        Workers workers = new Workers(Kind.SHARDS, lock, false);
+        Workers workers = new Workers(Kind.SHARDS, lock, History.NONE);
 
         assertThat(workers.leave("b")).isFalse();
         assertThat(workers.leave("a")).isTrue();
     }
 
+    /** Returns whether the worker has got a term. */
+    private boolean workAndClose(Workers workers, String id, long millis, Close close) {
+        workers.onConnected(id);
+        boolean hasTerm = !poll(workers, id).validity().isEmpty();
+        for (long left = millis; left > 0; left -= 3_000) {
+            pass(workers, Math.min(left, 3_000));
+            poll(workers, id, 1L);
+        }
+        workers.onDisconnected(id, close);
+        return hasTerm;
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "LEADER, BY_WORKER, 599000, true",
+        "LEADER, BY_WORKER, 601000, false",
+        "LEADER, BY_EXIT, 1000, false",
+        "LEADER, BY_EXIT, 900, true",
+        "SHARDS, BY_WORKER, 0, true",
+        "WHEN_HELD, BY_WORKER, 0, false"
+    })
+    void secondCrashWithinTenMinutesEndsTheTerm(Kind kind, Close close, long apart, boolean ends) {
+        Workers workers = new Workers(kind, lock, History.NONE);
+        lock.acquire(0);
+        workAndClose(workers, "a", 0, Close.BY_WORKER);
+
+        assertThat(workAndClose(workers, "b", apart, close)).isTrue();
+
+        assertThat(poll(workers, "c").validity().isEmpty()).isEqualTo(ends);
+        assertThat(lock.isCrashLooping).isEqualTo(ends);
+    }
+
+    @Test
+    void priorityReturnsTenMinutesAfterTheLastCrash() {
+        Workers workers = new Workers(Kind.LEADER, lock, History.NONE);
+        lock.acquire(0);
+        workAndClose(workers, "a", 0, Close.BY_WORKER);
+        workAndClose(workers, "b", 0, Close.BY_WORKER);
+
+        pass(workers, 599_999);
+        assertThat(lock.isCrashLooping).isTrue();
+        pass(workers, 1);
+        assertThat(lock.isCrashLooping).isFalse();
+    }
+
+    @Test
+    void standbysAndWorkersThatResignOrConnectAgainHaveNotCrashed() {
+        Workers workers = new Workers(Kind.LEADER, lock, History.NONE);
+        for (int i = 0; i < 3; i++) {
+            ModelTerm term = lock.acquire(0);
+            workAndClose(workers, "leader" + i, 0, Close.BY_WORKER);
+            workers.onConnected("leader" + i);
+            assertThat(workAndClose(workers, "standby" + i, 0, Close.BY_WORKER)).isFalse();
+            workers.resign("leader" + i, Optional.of(term));
+            workers.onDisconnected("leader" + i, Close.BY_WORKER);
+            lock.release(term);
+        }
+
+        assertThat(lock.isCrashLooping).isFalse();
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void silentWorkerThatHasStoppedIsNotWaitedFor(boolean isKilled) {
+        ModelLock lock = new ModelLock(60_000, 0);
+        Workers workers = new Workers(Kind.LEADER, lock, History.NONE);
+        ModelTerm term = lock.acquire(0);
+        workers.onConnected("a");
+        workers.onConnected("b");
+        poll(workers, "a");
+        lock.millis += 20_000;
+        poll(workers, "a", term.token);
+        poll(workers, "b");
+        assertThat(term.isGivenUp).isFalse();
+
+        if (isKilled) {
+            workers.onDisconnected("a", Close.BY_WORKER);
+        } else {
+            poll(workers, "a");
+        }
+        poll(workers, "b");
+
+        assertThat(term.isGivenUp).isTrue();
+    }
+
+    @Test
+    void podWithoutWorkersStaysAwayFromShardsForLongerEachTime() {
+        Workers workers = new Workers(Kind.SHARDS, lock, History.LASTING);
+        lock.hasStandby = true;
+        List<Long> minutes = new ArrayList<>();
+        for (int i = 0; i < 6; i++) {
+            long began = lock.millis;
+            giveBackAShard(workers);
+            while (!lock.roster.isMember()) {
+                lock.millis += 1_000;
+                lock.serve(workers);
+                lock.roster.onRequest(true);
+            }
+            minutes.add((lock.millis - began) / 60_000);
+        }
+
+        assertThat(minutes).containsExactly(1L, 2L, 4L, 8L, 10L, 10L);
+    }
+
+    private void giveBackAShard(Workers workers) {
+        ModelTerm term = lock.acquire(0);
+        workers.update();
+        lock.release(term);
+        lock.roster.onRequest(true);
+        assertThat(lock.roster.isMember()).isFalse();
+    }
+
+    @Test
+    void lastPodKeepsShardsForRequestsWithoutAnId() {
+        Workers workers = new Workers(Kind.SHARDS, lock, History.LASTING);
+        lock.hasStandby = true;
+        giveBackAShard(workers);
+
+        lock.hasStandby = false;
+        pass(workers, 1_000);
+        lock.roster.onRequest(true);
+        lock.acquire(0);
+        pass(workers, 5_000);
+
+        assertThat(lock.roster.isMember()).isTrue();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"NONE, UNUSED", "LASTING, ABSENT"})
+    void podIsNewAgainOnlyIfEachWorkerHasRunOnce(History before, Status after) {
+        Workers workers = new Workers(Kind.LEADER, lock, before);
+        workers.onConnected("a");
+        workers.poll(new Poll("a", Set.of(), true, true));
+        workers.onClaim();
+        assertThat(lock.isSupervised).isTrue();
+        workers.onDisconnected("a", Close.BY_WORKER);
+        assertThat(lock.status).isEqualTo(Status.ABSENT);
+
+        workers.onClaim();
+
+        assertThat(lock.status).isEqualTo(after);
+        assertThat(lock.isSupervised).isEqualTo(after != Status.UNUSED);
+    }
+
     @Test
     void silentWorkersMakeRoomForOthers() {
-        Workers workers = new Workers(Kind.LEADER, lock, false);
+        Workers workers = new Workers(Kind.LEADER, lock, History.NONE);
         for (int i = 0; i < Workers.MOST; i++) {
             poll(workers, "w" + i);
         }

@@ -30,6 +30,10 @@ public final class DedicatedConnection implements AutoCloseable {
         return hasEvent;
     }
 
+    void announceExit() throws IOException {
+        socket.getOutputStream().write("\r\n".getBytes(US_ASCII));
+    }
+
     /** Ends it as the kernel does for a process that had unread events. */
     void reset() throws IOException {
         socket.setSoLinger(true, 0);

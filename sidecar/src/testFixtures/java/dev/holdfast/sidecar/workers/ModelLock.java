@@ -18,6 +18,9 @@ final class ModelLock implements Workers.Host {
     int standbyChecks;
     int wakeUps;
     Workers.Status status = Workers.Status.UNUSED;
+    Workers.History history = Workers.History.NONE;
+    boolean isCrashLooping;
+    boolean isSupervised = true;
     Consumer<ModelTerm> onGivenUp = _ -> {};
 
     private final List<Runnable> replies = new ArrayList<>();
@@ -50,6 +53,7 @@ final class ModelLock implements Workers.Host {
     void restart() {
         replies.clear();
         roster.restart();
+        isCrashLooping = false;
         onChange();
     }
 
@@ -101,10 +105,27 @@ final class ModelLock implements Workers.Host {
     }
 
     @Override
-    public void onStatus(Workers.Status now) {
-        status = now;
-        if (now == Workers.Status.ABSENT) {
-            roster.resign();
+    public boolean hasOtherMember(boolean thatTakes) {
+        return hasStandby;
+    }
+
+    @Override
+    public void standDown(Duration time) {
+        roster.resign(time.toMillis());
+    }
+
+    @Override
+    public void endSupervision() {
+        isSupervised = false;
+    }
+
+    @Override
+    public void onReport(Workers.Report report) {
+        status = report.status();
+        history = report.history();
+        isCrashLooping = report.isCrashLooping();
+        if (report.haveGone() && !roster.hasResigned()) {
+            roster.resign(0);
         }
     }
 }

@@ -5,30 +5,41 @@ final class ModelRoster {
 
     private final ModelLock lock;
     private long memberUntil;
+    private boolean takes;
     private boolean hasResigned;
+    private long standsDownUntil;
 
     ModelRoster(ModelLock lock) {
         this.lock = lock;
     }
 
-    void onRequest() {
-        hasResigned &= !lock.held.isEmpty();
+    void onRequest(boolean wantsMore) {
+        takes = wantsMore;
+        hasResigned &= !lock.held.isEmpty() || lock.millis < standsDownUntil;
         memberUntil = hasResigned ? 0 : lock.millis + Math.max(10_000, lock.lease);
     }
 
-    void resign() {
+    void resign(long standDown) {
         hasResigned = true;
+        standsDownUntil = lock.millis + standDown;
         memberUntil = 0;
     }
 
     /** Shards that were resumed count as a request. */
     void restart() {
         hasResigned = false;
-        memberUntil = lock.held.isEmpty() ? 0 : lock.millis + Math.max(10_000, lock.lease);
+        memberUntil = 0;
+        if (!lock.held.isEmpty()) {
+            onRequest(true);
+        }
     }
 
     boolean isMember() {
         return lock.millis < memberUntil;
+    }
+
+    boolean takes() {
+        return isMember() && takes;
     }
 
     boolean hasResigned() {

@@ -12,6 +12,7 @@ final class ModelTerm implements ActiveTerm {
     final int shard;
     final long token;
     long promisedUntil;
+    long keptUntil;
     long handOverSince = -1;
     boolean mayBeProlonged;
     boolean hasLockDelay;
@@ -100,6 +101,26 @@ final class ModelTerm implements ActiveTerm {
     }
 
     @Override
+    public void keep() {
+        keptUntil = lock.millis + lock.lease;
+    }
+
+    @Override
+    public void stopKeeping() {
+        keptUntil = 0;
+    }
+
+    @Override
+    public Duration keptFor() {
+        return Duration.ofMillis(Math.max(0, keptUntil - lock.millis));
+    }
+
+    /** When a hand-over ends without a resignation. */
+    long handOverEnd() {
+        return Math.max(promisedUntil, mayBeProlonged ? Math.min(keptUntil, handOverSince + LONGEST_HAND_OVER) : 0);
+    }
+
+    @Override
     public Duration untilRenewal() {
         return Duration.ofMillis(lock.lease / 3 - sinceRenewal());
     }
@@ -107,7 +128,7 @@ final class ModelTerm implements ActiveTerm {
     @Override
     public void handOver(boolean mayStillWork) {
         if (!isHandingOver()) {
-            beginHandOver(false);
+            beginHandOver(!mayStillWork);
             isGivenUp = true;
             hasLockDelay = mayStillWork;
             lock.onGivenUp.accept(this);

@@ -124,7 +124,7 @@ final class ModelWorker {
         }
         if (isEnding && work.isEmpty()) {
             if (pod.kind == Workers.Kind.SHARDS && sidecar.leave(id)) {
-                lock.roster.resign();
+                lock.roster.resign(0);
             }
             pod.end(this);
         } else if (pollAt <= lock.millis || (isConnected && wakeUps != lock.wakeUps)) {
@@ -149,7 +149,7 @@ final class ModelWorker {
         appear();
         wakeUps = lock.wakeUps;
         Set<Long> tokens = work.keySet().stream().map(ModelTerm::fencingToken).collect(Collectors.toSet());
-        Workers.Response response = pod.poll(this, sidecar, new Workers.Poll(id, tokens, wantsMore()));
+        Workers.Response response = pod.poll(this, sidecar, new Workers.Poll(id, tokens, wantsMore(), pod.runsOnce));
         boolean waitsToJoin = pod.kind == Workers.Kind.SHARDS && lock.roster.hasResigned();
         pollAt = lock.millis + Math.min(response.pollAfter().toMillis(), waitsToJoin ? 500 : NOT_YET);
         work.forEach((term, it) -> {

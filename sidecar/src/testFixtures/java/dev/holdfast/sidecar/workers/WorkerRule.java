@@ -12,11 +12,11 @@ enum WorkerRule {
     LONG_STEP,
     /** A worker that polls as it was told keeps its validity, also while a hand-over waits for it. */
     KEEPS_TERM,
-    /** The first worker after a crash continues the term with its first poll. */
+    /** The first worker after a first crash continues the term with its first poll. */
     CONTINUES_AFTER_CRASH,
     /** A Leader lock is given up only for a worker or pod that wants it, never with WhenHeld, and never under plain HTTP. */
     KEEPS_LOCK,
-    /** If a healthy worker waits, one works within the lease, lockDelay and 2 s after the last fault, or 15 s more in a crash loop. */
+    /** If a healthy worker waits, one works within the lease, lockDelay and 2 s after the last fault, or 15 s more if that has two steps. */
     SOMEBODY_WORKS,
     /** The status says whether the pod has a worker. */
     TRUE_STATUS,

@@ -1,5 +1,7 @@
 package dev.holdfast.sidecar.workers;
 
+import dev.holdfast.sidecar.workers.Workers.Close;
+import dev.holdfast.sidecar.workers.Workers.History;
 import dev.holdfast.sidecar.workers.Workers.Kind;
 import dev.holdfast.sidecar.workers.Workers.Status;
 import java.time.Duration;
@@ -46,6 +48,7 @@ final class WorkerSimulation {
     private boolean isPolling;
     private boolean hasHadWorkers;
     private long lastWorkerAt;
+    private long crashForgottenAt;
     private boolean worksWithoutId;
 
     /** What the rules need to know of one shard, or of a Leader lock. */
@@ -75,6 +78,9 @@ final class WorkerSimulation {
 
         boolean hasClosed;
 
+        /** Whether that close has followed another crash. */
+        boolean isRepeatedCrash;
+
         Shard(int number) {
             this.number = number;
         }
@@ -92,7 +98,7 @@ final class WorkerSimulation {
         this.shards = IntStream.range(0, kind == Kind.SHARDS ? 3 : 1)
                 .mapToObj(Shard::new)
                 .toList();
-        this.sidecar = Optional.of(fault.plant(kind, lock, false));
+        this.sidecar = Optional.of(fault.plant(kind, lock, History.NONE));
         lock.onGivenUp = this::onGivenUp;
     }
 
@@ -125,8 +131,7 @@ final class WorkerSimulation {
                 log(lock.hasStandby ? "another pod waits" : "no other pod waits");
             }
             case 9 -> killSidecar();
-            case 10 ->
-                toATerm("is handed over", term -> handOver(term, random.nextInt(4) > 0));
+            case 10 -> toATerm("is handed over", term -> handOver(term, random.nextInt(4) > 0));
             case 11 -> {
                 isCrashLooping = !isCrashLooping && random.nextBoolean();
                 log(isCrashLooping ? "all work crashes" : "the work is healthy");
@@ -194,7 +199,11 @@ final class WorkerSimulation {
             if (shard.worker == worker && worker.isConnected) {
                 shard.closedAt = moment;
                 shard.hasClosed = true;
+                shard.isRepeatedCrash = kind != Kind.WHEN_HELD && lock.millis < crashForgottenAt;
             }
+        }
+        if (worker.isConnected && lock.held.stream().anyMatch(term -> term.worker.equals(worker.id))) {
+            crashForgottenAt = lock.millis + 600_000;
         }
         worker.hasEnded = true;
         workers.remove(worker);
@@ -204,7 +213,7 @@ final class WorkerSimulation {
     private void disconnect(ModelWorker worker, boolean isByWorker) {
         if (worker.isConnected) {
             worker.onClosedBySidecar();
-            sidecar.orElseThrow().onDisconnected(worker.id, isByWorker);
+            sidecar.orElseThrow().onDisconnected(worker.id, isByWorker ? Close.BY_WORKER : Close.BY_SIDECAR);
         }
     }
 
@@ -218,8 +227,11 @@ final class WorkerSimulation {
             worker.appearedAt = -1;
         }
         shards.forEach(shard -> shard.closedAt = -1);
+        crashForgottenAt = 0;
         if (isUpgrade) {
             lock.held.forEach(term -> term.worker = "");
+            lock.held.forEach(ModelTerm::stopKeeping);
+            lock.history = History.NONE;
             lock.status = Status.UNUSED;
             hasHadWorkers = false;
             shards.forEach(shard -> shard.worker = null);
@@ -227,11 +239,11 @@ final class WorkerSimulation {
     }
 
     private void restartSidecar() {
-        boolean hadWorkers = kind != Kind.SHARDS && lock.status != Status.UNUSED;
+        boolean hadWorkers = lock.history != History.NONE;
         boolean resumesWorker = lock.held.stream().anyMatch(term -> !term.worker.isEmpty());
         lock.status = hadWorkers || resumesWorker ? Status.PRESENT : Status.UNUSED;
         lock.restart();
-        sidecar = Optional.of(fault.plant(kind, lock, hadWorkers));
+        sidecar = Optional.of(fault.plant(kind, lock, lock.history));
         disturbedAt = lock.millis;
     }
 
@@ -260,17 +272,17 @@ final class WorkerSimulation {
     private void elect(Shard shard) {
         ModelTerm term = shard.term;
         boolean hasGone = lock.status == Status.LEAVING || lock.status == Status.ABSENT;
-        boolean campaigns = kind != Kind.SHARDS || lock.roster.isMember();
+        boolean campaigns = kind != Kind.SHARDS || lock.roster.takes();
         if (term != null) {
-            if (!campaigns && !term.isHandingOver()) {
+            if (kind == Kind.SHARDS && !lock.roster.isMember() && !term.isHandingOver()) {
                 handOver(term, lock.roster.hasResigned());
             }
-            if (term.isHandingOver() && term.promisedUntil <= lock.millis) {
+            if (term.isHandingOver() && term.handOverEnd() <= lock.millis) {
                 release(term, term.hasLockDelay || (term.mayBeProlonged && !term.worker.isEmpty()));
             }
         } else if (lock.millis >= Math.max(shard.freeAt, shard.elsewhereUntil)) {
             // Shards know no priority, so each member gets its part of those that other pods have.
-            boolean comesLast = hasGone && !(kind == Kind.SHARDS && shard.wasElsewhere);
+            boolean comesLast = kind == Kind.SHARDS ? hasGone && !shard.wasElsewhere : hasGone || lock.isCrashLooping;
             shard.wasElsewhere = lock.hasStandby && (!campaigns || comesLast || random.nextBoolean());
             if (shard.wasElsewhere) {
                 requireFree(shard, "another pod");
@@ -289,7 +301,7 @@ final class WorkerSimulation {
         Shard shard = shards.get(term.shard);
         lock.release(term);
         shard.term = null;
-        if (!term.isGivenUp) {
+        if (!term.isGivenUp || term.mayBeProlonged) {
             long limit = term.mayBeProlonged ? term.handOverSince + ModelTerm.LONGEST_HAND_OVER : 0;
             shard.protectedUntil = Math.min(shard.protectedUntil, limit);
         }
@@ -301,7 +313,8 @@ final class WorkerSimulation {
 
     private void requestWithoutId(Workers running) {
         if (hasCallerWithoutId && random.nextInt(8) == 0) {
-            lock.roster.onRequest();
+            lock.roster.onRequest(running.takesShards());
+            running.onClaim();
             // A worker that had no connection is forgotten only when it is silent.
             worksWithoutId |= runsOnce
                     && lock.millis > lastWorkerAt + 6_000
@@ -326,7 +339,7 @@ final class WorkerSimulation {
                 .toList();
         isPolling = poll.wantsMore();
         hasHadWorkers = true;
-        lock.roster.onRequest();
+        lock.roster.onRequest(running.takesShards());
         Workers.Response response = running.poll(poll);
         isPolling = false;
         long pollAfter = response.pollAfter().toMillis();
@@ -348,6 +361,7 @@ final class WorkerSimulation {
     private boolean isOrphanFor(ModelTerm term, ModelWorker worker) {
         Shard shard = shards.get(term.shard);
         return shard.worker != null
+                && !shard.isRepeatedCrash
                 && shard.token == term.token
                 && shard.closedAt >= 0
                 && worker.appearedAt > shard.closedAt;
@@ -373,7 +387,7 @@ final class WorkerSimulation {
         shard.worker = worker;
         shard.token = term.token;
         shard.validUntil = lock.millis + validFor;
-        shard.protectedUntil = lock.millis + lock.lease;
+        shard.protectedUntil = term.isHandingOver() && !term.mayBeProlonged ? 0 : lock.millis + lock.lease;
         shard.closedAt = -1;
         shard.hasClosed = false;
     }
@@ -398,7 +412,9 @@ final class WorkerSimulation {
         require(isWanted && !worksWithoutId, WorkerRule.KEEPS_LOCK, term::toString);
         Shard shard = shards.get(term.shard);
         boolean isReliedOn = workers.stream().anyMatch(worker -> worker.reliesOn(shard.number));
-        require(!isReliedOn, WorkerRule.KEEPS_TERM, () -> term + " has a worker");
+        boolean givesWay =
+                kind == Kind.SHARDS && lock.hasStandby && lock.millis < crashForgottenAt && term.mayBeProlonged;
+        require(!isReliedOn || givesWay, WorkerRule.KEEPS_TERM, () -> term + " has a worker");
     }
 
     private void requireFree(Shard shard, String next) {
@@ -419,13 +435,21 @@ final class WorkerSimulation {
         boolean isNewAgain = runsOnce && hasCallerWithoutId && lock.status == Status.UNUSED;
         boolean mayLeave = lock.hasStandby && kind != Kind.WHEN_HELD && hasHadWorkers && !isNewAgain;
         boolean isWanted = mayLeave || workers.stream().anyMatch(it -> isHealthy(it) && it.wantsMore());
+        // A pod that has resigned joins again only when its last shard has gone, which takes 30 seconds at most.
+        boolean isStopping = kind == Kind.SHARDS
+                && !lock.hasStandby
+                && lock.roster.hasResigned()
+                && lock.held.stream().anyMatch(term -> term.isHandingOver() && term.promisedUntil > lock.millis);
         if (!isWanted
+                || isStopping
                 || lock.millis < shard.elsewhereUntil
                 || workers.stream().anyMatch(it -> isHealthy(it) && it.reliesOn(shard.number))) {
             shard.servedAt = Math.max(shard.servedAt, lock.millis);
         }
+        // A second crash follows the first, and the validity of a reader follows the lease of a silent worker.
+        boolean hasTwoSteps = isCrashLooping || (kind == Kind.SHARDS && hasCallerWithoutId);
         require(
-                lock.millis <= Math.max(shard.servedAt, disturbedAt) + failover() + (isCrashLooping ? 15_000 : 0),
+                lock.millis <= Math.max(shard.servedAt, disturbedAt) + failover() + (hasTwoSteps ? 15_000 : 0),
                 WorkerRule.SOMEBODY_WORKS,
                 () -> "nobody works on shard " + shard.number);
     }
@@ -447,7 +471,14 @@ final class WorkerSimulation {
             throw new WorkerRule.Broken(
                     rule,
                     "-Dsimulation.seed=%d, %s, lease %d, lockDelay %d, caller without an id %b, once %b%n%s"
-                            .formatted(seed, kind, lock.lease, lock.lockDelay, hasCallerWithoutId, runsOnce, String.join("\n", story)));
+                            .formatted(
+                                    seed,
+                                    kind,
+                                    lock.lease,
+                                    lock.lockDelay,
+                                    hasCallerWithoutId,
+                                    runsOnce,
+                                    String.join("\n", story)));
         }
     }
 

@@ -23,19 +23,24 @@ enum WorkersFault {
     TREATS_WHEN_HELD_AS_LEADER,
     IS_NEVER_ABSENT,
     LETS_A_HEALTH_CHECK_EXTEND,
-    NEVER_PROLONGS;
+    NEVER_PROLONGS,
+    COUNTS_NO_CRASH,
+    KEEPS_SHARDS_WITHOUT_A_WORKER,
+    NEVER_FORGETS_A_WORKER,
+    FORGETS_EACH_WORKER,
+    PROTECTS_ONLY_THE_VALIDITY;
 
-    Workers plant(Kind kind, Workers.Host host, boolean hadWorkers) {
+    Workers plant(Kind kind, Workers.Host host, Workers.History saved) {
         return this == NONE
-                ? new Workers(kind, host, hadWorkers)
-                : new Faulty(this, this == TREATS_WHEN_HELD_AS_LEADER ? Kind.LEADER : kind, host, hadWorkers);
+                ? new Workers(kind, host, saved)
+                : new Faulty(this, this == TREATS_WHEN_HELD_AS_LEADER ? Kind.LEADER : kind, host, saved);
     }
 
     private static final class Faulty extends Workers {
         private final WorkersFault fault;
 
-        Faulty(WorkersFault fault, Kind kind, Host host, boolean hadWorkers) {
-            super(kind, host, hadWorkers);
+        Faulty(WorkersFault fault, Kind kind, Host host, History saved) {
+            super(kind, host, saved);
             this.fault = fault;
         }
 
@@ -52,8 +57,32 @@ enum WorkersFault {
         }
 
         @Override
-        public void onDisconnected(String id, boolean isByWorker) {
-            super.onDisconnected(id, isByWorker || fault == TRUSTS_EACH_CLOSE);
+        public void onDisconnected(String id, Close close) {
+            super.onDisconnected(id, fault == TRUSTS_EACH_CLOSE ? Close.BY_WORKER : close);
+        }
+
+        @Override
+        boolean isCrash(Assignment it, Close close) {
+            return fault != COUNTS_NO_CRASH && super.isCrash(it, close);
+        }
+
+        @Override
+        void offer(Assignment it) {
+            if (fault != KEEPS_SHARDS_WITHOUT_A_WORKER) {
+                super.offer(it);
+            }
+        }
+
+        @Override
+        boolean isDone() {
+            return fault != NEVER_FORGETS_A_WORKER && (fault == FORGETS_EACH_WORKER || super.isDone());
+        }
+
+        @Override
+        void keep(Assignment it) {
+            if (fault != PROTECTS_ONLY_THE_VALIDITY) {
+                super.keep(it);
+            }
         }
 
         @Override
@@ -72,6 +101,7 @@ enum WorkersFault {
         void end(Assignment it) {
             if (fault == SKIPS_LOCK_DELAY) {
                 it.term.handOver(false);
+                it.term.stopProlonging();
             }
             super.end(it);
         }
@@ -98,7 +128,8 @@ enum WorkersFault {
 
         @Override
         Duration grant(Assignment it, Poll poll) {
-            return super.grant(it, fault == NEVER_PROLONGS ? new Poll(poll.worker(), Set.of(), false) : poll);
+            return super.grant(
+                    it, fault == NEVER_PROLONGS ? new Poll(poll.worker(), Set.of(), false, poll.runsOnce()) : poll);
         }
     }
 }

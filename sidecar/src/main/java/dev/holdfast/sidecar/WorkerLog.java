@@ -1,0 +1,33 @@
+package dev.holdfast.sidecar;
+
+import dev.holdfast.sidecar.workers.Workers;
+import java.util.HashMap;
+import java.util.Map;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Logs why this pod lets others go first for a lock, and when that ends. Use it on the event loop only. */
+final class WorkerLog {
+
+    private static final Logger log = LoggerFactory.getLogger("application");
+    private static final Workers.Report FIRST = new Workers.Report(Workers.Status.UNUSED, Workers.History.NONE, false);
+
+    private final Map<String, Workers.Report> last = new HashMap<>();
+
+    void onReport(String lock, Workers.Report now) {
+        Workers.Report before = last.getOrDefault(lock, FIRST);
+        last.put(lock, now);
+        if (now.isCrashLooping() && !before.isCrashLooping()) {
+            log.atWarn()
+                    .addKeyValue("lock", lock)
+                    .log("two workers have crashed within ten minutes, so the term ends and other pods go first;"
+                            + " read the application's log");
+        }
+        if (now.haveGone() != before.haveGone()) {
+            String back = now.status() == Workers.Status.UNUSED
+                    ? "holdfast-run is done, and the application polls without a worker's id"
+                    : "a worker polls again";
+            log.atInfo().addKeyValue("lock", lock).log(now.haveGone() ? "all workers have ended or are silent" : back);
+        }
+    }
+}

@@ -1,0 +1,74 @@
+package dev.holdfast.sidecar.workers;
+
+import java.time.Duration;
+
+/**
+ * Keeps shards away from a pod that does not work on them, which is what a low priority does for a Leader lock. A pod in a
+ * crash loop stays in the roster, and one without workers leaves it. So the former is the one that remains if there is no better pod.
+ */
+final class ShardBackOff {
+
+    /** In nanoseconds, like all times here. */
+    private static final long SHORTEST = Duration.ofMinutes(1).toNanos();
+
+    private static final long LONGEST = Duration.ofMinutes(10).toNanos();
+
+    private final Workers.Host host;
+    private final Period afterCrashes = new Period();
+    private final Period withoutWorker = new Period();
+
+    /** Doubles each time, unless the last one is long past. */
+    private final class Period {
+        long length;
+        long end;
+
+        /** Goes on with the present one, if any. */
+        Duration begin() {
+            long now = host.now();
+            if (now >= end) {
+                length = now - end > LONGEST ? SHORTEST : Math.clamp(2 * length, SHORTEST, LONGEST);
+                end = now + length;
+            }
+            return Duration.ofNanos(end - now);
+        }
+
+        boolean lasts() {
+            return host.now() < end;
+        }
+    }
+
+    ShardBackOff(Workers.Host host) {
+        this.host = host;
+    }
+
+    void onCrashLoop() {
+        afterCrashes.begin();
+    }
+
+    /** Whether this pod hands all shards over after a crash loop, and takes none. */
+    boolean givesWay() {
+        return afterCrashes.lasts() && host.hasOtherMember(true);
+    }
+
+    /** A request without an id has brought a shard that no worker takes. Returns whether this pod has left the roster. */
+    boolean leave() {
+        boolean leaves = host.hasOtherMember(false);
+        if (leaves) {
+            host.standDown(withoutWorker.begin());
+        }
+        return leaves;
+    }
+
+    /** Lets the pod join again as soon as it has a worker, or is the last one. Returns whether it still stands down. */
+    boolean update(boolean hasWorker) {
+        if (withoutWorker.lasts() && (hasWorker || !host.hasOtherMember(false))) {
+            withoutWorker.end = host.now();
+            host.standDown(Duration.ZERO);
+        }
+        return withoutWorker.lasts();
+    }
+
+    boolean standsDown() {
+        return withoutWorker.lasts();
+    }
+}
