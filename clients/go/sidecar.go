@@ -85,6 +85,9 @@ func (c *Client) open(ctx context.Context, r request) (*http.Response, error) {
 	maps.Copy(sent.Header, r.header)
 	if report := supervision.Of(ctx); report != nil {
 		sent.Header.Set(supervision.Header, report.Value())
+		if report.RunsOnce {
+			sent.Header.Set(supervision.OnceHeader, "true")
+		}
 	}
 	received, err := transport.RoundTrip(sent)
 	if err != nil && ctx.Err() != nil && !errors.Is(context.Cause(ctx), context.Canceled) {

@@ -47,6 +47,7 @@ type supervisor struct {
 
 func supervise(o options, path string, abort func(int, error)) (int, error) {
 	s := &supervisor{options: o, path: path, abort: abort, endings: make(chan os.Signal, 4), others: make(chan os.Signal, 16)}
+	s.report.RunsOnce = o.once
 	endings := append(slices.Clone(endingSignals), o.stopSignal)
 	others := slices.DeleteFunc(slices.Clone(otherSignals), func(other os.Signal) bool { return other == o.stopSignal })
 	signal.Notify(s.endings, endings...)

@@ -9,8 +9,12 @@ import (
 // Header tells the sidecar that the application runs only while its pod holds the lock. Older sidecars ignore it.
 const Header = "Holdfast-Supervisor"
 
+// OnceHeader tells the sidecar that the supervisor ends after one term, so its end does not mean that work has stalled.
+const OnceHeader = "Holdfast-Once"
+
 // A Report says how the work has ended. The client sends it with the release.
 type Report struct {
+	RunsOnce  bool        // The client says so in each request.
 	WasKilled atomic.Bool // Its requests may still be running, so the next holder waits for lockDelay.
 	HasFailed atomic.Bool // It has failed to start, so other pods go first for a while.
 }

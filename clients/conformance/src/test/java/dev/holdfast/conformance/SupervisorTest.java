@@ -3,10 +3,12 @@ package dev.holdfast.conformance;
 import static dev.holdfast.conformance.Languages.LONG;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import com.sun.net.httpserver.HttpServer;
 import dev.holdfast.redlock.redis.RedisCluster;
 import dev.holdfast.sidecar.faults.SidecarProcess;
+import io.vertx.core.json.JsonObject;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -16,6 +18,8 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.Callable;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -114,6 +118,23 @@ class SupervisorTest {
         assertThat(run(lock, "true").waitFor(4, TimeUnit.SECONDS)).isFalse();
         assertThat(nodes.server(0).heldBy("pod"))
                 .anyMatch(key -> key.contains(lock.equals("reports") ? lock : "orders/k"));
+    }
+
+    @Test
+    void plainHttpKeepsTheLockAfterARunWithOnce() throws Exception {
+        start("lockDelay", "0s");
+        assertThat(run("reports", "true").waitFor()).isZero();
+        await().until(() -> sidecar.log().contains("all workers have ended"));
+        Callable<Long> token =
+                () -> new JsonObject(sidecar.ask("/v1/locks/reports").body()).getLong("fencingToken");
+        Long first = await().until(token, Objects::nonNull);
+
+        try (var other = sidecar("other")) {
+            await().ignoreExceptions()
+                    .until(() -> other.ask("/v1/locks/reports").body().contains("Following"));
+
+            await().during(LEASE.plusSeconds(2)).atMost(LEASE.plusSeconds(10)).until(token, first::equals);
+        }
     }
 
     @Test

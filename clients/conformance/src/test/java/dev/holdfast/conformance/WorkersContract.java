@@ -1,6 +1,5 @@
 package dev.holdfast.conformance;
 
-import static dev.holdfast.conformance.Languages.LONG;
 import static dev.holdfast.conformance.Languages.SHARDS;
 import static java.time.Duration.ZERO;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -14,7 +13,6 @@ import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
-import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -41,19 +39,6 @@ abstract class WorkersContract extends Scenarios {
         return KINDS.stream()
                 .map(kind -> process.call(kind, each.lock(kind), "hold", ZERO))
                 .toList();
-    }
-
-    private static List<Entry> awaitRunning(List<Call> calls, int count) {
-        return Awaitility.await().atMost(LONG).until(() -> Call.running(calls), running -> running.size() == count);
-    }
-
-    /** A pod in which no worker has ever appeared leads by itself, as it does for plain HTTP. */
-    private void leadOnceInB(Language each) {
-        Call call = each.inB("leader", "return", ZERO);
-        Awaitility.await().atMost(LONG).until(() -> {
-            handOver(bed.a, each.lock("leader"));
-            return !call.entries("result").isEmpty();
-        });
     }
 
     @Test

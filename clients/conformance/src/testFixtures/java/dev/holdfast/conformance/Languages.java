@@ -130,6 +130,10 @@ abstract class Languages implements AutoCloseable {
                         each.proxy.responses = ResponseProxy.Filter.NONE;
                         for (Driver other : each.others) {
                             if (other.isAlive()) {
+                                if (isReusable) {
+                                    other.cancelAll(); // Two crashes would lower the pod's priority for later
+                                    // scenarios.
+                                }
                                 other.halt("KILL");
                             }
                         }

@@ -139,6 +139,19 @@ abstract class Scenarios {
         return holder;
     }
 
+    /** A pod in which no worker has ever appeared leads by itself, as it does for plain HTTP. */
+    static void leadOnceInB(Language each) {
+        Call call = each.inB("leader", "return", Duration.ZERO);
+        Awaitility.await().atMost(LONG).until(() -> {
+            handOver(each.urlOfA(), each.lock("leader"));
+            return !call.entries("result").isEmpty();
+        });
+    }
+
+    static List<Driver.Entry> awaitRunning(List<Call> calls, int count) {
+        return Awaitility.await().atMost(LONG).until(() -> Call.running(calls), running -> running.size() == count);
+    }
+
     static List<Holder> rivals(List<Holder> holders) {
         return holders.stream().map(Holder::rival).toList();
     }
@@ -153,9 +166,13 @@ abstract class Scenarios {
 
     /** Returns the body of the response. */
     static String send(String method, String url) {
+        return send(method, url, "");
+    }
+
+    static String send(String method, String url, String body) {
         try (HttpClient client =
                 HttpClient.newBuilder().version(Version.HTTP_1_1).build()) {
-            var request = HttpRequest.newBuilder(URI.create(url)).method(method, BodyPublishers.noBody());
+            var request = HttpRequest.newBuilder(URI.create(url)).method(method, BodyPublishers.ofString(body));
             return client.sendAsync(request.build(), BodyHandlers.ofString())
                     .join()
                     .body();
