@@ -53,8 +53,9 @@ func newPod(t testing.TB) *pod {
 	p.url = server.URL
 	t.Cleanup(func() {
 		for _, key := range []string{"", "k"} {
-			os.Remove(statePath(p.url, "beat", key))
-			os.Remove(statePath(p.url, "beat", key) + probedSuffix)
+			for _, suffix := range []string{"", sharedSuffix, probedSuffix} {
+				os.Remove(statePath(p.url, "beat", key) + suffix)
+			}
 		}
 		server.Close()
 	})

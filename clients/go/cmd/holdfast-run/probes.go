@@ -5,6 +5,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"log"
 	"os"
 	"syscall"
@@ -17,11 +18,16 @@ const probedSuffix = ".probed"
 
 // awaitState waits a moment, because the first probe may come before the supervisor has begun.
 func awaitState(o options) (*state, error) {
+	var s *state
+	var err error
 	for range 25 {
-		if s, err := readState(o); err == nil {
+		if s, err = readState(o); err == nil {
 			return s, nil
 		}
 		time.Sleep(20 * time.Millisecond)
+	}
+	if errors.Is(err, fs.ErrPermission) {
+		return nil, explain(o.statePath(), err)
 	}
 	return nil, fmt.Errorf("no holdfast-run of this pod uses %s; give the probe the lock and the --key of the program", o.lock)
 }

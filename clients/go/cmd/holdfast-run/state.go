@@ -21,6 +21,7 @@ type state struct {
 	HasFailed  bool          // from a failed start until a start succeeds
 	WasKilled  bool          // the last run has ended with SIGKILL
 
+	lock *os.File // stays open until the process ends
 	file *os.File
 }
 
@@ -34,37 +35,92 @@ func (o options) statePath() string {
 	return statePath(os.Getenv("HOLDFAST_URL"), o.lock, o.key)
 }
 
+// sharedSuffix names a second file, for the users that may not write the first. Only its owner could replace the first.
+const sharedSuffix = ".shared"
+
+// readState returns what the last supervisor of any user has saved.
 func readState(o options) (*state, error) {
-	s := &state{}
-	text, err := os.ReadFile(o.statePath())
-	if err != nil {
-		return s, err
+	s, savedAt, err := readStateFile(o.statePath())
+	if shared, sharedAt, sharedErr := readStateFile(o.statePath() + sharedSuffix); sharedErr == nil && !sharedAt.Before(savedAt) {
+		return shared, nil
 	}
-	return s, json.Unmarshal(text, s)
+	return s, err
+}
+
+func readStateFile(path string) (s *state, savedAt time.Time, err error) {
+	s = &state{}
+	file, err := openExisting(path, os.O_RDONLY)
+	if err != nil {
+		return s, savedAt, err
+	}
+	defer file.Close()
+	info, err := file.Stat()
+	if err != nil {
+		return s, savedAt, err
+	}
+	return s, info.ModTime(), json.NewDecoder(file).Decode(s)
 }
 
 var errSecondSupervisor = errors.New("another holdfast-run of this pod")
 
 // claimState admits one supervisor for each lock and pod. A second would resign while the first one's program works.
+// All users and all versions lock the same file, which needs only the right to read it.
 func claimState(o options) (*state, error) {
-	file, err := os.OpenFile(o.statePath(), os.O_RDWR|os.O_CREATE|syscall.O_NOFOLLOW, 0o644)
-	if err == nil {
-		err = syscall.Flock(int(file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
+	path := o.statePath()
+	lock, err := openOrCreate(path, 0o644)
+	isReadOnly := errors.Is(err, fs.ErrPermission)
+	if _, statErr := os.Lstat(path); isReadOnly && statErr == nil {
+		lock, err = openExisting(path, os.O_RDONLY)
 	}
-	s, readErr := readState(o)
-	if errors.Is(err, syscall.EWOULDBLOCK) || (errors.Is(err, fs.ErrPermission) && readErr == nil) {
+	if err != nil {
+		return nil, explain(path, err)
+	}
+	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); errors.Is(err, syscall.EWOULDBLOCK) {
 		return nil, fmt.Errorf("%w uses %s; give each program its own lock or key", errSecondSupervisor, o.lock)
+	} else if err != nil {
+		return nil, fmt.Errorf("cannot lock %s: %w", path, err)
 	}
+	s, _ := readState(o)  // A new file is empty.
 	if s.StartedAt != 0 { // The last supervisor was killed with its program.
 		*s = state{Token: s.Token, HasFailed: s.IsStarting, WasKilled: true}
 	}
-	if s.file = file; err == nil {
+	if s.lock, s.file = lock, lock; isReadOnly {
+		path += sharedSuffix
+		s.file, err = openOrCreate(path, 0o666)
+	}
+	if err == nil {
 		err = s.save()
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%w; the container needs a writable /dev/shm", err)
+		return nil, explain(path, err)
 	}
 	return s, nil
+}
+
+// openExisting follows no link and waits for no pipe, because each user can create files in /dev/shm.
+func openExisting(path string, flag int) (*os.File, error) {
+	return os.OpenFile(path, flag|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0)
+}
+
+// openOrCreate opens a file for writing. With fs.protected_regular, a plain O_CREAT fails for the file of another user.
+func openOrCreate(path string, mode fs.FileMode) (*os.File, error) {
+	file, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_EXCL, mode)
+	if errors.Is(err, fs.ErrExist) {
+		return openExisting(path, os.O_RDWR)
+	}
+	if err == nil {
+		err = file.Chmod(mode) // The umask must not keep other users out.
+	}
+	return file, err
+}
+
+// explain adds the cause and the remedy to the error of a state's file.
+func explain(path string, err error) error {
+	if info, statErr := os.Lstat(path); statErr == nil && errors.Is(err, fs.ErrPermission) {
+		return fmt.Errorf("%w; the file belongs to user %d and has the mode %#o, and this is user %d; run each holdfast-run of the pod as one user, or upgrade the one that created the file",
+			err, info.Sys().(*syscall.Stat_t).Uid, info.Mode().Perm(), os.Geteuid())
+	}
+	return fmt.Errorf("%w; the container needs a writable /dev/shm", err)
 }
 
 // save writes in place, so that it works after the program has filled /dev/shm.

@@ -1,0 +1,107 @@
+//go:build linux
+
+package main
+
+import (
+	"os"
+	"os/exec"
+	"strings"
+	"syscall"
+	"testing"
+)
+
+const root, alice, bob = 0, 1001, 1002
+
+func newPodWithUsers(t *testing.T) *pod {
+	if os.Geteuid() != root {
+		t.Skip("needs root, to change the user")
+	}
+	p := newPod(t)
+	p.validForMs.Store(9000)
+	return p
+}
+
+// as runs holdfast-run with the strictest umask. Only root may enter the test's folders, so the binary is a descriptor.
+func (p *pod) as(user uint32, arguments string) *exec.Cmd {
+	command := p.command(strings.Fields(arguments)...)
+	binary, err := os.Open(command.Path)
+	if err != nil {
+		p.Fatal(err)
+	}
+	p.Cleanup(func() { binary.Close() })
+	command.Path, command.Dir, command.ExtraFiles = "/bin/sh", "/", []*os.File{binary}
+	command.Args = append([]string{"sh", "-c", `umask 077; exec /proc/self/fd/3 "$@"`}, command.Args...)
+	command.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: user, Gid: user}}
+	return command
+}
+
+// openAsReleased opens the state as released versions do, whose umask decides the mode.
+func (p *pod) openAsReleased(mode os.FileMode) *os.File {
+	file, err := os.OpenFile(statePath(p.url, "beat", ""), os.O_RDWR|os.O_CREATE, mode)
+	if err != nil || file.Chmod(mode) != nil {
+		p.Fatal(err)
+	}
+	p.Cleanup(func() { file.Close() })
+	return file
+}
+
+func TestUsersRunOneAfterAnotherAndProbesSeeTheLastRun(t *testing.T) {
+	for name, users := range map[string][]uint32{"root first": {root, alice, bob, root, alice}, "root later": {alice, bob, root, bob}} {
+		t.Run(name, func(t *testing.T) {
+			p := newPodWithUsers(t)
+			for i, user := range users {
+				p.token.Add(1)
+				p.expectExit(p.as(user, "--once beat -- "+[]string{"true", "false"}[i%2]), i%2)
+				for _, prober := range []uint32{root, alice, bob} {
+					p.expectExit(p.as(prober, "--ready beat"), i%2)
+				}
+			}
+			p.expectStarts(len(users))
+		})
+	}
+}
+
+func TestRunningSupervisorExcludesEachUser(t *testing.T) {
+	for name, user := range map[string]uint32{"owner of the file": root, "another user": alice} {
+		t.Run(name, func(t *testing.T) {
+			p := newPodWithUsers(t)
+			released := p.openAsReleased(0o644)
+			p.start(p.as(user, "beat -- sleep 60"), "has started")
+			for _, second := range []uint32{root, alice, bob} {
+				p.expectExit(p.as(second, "--once beat -- true"), exitOwnFailure)
+			}
+			if refusals := strings.Count(p.log(), "another holdfast-run"); refusals != 3 {
+				t.Errorf("want 3 refusals:\n%s", p.log())
+			}
+			if err := syscall.Flock(int(released.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != syscall.EWOULDBLOCK {
+				t.Errorf("a released version would run too: %v", err)
+			}
+		})
+	}
+}
+
+func TestAnotherUserFollowsAReleasedSupervisorButNotUnderItsToken(t *testing.T) {
+	p := newPodWithUsers(t)
+	released := p.openAsReleased(0o644)
+	_, _ = released.WriteString(`{"Token":7,"StartedAt":0,"IsStarting":true,"HasFailed":false,"WasKilled":false}`)
+	_ = syscall.Flock(int(released.Fd()), syscall.LOCK_EX)
+	p.expectExit(p.as(alice, "--once beat -- true"), exitOwnFailure)
+	p.awaitLog("another holdfast-run")
+
+	_ = syscall.Flock(int(released.Fd()), syscall.LOCK_UN)
+	run := p.start(p.as(alice, "--once beat -- true"), "waiting")
+	p.expectRelease(inOrder)
+	p.expectStarts(0)
+	p.token.Store(8)
+	p.expectExit(run, 0)
+}
+
+func TestUnreadableStateIsBlamedOnItsOwner(t *testing.T) {
+	p := newPodWithUsers(t)
+	p.openAsReleased(0o600)
+	p.expectExit(p.as(alice, "--once beat -- true"), exitOwnFailure)
+	p.expectExit(p.as(alice, "--ready beat"), 1)
+	if strings.Count(p.log(), "belongs to user 0 and has the mode 0600, and this is user 1001") != 2 {
+		t.Errorf("want the cause twice:\n%s", p.log())
+	}
+}
