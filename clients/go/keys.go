@@ -55,6 +55,9 @@ func (c *Client) Once(ctx context.Context, lock, key string, keepFor time.Durati
 		if hasRun || !errors.Is(err, ErrHeld) {
 			return hasRun, err
 		}
+		if ctx.Err() != nil { // Its cause may be the ErrHeld of another call, as in an errgroup.
+			return false, context.Cause(ctx)
+		}
 		if errors.Is(err, errKept) {
 			return false, nil
 		}

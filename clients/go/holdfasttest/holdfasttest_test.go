@@ -99,3 +99,50 @@ func TestKeepForIsOnlyForOneKey(t *testing.T) {
 		}
 	}
 }
+
+// An errgroup cancels its context with the error of a sibling, which may be one of this package.
+func TestOnceReturnsTheCauseOfItsContextWhateverThatIs(t *testing.T) {
+	locks := holdfasttest.New()
+	defer locks.Close()
+	client, background := locks.Pod(), context.Background()
+	locks.Hold("orders", "held")
+	_ = client.WithKey(background, "orders", "kept", succeed, holdfast.KeepFor(time.Hour))
+	for _, key := range []string{"kept", "held"} {
+		cause := client.TryWithKey(background, "orders", key, succeed)
+		ctx, cancel := context.WithCancelCause(background)
+		cancel(cause)
+		if hasRun, err := client.Once(ctx, "orders", "job", time.Hour, succeed); hasRun || err != cause || !errors.Is(err, holdfast.ErrHeld) {
+			t.Errorf("got %t and %v, want %v", hasRun, err, cause)
+		}
+	}
+}
+
+func TestDeadlinesOfTheCallerAndOfTheWorkReachTheCaller(t *testing.T) {
+	locks := holdfasttest.New()
+	defer locks.Close()
+	client := locks.Pod()
+	locks.DeclareShards("outbox", 2)
+	locks.Hold("orders", "held")
+	locks.Hold("reports")
+	locks.Hold("outbox")
+	timeOut := func(context.Context, holdfast.Lease) error { return context.DeadlineExceeded }
+	if err := client.WithKey(context.Background(), "orders", "free", timeOut); err != context.DeadlineExceeded {
+		t.Errorf("work under a key: %v", err)
+	}
+	if err := client.Lead(context.Background(), "free", timeOut); err != context.DeadlineExceeded {
+		t.Errorf("work of a leader: %v", err)
+	}
+	for name, call := range map[string]func(context.Context) error{
+		"key": func(ctx context.Context) error {
+			return client.WithKey(ctx, "orders", "held", nil, holdfast.Wait(time.Hour))
+		},
+		"leader": func(ctx context.Context) error { return client.Lead(ctx, "reports", nil) },
+		"shards": func(ctx context.Context) error { return client.RunShards(ctx, "outbox", nil) },
+	} {
+		ctx, cancel := context.WithTimeout(context.Background(), 50*time.Millisecond)
+		if err := call(ctx); err != context.DeadlineExceeded {
+			t.Errorf("wait for %s: %v", name, err)
+		}
+		cancel()
+	}
+}

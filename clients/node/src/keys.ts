@@ -20,6 +20,11 @@ function outerKeys(): HeldKeys {
   return outerWork.getStore()?.filter(({ term }) => term.validForMs() > 0) ?? [];
 }
 
+/** The reason of the caller's signal may be the `HeldError` of another call. */
+function isRefusal(error: unknown, { signal }: KeyOptions): boolean {
+  return error instanceof HeldError && error !== signal?.reason;
+}
+
 /** One call for a key, or for a list of keys. */
 export class KeyCall {
   readonly #sidecar: Sidecar;
@@ -48,7 +53,7 @@ export class KeyCall {
   async runOnce(options: KeyOptions, work: KeyWork<unknown>): Promise<boolean> {
     for (; ; await new Sleeper().sleep(2 * RETRY_MS, options.signal)) {
       const acquired = await this.#acquire(options).catch((error: unknown) => {
-        if (!(error instanceof HeldError)) throw error;
+        if (!isRefusal(error, options)) throw error;
       });
       if (acquired) {
         await this.#hold(acquired, options, work);
@@ -89,7 +94,7 @@ export class KeyCall {
       try {
         return await this.#acquire(options, { wait: "0ms" });
       } catch (error) {
-        if (!(error instanceof HeldError) || this.#last.keptForMs) throw error;
+        if (!isRefusal(error, options) || this.#last.keptForMs) throw error;
         if (this.#last.holder) break;
         // After split votes nobody may hold the key, and simultaneous callers must not all give up.
         if (now() - begun >= TIMEOUT_MS) throw error;

@@ -133,7 +133,9 @@ export class Term {
     const lost = this.lost();
     if (lost && !lost.message.endsWith(HANDING_OVER)) console.warn(`holdfast: this pod has stopped leading ${this.name}: ${lost.message}`);
     const { name, cause } = (error ?? {}) as Partial<Error>;
-    const isCancellation = [error, cause].includes(this.signal.reason) || error === lost || name === "AbortError";
+    // Node also reports the work's own AbortSignal.timeout as an AbortError.
+    const isAbort = name === "AbortError" && (cause as Partial<Error> | undefined)?.name !== "TimeoutError";
+    const isCancellation = [error, cause].includes(this.signal.reason) || error === lost || isAbort;
     if (error !== undefined && !isCancellation) console.error(`holdfast: ${this.name}: the work has failed:`, error);
   }
 

@@ -83,6 +83,38 @@ test("a key is kept only after success", async () => {
   assert.equal(await client.once("orders", "kept", { keepForMs: 60_000 }, assert.fail), false);
 });
 
+test("each wait rejects with the reason of its signal, even if that is an error of this package", async () => {
+  locks.declareShards("taken-shards", 2);
+  locks.hold("orders", "taken");
+  locks.hold("taken-leader");
+  locks.hold("taken-shards");
+  const calls = [
+    (signal) => client.withKey("orders", "taken", { waitMs: 60_000, signal }, assert.fail),
+    (signal) => client.once("orders", "taken", { keepForMs: 1000, signal }, assert.fail),
+    (signal) => client.lead("taken-leader", { signal }, assert.fail),
+    (signal) => client.runShards("taken-shards", { signal }, assert.fail),
+  ];
+  for (const call of calls) {
+    const sibling = new AbortController();
+    void setTimeout(100).then(() => sibling.abort(new HeldError("of another call")));
+    for (const signal of [AbortSignal.timeout(20), sibling.signal]) await assert.rejects(call(signal), (error) => error === signal.reason);
+  }
+});
+
+test("the work's own timeout is not taken for its cancellation", async (t) => {
+  const logged = t.mock.method(console, "error", () => {});
+  const timeOut = () => setTimeout(60_000, null, { signal: AbortSignal.timeout(1) });
+  let terms = 0;
+
+  const leading = client.lead("timeouts", async (lease) => {
+    if (++terms === 1) await (locks.handOver("timeouts"), untilAborted(lease));
+    await timeOut();
+  });
+
+  await assert.rejects(leading, (error) => error.cause.name === "TimeoutError");
+  assert.deepEqual(logged.mock.calls.map((call) => call.arguments[1].cause.name), ["TimeoutError"]);
+});
+
 test("fake timers do not end a lease", async (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
   t.mock.method(performance, "now", () => 1e12);
