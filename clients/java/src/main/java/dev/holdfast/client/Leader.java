@@ -43,6 +43,9 @@ public final class Leader {
      * next one leads, and this method waits until it leads again. It returns when the work ends by itself, and throws
      * what the work throws.
      *
+     * <p>A thread has only one interrupt flag. So if you interrupt work that must stop anyway, that may count as the
+     * client's own interrupt, and this method goes on. {@link Holdfast#close} always ends it.
+     *
      * @throws HoldfastException if this pod has no such lock of mode Leader
      * @throws IllegalStateException if this client already runs work for this lock
      */
@@ -68,6 +71,9 @@ public final class Leader {
 
         /** Returns whether the work has run, and has ended by itself. */
         <E extends Exception> boolean leadOnce(Work<E> work) throws E, InterruptedException {
+            if (Thread.interrupted()) { // A poll that does not have to wait would not notice it.
+                throw new InterruptedException();
+            }
             TimedAnswer reply = worker.poll(holdfast, lock, () -> sidecar.lead(lock, LONGEST_RESPONSE));
             if (!(reply.answer() instanceof Held held)) {
                 worker.await(worker.pollAfter());

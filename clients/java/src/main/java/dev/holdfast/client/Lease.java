@@ -32,6 +32,13 @@ public final class Lease implements AutoCloseable {
 
     private static final Logger LOG = System.getLogger(Lease.class.getName());
 
+    /** Who had set the interrupt flag of the work's thread when the work had to stop. */
+    private enum Interrupter {
+        NOBODY,
+        CLIENT,
+        APPLICATION
+    }
+
     private final String name;
     private final Held first;
     private final Function<Duration, CompletableFuture<Answer>> releaser;
@@ -55,7 +62,9 @@ public final class Lease implements AutoCloseable {
     /** The thread that runs the guarded work. */
     private volatile @Nullable Thread worker;
 
-    private boolean isInterrupted;
+    /** Guarded by {@link #open}, because the leases of nested work share the flag of one thread. */
+    private Interrupter interrupter = Interrupter.NOBODY;
+
     private volatile boolean isStoppedInOrder;
     private volatile boolean hasFailed;
     private volatile boolean isClientClosed;
@@ -197,14 +206,18 @@ public final class Lease implements AutoCloseable {
      * lease is closed. If this process or its pod ends, that time may be cut short.
      *
      * <p>If the work is interrupted while another thread relies on that time, the release waits for that thread's task.
+     * Once the work itself has ended, that time only runs down, so the release waits for one validity at most.
      */
     public Duration validFor() {
-        readers.add(deadline);
-        return left();
+        return timeUntil(readers.add(deadline));
     }
 
     Duration left() {
-        return isClosed.get() ? Duration.ZERO : Duration.ofNanos(Math.max(0, deadline - System.nanoTime()));
+        return timeUntil(deadline);
+    }
+
+    private Duration timeUntil(long end) {
+        return isClosed.get() ? Duration.ZERO : Duration.ofNanos(Math.max(0, end - System.nanoTime()));
     }
 
     /**
@@ -296,38 +309,55 @@ public final class Lease implements AutoCloseable {
         try {
             work.run(this);
         } catch (Exception e) {
-            endInterrupt();
+            // This comes first, because until then an interrupt of the application would count as the client's.
+            Interrupter cause = endInterrupt();
             isCutShort = WorkLogger.isInterrupt(e);
+            if (cause == Interrupter.APPLICATION && isCutShort && !(e instanceof LeaseLostException)) {
+                Thread.currentThread().interrupt(); // A LeaseLostException replaces the exception that reports it.
+            }
             requireHeld(e);
             throw e;
         } finally {
             endInterrupt();
             ended.complete(true);
             if (isCutShort || lost.isDone()) {
-                readers.await();
+                readers.await(deadline);
             }
         }
         requireHeld(null);
     }
 
-    private synchronized void interrupt() {
-        if (worker != null) {
-            isInterrupted = true;
-            worker.interrupt();
+    private void interrupt() {
+        synchronized (open) {
+            Thread thread = worker;
+            if (thread != null) {
+                if (interrupter == Interrupter.NOBODY) {
+                    boolean isForeign = thread.isInterrupted()
+                            && open.stream()
+                                    .noneMatch(
+                                            other -> other.worker == thread && other.interrupter == Interrupter.CLIENT);
+                    interrupter = isForeign ? Interrupter.APPLICATION : Interrupter.CLIENT;
+                }
+                thread.interrupt();
+            }
         }
     }
 
-    /** Stops guarding the thread, and clears an interrupt that the work has not noticed. */
-    private synchronized void endInterrupt() {
-        Thread current = worker;
-        worker = null;
-        if (isInterrupted) {
-            isInterrupted = false;
-            Thread.interrupted();
-            // Keeps the interrupt if the thread also runs outer work, and that has lost its lease too.
-            if (open.stream().anyMatch(other -> other.worker == current && other.lost.isDone())) {
-                Thread.currentThread().interrupt();
+    /** Stops guarding the thread, and clears an interrupt of the client that the work has not noticed. */
+    private Interrupter endInterrupt() {
+        Thread current = Thread.currentThread();
+        synchronized (open) {
+            worker = null;
+            Interrupter cause = interrupter;
+            interrupter = Interrupter.NOBODY;
+            if (cause == Interrupter.CLIENT) {
+                Thread.interrupted();
+                // Keeps the interrupt if the thread also runs outer work, and that has lost its lease too.
+                open.stream()
+                        .filter(other -> other.worker == current && other.lost.isDone())
+                        .forEach(Lease::interrupt);
             }
+            return cause;
         }
     }
 

@@ -1,6 +1,7 @@
 package dev.holdfast.client;
 
 import java.util.Map;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -18,17 +19,33 @@ final class ValidityReaders {
 
     private final Map<Thread, Long> deadlines = new ConcurrentHashMap<>();
 
-    /** @param deadline the reading of {@link System#nanoTime} that the calling thread has been told */
-    void add(long deadline) {
-        deadlines.put(Thread.currentThread(), deadline);
+    /** The lease's deadline at the end of the work. Otherwise a thread that reads for ever would keep the lock for ever. */
+    private OptionalLong limit = OptionalLong.empty();
+
+    /**
+     * Returns the deadline on which the calling thread may rely.
+     *
+     * @param deadline that of the lease, as a reading of {@link System#nanoTime}
+     */
+    synchronized long add(long deadline) {
+        long told = limit.isPresent() && limit.getAsLong() - deadline < 0 ? limit.getAsLong() : deadline;
+        deadlines.put(Thread.currentThread(), told);
+        return told;
     }
 
     void removeExpired() {
         deadlines.values().removeIf(deadline -> deadline - System.nanoTime() <= 0);
     }
 
-    /** Returns when each other thread has ended its task, or its validity has passed. An interrupt does not end this. */
-    void await() {
+    /**
+     * Returns when each other thread has ended its task, or its validity has passed. An interrupt does not end this.
+     *
+     * @param deadline that of the lease. From now on, no thread is told a later one.
+     */
+    void await(long deadline) {
+        synchronized (this) {
+            limit = OptionalLong.of(deadline);
+        }
         deadlines.remove(Thread.currentThread());
         while (true) {
             removeExpired();
