@@ -1,5 +1,6 @@
 // Connects this client to the conformance suite, whose README describes the protocol.
 import { createInterface } from "node:readline";
+import { setInterval } from "node:timers";
 import { setTimeout } from "node:timers/promises";
 import { Holdfast } from "@holdfast-dev/client";
 import { InMemoryLocks } from "@holdfast-dev/client/testing";
@@ -38,12 +39,13 @@ async function work(call, leases) {
   for (const lease of leases) log(call.id, "start", lease.fence, lease.fencingToken);
   try {
     if (call.behavior === "return") return;
-    if (call.behavior === "throw") throw new RangeError("the work has failed");
+    if (call.behavior === "stray") setInterval(leases[0].validForMs, 100);
+    if (["throw", "stray"].includes(call.behavior)) throw new RangeError("the work has failed");
     if (call.behavior === "nest") return await run({ ...call, behavior: "return" });
     if (call.behavior === "busy") return await setTimeout(300);
     const holding = setTimeout(1e6, null, { signal: leases[0].signal });
     if (call.behavior === "fail") await holding.catch(() => Promise.reject(new RangeError("the cleanup has gone wrong")));
-    await (call.behavior === "hold" ? holding : holding.catch(() => setTimeout(Number(call.behavior))));
+    await (call.behavior === "hold" ? holding : holding.catch(() => setTimeout(Number(call.behavior.replace("step-", "")))));
   } finally {
     for (const lease of leases) log(call.id, "stop", lease.fence, lease.fencingToken);
   }
@@ -56,7 +58,14 @@ if (process.argv[2] === "in-memory") {
 }
 
 const controllers = new Map();
-for await (const line of createInterface({ input: process.stdin })) {
+// The process then ends by itself, so the client must keep it alive for as long as it has something to do.
+process.on("SIGTERM", () => {
+  for (const controller of controllers.values()) controller.abort();
+  process.stdin.unref();
+});
+const lines = createInterface({ input: process.stdin });
+lines.on("close", () => process.exit(0));
+lines.on("line", (line) => {
   const [id, kind, lock, behavior, wait, ...keys] = line.split(" ").map(decodeURIComponent);
   if (kind === "cancel") {
     controllers.get(id).abort();
@@ -67,5 +76,4 @@ for await (const line of createInterface({ input: process.stdin })) {
       (error) => log(id, "result", OUTCOMES[error.name] ?? error.stack),
     );
   }
-}
-process.exit(0);
+});

@@ -2,10 +2,13 @@
 
 import asyncio
 import contextlib
+import contextvars
 import os
+import signal
 import sys
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 from urllib.parse import quote, unquote
 
 import holdfast
@@ -19,8 +22,24 @@ OUTCOMES = {
     holdfast.HoldfastError: "refused",
     holdfast.ClosedError: "cancelled",
     asyncio.CancelledError: "cancelled",
+    SystemExit: "cancelled",
     ArithmeticError: "thrown",
 }
+
+terminated = threading.Event()
+stray_tasks = []
+
+
+def on_sigterm(*_):
+    terminated.set()
+    sys.exit()
+
+
+def stray(lease, has_begun):
+    while True:
+        lease.valid_for()
+        has_begun()
+        time.sleep(0.1)
 
 
 class Call:
@@ -50,6 +69,8 @@ class Call:
             if self.behavior == "throw":
                 raise ArithmeticError("the work has failed")
             yield
+            if self.behavior == "stray":
+                raise ArithmeticError("the work has failed")
         except (holdfast.HoldfastError, asyncio.CancelledError):
             if self.behavior == "fail":
                 raise ArithmeticError("the cleanup has gone wrong") from None
@@ -58,10 +79,21 @@ class Call:
             for lease in leases:
                 self.log("stop", lease.fence, lease.fencing_token)
 
+    def step(self, leases):
+        with self.working(leases):
+            try:
+                while not terminated.is_set():
+                    time.sleep(0.05)
+            finally:  # In the main thread, sys.exit() has ended the wait.
+                time.sleep(int(self.behavior.removeprefix("step-")) / 1000)
+
 
 class ThreadCall(Call):
     def start(self):
         self.client = holdfast.Client()
+        if self.behavior.startswith("step-"):  # Only the main thread learns of sys.exit().
+            self.report(self.run)
+            sys.exit()
         threading.Thread(target=self.report, args=[self.run]).start()
         return self.client.close
 
@@ -81,10 +113,17 @@ class ThreadCall(Call):
             self.client.run_shards(self.lock, self.work)
 
     def work(self, *leases):
+        if self.behavior.startswith("step-"):
+            self.step(leases)
+            return
         with self.working(leases):
             if self.behavior == "nest":
                 self.behavior = "return"
                 self.run()
+            elif self.behavior == "stray":
+                has_begun = threading.Event()
+                threading.Thread(target=contextvars.copy_context().run, args=[stray, leases[0], has_begun.set]).start()
+                has_begun.wait()
             elif self.behavior == "busy":
                 time.sleep(0.3)
             elif self.behavior in ("hold", "fail"):
@@ -118,10 +157,18 @@ class TaskCall(Call):
             await client.run_shards(self.lock, self.work)
 
     async def work(self, *leases):
+        if self.behavior.startswith("step-"):
+            await asyncio.to_thread(self.step, leases)
+            return
         with self.working(leases):
             if self.behavior == "nest":
                 self.behavior = "return"
                 await self.run()
+            elif self.behavior == "stray":
+                has_begun = threading.Event()
+                stray_tasks.append(asyncio.create_task(asyncio.to_thread(stray, leases[0], has_begun.set)))
+                while not has_begun.is_set():
+                    await asyncio.sleep(0.01)
             elif self.behavior == "busy":
                 await asyncio.sleep(0.3)
             elif self.behavior in ("hold", "fail"):
@@ -132,18 +179,37 @@ class TaskCall(Call):
                 await asyncio.sleep(int(self.behavior) / 1000)
 
 
-async def main():
-    if sys.argv[2:]:
-        locks = InMemoryLocks()
-        locks.declare_shards(sys.argv[3], int(sys.argv[4]))
-        print(locks.url(), locks.url(), flush=True)
-    kind, cancels = {"threads": ThreadCall, "asyncio": TaskCall}[sys.argv[1]], {}
-    while words := [unquote(word) for word in (await asyncio.to_thread(sys.stdin.readline)).split()]:
-        if words[1] == "cancel":
-            cancels[words[0]]()
-        else:
-            cancels[words[0]] = kind(words).start()
+def obey(line, kind, cancels):
+    words = [unquote(word) for word in line.split()]
+    if words[1] == "cancel":
+        cancels[words[0]]()
+    else:
+        cancels[words[0]] = kind(words).start()
+
+
+def serve_threads():
+    cancels = {}
+    for line in sys.stdin:
+        obey(line, ThreadCall, cancels)
     os._exit(0)
 
 
-asyncio.run(main())
+async def serve_tasks():
+    """Reads in no thread, because asyncio.run would wait for that thread at its end."""
+    loop, lines, cancels = asyncio.get_running_loop(), asyncio.StreamReader(limit=2**24), {}
+    loop.set_default_executor(ThreadPoolExecutor(100))  # Each stray task keeps a thread.
+    await loop.connect_read_pipe(lambda: asyncio.StreamReaderProtocol(lines), sys.stdin)
+    async for line in lines:
+        obey(line.decode(), TaskCall, cancels)
+    os._exit(0)
+
+
+if sys.argv[2:]:
+    locks = InMemoryLocks()
+    locks.declare_shards(sys.argv[3], int(sys.argv[4]))
+    print(locks.url(), locks.url(), flush=True)
+signal.signal(signal.SIGTERM, on_sigterm)
+if sys.argv[1] == "asyncio":
+    asyncio.run(serve_tasks())
+else:
+    serve_threads()

@@ -8,9 +8,12 @@ import (
 	"fmt"
 	"net/url"
 	"os"
+	"os/signal"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
+	"syscall"
 	"time"
 
 	holdfast "github.com/holdfast-dev/holdfast/clients/go"
@@ -35,6 +38,16 @@ func main() {
 		locks.DeclareShards(os.Args[2], shards)
 		fmt.Println(locks.URL(), locks.URL())
 	}
+	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
+	defer stop()
+	var calls sync.WaitGroup
+	go serve(ctx, &calls)
+	<-ctx.Done()
+	calls.Wait()
+}
+
+// serve starts the calls of the standard input, and ends the process when that ends.
+func serve(root context.Context, calls *sync.WaitGroup) {
 	cancels := map[string]context.CancelFunc{}
 	lines := bufio.NewScanner(os.Stdin)
 	for lines.Scan() {
@@ -50,9 +63,14 @@ func main() {
 			c.keys = append(c.keys, key)
 		}
 		var ctx context.Context
-		ctx, cancels[c.id] = context.WithCancel(context.Background())
-		go func() { c.log("result", outcome(c.run(ctx))) }()
+		ctx, cancels[c.id] = context.WithCancel(root)
+		calls.Add(1)
+		go func() {
+			defer calls.Done()
+			c.log("result", outcome(c.run(ctx)))
+		}()
 	}
+	os.Exit(0)
 }
 
 func (c call) log(words ...any) {
@@ -109,6 +127,13 @@ func (c call) work(ctx context.Context, leases ...holdfast.Lease) error {
 		return nil
 	case "throw":
 		return errThrown
+	case "stray":
+		go func() {
+			for ; ; time.Sleep(100 * time.Millisecond) {
+				_, _ = ctx.Err(), leases[0].ValidFor()
+			}
+		}()
+		return errThrown
 	case "busy":
 		time.Sleep(300 * time.Millisecond)
 		return nil
@@ -120,7 +145,7 @@ func (c call) work(ctx context.Context, leases ...holdfast.Lease) error {
 		return c.run(ctx)
 	}
 	<-ctx.Done()
-	if millis, err := strconv.Atoi(c.behavior); err == nil {
+	if millis, err := strconv.Atoi(strings.TrimPrefix(c.behavior, "step-")); err == nil {
 		time.Sleep(time.Duration(millis) * time.Millisecond)
 		return nil
 	}

@@ -12,11 +12,14 @@ import java.io.InputStreamReader;
 import java.net.URLDecoder;
 import java.net.URLEncoder;
 import java.time.Duration;
-import java.util.HashMap;
+import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
 
 /** Connects the Java client to this suite, whose README describes the protocol. */
@@ -24,7 +27,8 @@ record JavaDriver(Holdfast client, String id, String kind, String lock, Duration
 
     public static void main(String[] arguments) {
         Holdfast client = Holdfast.connect();
-        Map<String, Thread> threads = new HashMap<>();
+        Map<String, Thread> threads = new ConcurrentHashMap<>();
+        Runtime.getRuntime().addShutdownHook(new Thread(() -> closeAndWait(client, threads.values())));
         new BufferedReader(new InputStreamReader(System.in, UTF_8)).lines().forEach(line -> {
             List<String> words = Stream.of(line.split(" "))
                     .map(word -> URLDecoder.decode(word, UTF_8))
@@ -43,7 +47,18 @@ record JavaDriver(Holdfast client, String id, String kind, String lock, Duration
                         call.id, Thread.ofPlatform().start(() -> call.log("result", call.outcome(words.get(3)), 0)));
             }
         });
-        System.exit(0);
+        Runtime.getRuntime().halt(0);
+    }
+
+    private static void closeAndWait(Holdfast client, Collection<Thread> calls) {
+        client.close();
+        try {
+            for (Thread call : calls) {
+                call.join();
+            }
+        } catch (InterruptedException e) {
+            throw new IllegalStateException("nothing interrupts a shutdown hook", e);
+        }
     }
 
     private void log(String event, String name, long number) {
@@ -90,7 +105,7 @@ record JavaDriver(Holdfast client, String id, String kind, String lock, Duration
                 client.shards(lock).join();
                 client.shards(lock).run(shard -> {
                     keys.stream().filter(shard::owns).forEach(key -> log("owns", key, shard.number()));
-                    work(behavior, Map.of(shard.fence(), shard.fencingToken()));
+                    work(behavior, Map.of(shard.fence(), shard.fencingToken()), shard::validFor);
                 });
             }
         }
@@ -100,15 +115,21 @@ record JavaDriver(Holdfast client, String id, String kind, String lock, Duration
     private void work(String behavior, List<Lease> leases) throws InterruptedException {
         Map<String, Long> tokens = new LinkedHashMap<>();
         leases.forEach(lease -> tokens.put(lease.fence(), lease.fencingToken()));
-        work(behavior, tokens);
+        work(behavior, tokens, leases.getFirst()::validFor);
     }
 
-    private void work(String behavior, Map<String, Long> tokens) throws InterruptedException {
+    private void work(String behavior, Map<String, Long> tokens, Runnable readValidity) throws InterruptedException {
         tokens.forEach((fence, token) -> log("start", fence, token));
         try {
             switch (behavior) {
                 case "return" -> {}
                 case "throw" -> throw new ArithmeticException("the work has failed");
+                case "stray" -> {
+                    startStray(readValidity);
+                    // Only after an interrupt does the client wait for other threads.
+                    throw (ArithmeticException)
+                            new ArithmeticException("the work has failed").initCause(new InterruptedException());
+                }
                 case "busy" -> Thread.sleep(300);
                 case "nest" -> run("return");
                 default -> Thread.sleep(Long.MAX_VALUE);
@@ -117,12 +138,24 @@ record JavaDriver(Holdfast client, String id, String kind, String lock, Duration
             if (behavior.equals("fail")) {
                 throw new ArithmeticException("the cleanup has gone wrong");
             }
-            if (!behavior.matches("\\d+")) {
+            if (!behavior.matches("(step-)?\\d+")) {
                 throw e;
             }
-            Thread.sleep(Long.parseLong(behavior));
+            Thread.sleep(Long.parseLong(behavior.replace("step-", "")));
         } finally {
             tokens.forEach((fence, token) -> log("stop", fence, token));
         }
+    }
+
+    private static void startStray(Runnable readValidity) throws InterruptedException {
+        CountDownLatch hasBegun = new CountDownLatch(1);
+        Thread.ofPlatform().start(() -> {
+            while (true) {
+                readValidity.run();
+                hasBegun.countDown();
+                LockSupport.parkNanos(100_000_000);
+            }
+        });
+        hasBegun.await();
     }
 }

@@ -1,0 +1,74 @@
+package dev.holdfast.conformance;
+
+import static dev.holdfast.conformance.Languages.LONG;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** A lock lasts as long as the steps of its work, and no longer. Each scenario also fails if any work has overlapped. */
+@Tag("thorough")
+class EndOfWorkTest extends Scenarios {
+    private static final List<String> KINDS = List.of("leader", "shards", "key");
+
+    /** Each kind has its own process, as it has in a program whose main thread makes the call. */
+    @Test
+    void programThatExitsKeepsItsLockUntilItsStepHasEnded() {
+        Duration step = LEASE.plusSeconds(3);
+        bed.run(each -> {
+            List<Driver> processes = List.of(each.startInA(), each.startInA(), each.startInA());
+            bed.once(() -> {}); // Processes that start would take the CPU from the first renewals.
+            List<Holder> holders = new ArrayList<>();
+            for (String kind : KINDS) {
+                holders.add(holder(each, processes.get(holders.size()), kind, "step-" + step.toMillis()));
+            }
+            Thread.sleep(LEASE.dividedBy(2)); // A client may start its task of renewals only when the first is due.
+            long terminatedAt = System.currentTimeMillis();
+
+            for (Driver process : processes) {
+                process.signal("TERM");
+            }
+
+            rivals(holders).forEach(rival -> rival.await("start"));
+            for (Holder holder : holders) {
+                assertThat(holder.call().await("stop", holder.leases()))
+                        .as("the steps of " + holder.kind() + " outlast the validity")
+                        .allMatch(stop -> stop.at() > terminatedAt + LEASE.toMillis());
+            }
+            Awaitility.await("the exit")
+                    .atMost(LONG)
+                    .until(() -> processes.stream().noneMatch(Driver::isAlive));
+        });
+    }
+
+    /** A client may wait out one validity for a thread that it takes for a step, and may let the lease expire then. */
+    @Test
+    void workThatFailsBesideAThreadThatLivesOnLeavesItsLockToAStandby() {
+        Duration longest = LEASE.multipliedBy(3);
+        bed.run(each -> {
+            Driver process = each.startInA();
+            bed.once(() -> {});
+            List<Holder> holders = KINDS.stream()
+                    .map(kind -> holder(each, process, kind, "stray"))
+                    .toList();
+            long failedAt = System.currentTimeMillis();
+
+            for (Holder rival : rivals(holders)) {
+                assertThat(rival.call().await("start", 1).getFirst().at() - failedAt)
+                        .as("milliseconds until the standby of " + rival.kind() + " works")
+                        .isLessThan(longest.toMillis());
+            }
+            for (Holder holder : holders) {
+                if (holder.kind().equals("shards")) { // That call goes on, and logs the error.
+                    awaitLog(process, "has failed, so this pod gives up");
+                } else {
+                    assertThat(holder.call().result()).as(holder.kind()).isEqualTo("thrown");
+                }
+            }
+        });
+    }
+}
