@@ -10,6 +10,14 @@ export const PING_MS = 5000;
 // All clients share their connections, so that a client for each call leaks none. Unlike fetch, this uses no proxy.
 const agent = new Agent({ keepAlive: true });
 
+/** The dedicated connections of all workers. One listener serves them, because Node warns of more than ten. */
+const streams = new Set<ClientRequest>();
+
+/** Otherwise the sidecar takes the end of a process that is recycled for a crash. Only this write is still possible now. */
+function announceExit(code: number): void {
+  if (code === 0) for (const stream of streams) stream.socket?.write("\r\n");
+}
+
 export type Request = readonly [method: string, path: string, body?: object, headers?: Record<string, string>];
 
 /** What a response says about one key, leadership or shard. */
@@ -132,12 +140,16 @@ export class Sidecar {
       if (/[^:\n]/.test(data)) onChange(); // An empty comment only keeps the stream alive.
     };
     while (!signal.aborted) {
+      const connection = this.#open(events, signal);
+      if (streams.add(connection).size === 1) process.on("exit", announceExit);
       await new Promise((resolve) => {
-        this.#open(events, signal)
+        connection
           .on("response", (stream) => stream.setEncoding("utf8").on("data", onData).on("close", onChange))
           .on("error", resolve)
           .on("close", resolve);
       });
+      streams.delete(connection);
+      if (streams.size === 0) process.off("exit", announceExit);
       await new Sleeper().sleep(1000, signal);
     }
   }
