@@ -2,7 +2,7 @@ package dev.holdfast.sidecar;
 
 import dev.holdfast.redlock.Standing;
 import dev.holdfast.redlock.election.Election;
-import dev.holdfast.sidecar.workers.Workers;
+import dev.holdfast.sidecar.workers.WorkerReport;
 import java.util.Collections;
 import java.util.List;
 
@@ -27,7 +27,7 @@ final class Priority {
     }
 
     /** With WhenHeld, workers count for nothing, because the pod's containers would run on without the lock. */
-    synchronized void onWorkers(Workers.Report report) {
+    synchronized void onWorkers(WorkerReport report) {
         if (!startsWhenHeld) {
             ofWorkers =
                     report.haveGone() ? Standing.FAILING : report.isCrashLooping() ? Standing.DEGRADED : Standing.WORKS;

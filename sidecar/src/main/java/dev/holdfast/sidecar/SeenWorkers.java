@@ -5,7 +5,7 @@ import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
 import static java.nio.file.StandardOpenOption.CREATE;
 import static java.nio.file.StandardOpenOption.TRUNCATE_EXISTING;
 
-import dev.holdfast.sidecar.workers.Workers.History;
+import dev.holdfast.sidecar.workers.WorkerReport.History;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;

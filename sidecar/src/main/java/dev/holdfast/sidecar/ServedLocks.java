@@ -11,7 +11,7 @@ import dev.holdfast.redlock.election.ElectionEvent;
 import dev.holdfast.redlock.election.Leadership;
 import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.sidecar.config.LockConfig;
-import dev.holdfast.sidecar.workers.Workers;
+import dev.holdfast.sidecar.workers.WorkerReport;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
@@ -129,7 +129,7 @@ record ServedLocks(List<ServedLock> all, Map<String, Redlock> engines) {
         only(ServedLeader.class).forEach(lock -> lock.priority().onPod(ofPod));
     }
 
-    void onWorkers(String name, Workers.Report report) {
+    void onWorkers(String name, WorkerReport report) {
         only(ServedLeader.class)
                 .filter(lock -> lock.name().equals(name))
                 .forEach(lock -> lock.priority().onWorkers(report));

@@ -27,7 +27,7 @@ import dev.holdfast.sidecar.kubernetes.PodConditions;
 import dev.holdfast.sidecar.metrics.SidecarMetrics;
 import dev.holdfast.sidecar.mutex.Leases;
 import dev.holdfast.sidecar.mutex.Mutex;
-import dev.holdfast.sidecar.workers.Workers;
+import dev.holdfast.sidecar.workers.WorkerReport;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.VertxBuilder;
@@ -303,7 +303,7 @@ public final class SidecarMain {
             seen.put(lock, report.history());
             workerLog.onReport(lock, report);
             locks.onWorkers(lock, report);
-            conditions.ifPresent(kept -> kept.reportWorkers(lock, report.status() == Workers.Status.ABSENT));
+            conditions.ifPresent(kept -> kept.reportWorkers(lock, report.status() == WorkerReport.Status.ABSENT));
         });
     }
 

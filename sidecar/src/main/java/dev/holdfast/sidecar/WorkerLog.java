@@ -1,6 +1,6 @@
 package dev.holdfast.sidecar;
 
-import dev.holdfast.sidecar.workers.Workers;
+import dev.holdfast.sidecar.workers.WorkerReport;
 import java.util.HashMap;
 import java.util.Map;
 import org.slf4j.Logger;
@@ -10,12 +10,13 @@ import org.slf4j.LoggerFactory;
 final class WorkerLog {
 
     private static final Logger log = LoggerFactory.getLogger("application");
-    private static final Workers.Report FIRST = new Workers.Report(Workers.Status.UNUSED, Workers.History.NONE, false);
+    private static final WorkerReport FIRST =
+            new WorkerReport(WorkerReport.Status.UNUSED, WorkerReport.History.NONE, false);
 
-    private final Map<String, Workers.Report> last = new HashMap<>();
+    private final Map<String, WorkerReport> last = new HashMap<>();
 
-    void onReport(String lock, Workers.Report now) {
-        Workers.Report before = last.getOrDefault(lock, FIRST);
+    void onReport(String lock, WorkerReport now) {
+        WorkerReport before = last.getOrDefault(lock, FIRST);
         last.put(lock, now);
         if (now.isCrashLooping() && !before.isCrashLooping()) {
             log.atWarn()
@@ -24,7 +25,7 @@ final class WorkerLog {
                             + " read the application's log");
         }
         if (now.haveGone() != before.haveGone()) {
-            String back = now.status() == Workers.Status.UNUSED
+            String back = now.status() == WorkerReport.Status.UNUSED
                     ? "holdfast-run is done, and the application polls without a worker's id"
                     : "a worker polls again";
             log.atInfo().addKeyValue("lock", lock).log(now.haveGone() ? "all workers have ended or are silent" : back);

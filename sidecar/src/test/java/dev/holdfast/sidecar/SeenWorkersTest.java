@@ -3,7 +3,7 @@ package dev.holdfast.sidecar;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import dev.holdfast.sidecar.workers.Workers.History;
+import dev.holdfast.sidecar.workers.WorkerReport.History;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -16,9 +16,9 @@ import dev.holdfast.redlock.election.VirtualElection;
 import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.redlock.redis.NodeSet.Security;
 import dev.holdfast.sidecar.config.LockConfig;
-import dev.holdfast.sidecar.workers.Workers.History;
-import dev.holdfast.sidecar.workers.Workers.Report;
-import dev.holdfast.sidecar.workers.Workers.Status;
+import dev.holdfast.sidecar.workers.WorkerReport;
+import dev.holdfast.sidecar.workers.WorkerReport.History;
+import dev.holdfast.sidecar.workers.WorkerReport.Status;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -53,8 +53,8 @@ class ServedLeaderTest {
         return election.standing();
     }
 
-    private static Report workers(Status status, boolean isCrashLooping) {
-        return new Report(status, History.LASTING, isCrashLooping);
+    private static WorkerReport workers(Status status, boolean isCrashLooping) {
+        return new WorkerReport(status, History.LASTING, isCrashLooping);
     }
 
     @ParameterizedTest

@@ -4,7 +4,7 @@ import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.sidecar.mutex.Leases;
 import dev.holdfast.sidecar.mutex.Mutex;
-import dev.holdfast.sidecar.workers.Workers;
+import dev.holdfast.sidecar.workers.WorkerReport;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
@@ -53,9 +53,9 @@ public final class ApiServer {
      */
     public record WorkerSettings(
             boolean startsWhenHeld,
-            Map<String, Workers.History> histories,
+            Map<String, WorkerReport.History> histories,
             BooleanSupplier lacksCpu,
-            BiConsumer<String, Workers.Report> onReport) {
+            BiConsumer<String, WorkerReport> onReport) {
         static final WorkerSettings DEFAULT = new WorkerSettings(false, Map.of(), () -> false, (_, _) -> {});
     }
 

@@ -8,6 +8,8 @@ import dev.holdfast.redlock.election.ElectionEvent;
 import dev.holdfast.redlock.election.Leadership;
 import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.sidecar.http.EventStream.State;
+import dev.holdfast.sidecar.workers.WorkerHost;
+import dev.holdfast.sidecar.workers.WorkerReport;
 import dev.holdfast.sidecar.workers.Workers;
 import io.vertx.core.Context;
 import io.vertx.core.json.JsonObject;
@@ -25,7 +27,7 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** Connects the {@link Workers} of one lock to its elections, to requests and to a timer. Use it on the event loop only. */
-final class LockWorkers implements Workers.Host {
+final class LockWorkers implements WorkerHost {
 
     /** Only an open connection can show that a frozen worker has been killed. */
     private static final Duration NO_TIMEOUT = Duration.ofDays(3650);
@@ -43,7 +45,7 @@ final class LockWorkers implements Workers.Host {
     private final BooleanSupplier lacksCpu;
     private final Supplier<List<Election>> elections;
     private final Optional<Shards> shards;
-    private final Consumer<Workers.Report> onReport;
+    private final Consumer<WorkerReport> onReport;
     private final Election first;
     private final long origin;
     private final Workers workers;
@@ -75,7 +77,7 @@ final class LockWorkers implements Workers.Host {
         this.workers = new Workers(
                 shards.isPresent() ? Workers.Kind.SHARDS : ofLeader,
                 this,
-                settings.histories().getOrDefault(lock, Workers.History.NONE));
+                settings.histories().getOrDefault(lock, WorkerReport.History.NONE));
         later(workers::update);
     }
 
@@ -268,7 +270,7 @@ final class LockWorkers implements Workers.Host {
     }
 
     @Override
-    public void onReport(Workers.Report report) {
+    public void onReport(WorkerReport report) {
         if (!report.haveGone()) {
             standbyChecks = 0;
         } else if (shards.isPresent() && !hasResigned()) {

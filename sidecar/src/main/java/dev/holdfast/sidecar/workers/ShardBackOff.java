@@ -13,7 +13,7 @@ final class ShardBackOff {
 
     private static final long LONGEST = Duration.ofMinutes(10).toNanos();
 
-    private final Workers.Host host;
+    private final WorkerHost host;
     private final Period afterCrashes = new Period();
     private final Period withoutWorker = new Period();
 
@@ -37,7 +37,7 @@ final class ShardBackOff {
         }
     }
 
-    ShardBackOff(Workers.Host host) {
+    ShardBackOff(WorkerHost host) {
         this.host = host;
     }
 

@@ -4,6 +4,8 @@ import static dev.holdfast.sidecar.workers.Assignment.NEVER;
 
 import dev.holdfast.redlock.election.ActiveTerm;
 import dev.holdfast.sidecar.workers.Assignment.Phase;
+import dev.holdfast.sidecar.workers.WorkerReport.History;
+import dev.holdfast.sidecar.workers.WorkerReport.Status;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -11,7 +13,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.function.Consumer;
 import java.util.function.Predicate;
 
 /**
@@ -41,14 +42,14 @@ public class Workers {
     private static final long AT_ONCE = Duration.ofSeconds(1).toNanos();
 
     private final Kind kind;
-    private final Host host;
+    private final WorkerHost host;
     private final Map<String, Worker> workers = new HashMap<>();
     private final Map<ActiveTerm, Assignment> assignments = new LinkedHashMap<>();
     private final Crashes crashes = new Crashes();
     private final ShardBackOff backOff;
     private long appeared;
     private History history;
-    private Report report;
+    private WorkerReport report;
 
     /** What becomes of a term whose worker has gone. */
     public enum Kind {
@@ -60,32 +61,6 @@ public class Workers {
         SHARDS
     }
 
-    /** Whether this pod has a worker for the lock. */
-    public enum Status {
-        /** It has no {@link History} of workers, so the sidecar leads for the whole pod. */
-        UNUSED,
-        PRESENT,
-        /** All have gone, and this pod looks for a standby that can take its term. */
-        LEAVING,
-        /** All have gone. If this pod holds the lock, no other one can take over. */
-        ABSENT
-    }
-
-    /** Which workers this pod has had. It outlasts a restart of the sidecar. */
-    public enum History {
-        NONE,
-        /** Each was a holdfast-run with {@code --once}. After them, a request without an id counts as in a new pod. */
-        ONCE,
-        LASTING
-    }
-
-    /** What the rest of the sidecar needs to know. */
-    public record Report(Status status, History history, boolean isCrashLooping) {
-        public boolean haveGone() {
-            return status == Status.LEAVING || status == Status.ABSENT;
-        }
-    }
-
     /** How a dedicated connection has ended. */
     public enum Close {
         /** That says nothing about the worker. */
@@ -94,38 +69,6 @@ public class Workers {
         BY_WORKER,
         /** The worker's process has said that it exits in order. */
         BY_EXIT
-    }
-
-    /** The lock and the sidecar around the state machine. No method calls back before it returns. */
-    public interface Host {
-        /** A monotonic clock in nanoseconds, which is never negative. */
-        long now();
-
-        List<ActiveTerm> terms();
-
-        Duration leaseDuration();
-
-        Duration lockDelay();
-
-        /** Calls {@link #update} after this many nanoseconds at the latest. */
-        void updateWithin(long nanos);
-
-        /** Tells all connected workers to poll. */
-        void wakeWorkers();
-
-        /** Finds out whether a pod waits that could work. */
-        void checkForStandby(Consumer<Boolean> result);
-
-        /** For shards: whether another pod is in the roster, and perhaps also wants more shards. */
-        boolean hasOtherMember(boolean thatTakes);
-
-        /** For shards: hands all over, and lets no request join for this long. It replaces an earlier time. */
-        void standDown(Duration time);
-
-        /** The last holdfast-run with {@code --once} has ended. This may be called many times. */
-        void endSupervision();
-
-        void onReport(Report report);
     }
 
     /**
@@ -157,7 +100,7 @@ public class Workers {
      *
      * @param saved by an earlier sidecar of this pod
      */
-    public Workers(Kind kind, Host host, History saved) {
+    public Workers(Kind kind, WorkerHost host, History saved) {
         this.kind = kind;
         this.host = host;
         this.backOff = new ShardBackOff(host);
@@ -175,7 +118,7 @@ public class Workers {
             }
             assignments.put(term, resumed);
         }
-        this.report = new Report(history == History.NONE ? Status.UNUSED : Status.PRESENT, history, false);
+        this.report = new WorkerReport(history == History.NONE ? Status.UNUSED : Status.PRESENT, history, false);
     }
 
     /** Whether a request of this worker stays within {@link #MOST}. */
@@ -394,7 +337,7 @@ public class Workers {
         return assignments.values().stream().filter(each -> each.belongsTo(id)).toList();
     }
 
-    /** Call it when a term has begun, is handed over or has ended, and when {@link Host#updateWithin} asks for it. */
+    /** Call it when a term has begun, is handed over or has ended, and when {@link WorkerHost#updateWithin} asks for it. */
     public void update() {
         long now = host.now();
         followTerms();
@@ -424,7 +367,7 @@ public class Workers {
         if (isDone()) {
             host.endSupervision();
         }
-        report(new Report(status(isAbsent), history, now < crashes.loopEnd()));
+        report(new WorkerReport(status(isAbsent), history, now < crashes.loopEnd()));
     }
 
     private Status status(boolean isAbsent) {
@@ -518,7 +461,7 @@ public class Workers {
         return workers.values().stream().anyMatch(each -> each.presentUntil > now && test.test(each));
     }
 
-    private void report(Report now) {
+    private void report(WorkerReport now) {
         if (!report.equals(now)) {
             report = now;
             host.onReport(now);

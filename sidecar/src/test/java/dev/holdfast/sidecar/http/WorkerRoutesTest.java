@@ -11,8 +11,8 @@ import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Leadership;
 import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.redlock.redis.FreePorts;
-import dev.holdfast.sidecar.workers.Workers.Report;
-import dev.holdfast.sidecar.workers.Workers.Status;
+import dev.holdfast.sidecar.workers.WorkerReport;
+import dev.holdfast.sidecar.workers.WorkerReport.Status;
 import io.vertx.core.Future;
 import io.vertx.core.http.HttpServer;
 import io.vertx.core.json.JsonObject;
@@ -71,7 +71,7 @@ class WorkerRoutesTest {
         }
 
         /** Lowers the priority as a sidecar does. Otherwise this pod would win its own hand-overs. */
-        private void onReport(String lock, Report report) {
+        private void onReport(String lock, WorkerReport report) {
             statuses.add(report.status());
             election.stand(report.haveGone() ? Standing.FAILING : Standing.WORKS);
         }

@@ -2,11 +2,11 @@ package dev.holdfast.sidecar.workers;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.holdfast.sidecar.workers.WorkerReport.History;
+import dev.holdfast.sidecar.workers.WorkerReport.Status;
 import dev.holdfast.sidecar.workers.Workers.Close;
-import dev.holdfast.sidecar.workers.Workers.History;
 import dev.holdfast.sidecar.workers.Workers.Kind;
 import dev.holdfast.sidecar.workers.Workers.Poll;
-import dev.holdfast.sidecar.workers.Workers.Status;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;

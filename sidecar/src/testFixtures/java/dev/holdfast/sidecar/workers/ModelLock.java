@@ -7,7 +7,7 @@ import java.util.List;
 import java.util.function.Consumer;
 
 /** All that {@link Workers} sees of its lock and its sidecar, with a clock that the test moves. Times are in milliseconds. */
-final class ModelLock implements Workers.Host {
+final class ModelLock implements WorkerHost {
 
     final long lease;
     final long lockDelay;
@@ -17,8 +17,8 @@ final class ModelLock implements Workers.Host {
     boolean hasStandby;
     int standbyChecks;
     int wakeUps;
-    Workers.Status status = Workers.Status.UNUSED;
-    Workers.History history = Workers.History.NONE;
+    WorkerReport.Status status = WorkerReport.Status.UNUSED;
+    WorkerReport.History history = WorkerReport.History.NONE;
     boolean isCrashLooping;
     boolean isSupervised = true;
     Consumer<ModelTerm> onGivenUp = _ -> {};
@@ -120,7 +120,7 @@ final class ModelLock implements Workers.Host {
     }
 
     @Override
-    public void onReport(Workers.Report report) {
+    public void onReport(WorkerReport report) {
         status = report.status();
         history = report.history();
         isCrashLooping = report.isCrashLooping();

@@ -30,7 +30,7 @@ enum WorkersFault {
     FORGETS_EACH_WORKER,
     PROTECTS_ONLY_THE_VALIDITY;
 
-    Workers plant(Kind kind, Workers.Host host, Workers.History saved) {
+    Workers plant(Kind kind, WorkerHost host, WorkerReport.History saved) {
         return this == NONE
                 ? new Workers(kind, host, saved)
                 : new Faulty(this, this == TREATS_WHEN_HELD_AS_LEADER ? Kind.LEADER : kind, host, saved);
@@ -39,7 +39,7 @@ enum WorkersFault {
     private static final class Faulty extends Workers {
         private final WorkersFault fault;
 
-        Faulty(WorkersFault fault, Kind kind, Host host, History saved) {
+        Faulty(WorkersFault fault, Kind kind, WorkerHost host, WorkerReport.History saved) {
             super(kind, host, saved);
             this.fault = fault;
         }
