@@ -1,6 +1,7 @@
 package dev.holdfast.conformance;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import java.util.List;
 import java.util.stream.Stream;
@@ -45,6 +46,9 @@ class ClientLogsTest extends Scenarios {
                 if (behavior.equals("fail")) {
                     awaitLog(process, "the cleanup has gone wrong");
                 }
+                // Until its release, Java cannot tell the interrupt that cancels from its own.
+                String status = each.urlOfA() + "/v1/locks/" + each.lock(kind) + "/status";
+                await().until(() -> !send("GET", status).contains(Long.toString(holder.token())));
                 holder.call().cancel().result();
                 if (behavior.equals("hold")) {
                     assertThat(process.errors())
