@@ -15,16 +15,19 @@ import org.junit.jupiter.api.Test;
 class EndOfWorkTest extends Scenarios {
     private static final List<String> KINDS = List.of("leader", "shards", "key");
 
-    /** Each kind has its own process, as it has in a program whose main thread makes the call. */
     @Test
     void programThatExitsKeepsItsLockUntilItsStepHasEnded() {
         Duration step = LEASE.plusSeconds(3);
         bed.run(each -> {
-            List<Driver> processes = List.of(each.startInA(), each.startInA(), each.startInA());
+            // That driver makes such a call in its main thread, so each kind needs a process.
+            List<Driver> processes = each.name().equals("threads")
+                    ? List.of(each.startInA(), each.startInA(), each.startInA())
+                    : List.of(each.startInA());
             bed.once(() -> {}); // Processes that start would take the CPU from the first renewals.
             List<Holder> holders = new ArrayList<>();
             for (String kind : KINDS) {
-                holders.add(holder(each, processes.get(holders.size()), kind, "step-" + step.toMillis()));
+                holders.add(holder(
+                        each, processes.get(holders.size() % processes.size()), kind, "step-" + step.toMillis()));
             }
             Thread.sleep(LEASE.dividedBy(2)); // A client may start its task of renewals only when the first is due.
             long terminatedAt = System.currentTimeMillis();
