@@ -56,6 +56,22 @@ class EndOfTermTest extends Scenarios {
         });
     }
 
+    @Order(0)
+    @Test
+    void shardsWhoseWorkFailsInOnePodStayWithAHealthyOne() {
+        bed.run(each -> {
+            List<Call> healthy = standbys(each, each.b(), Stream.of("shards"));
+            awaitRunning(healthy, SHARDS);
+
+            each.inA("shards", "throw", ZERO).await("start", 1);
+
+            await().during(SETTLING)
+                    .atMost(LONG)
+                    .until(() -> Call.running(healthy).size() == SHARDS);
+            bed.together(() -> {});
+        });
+    }
+
     @Order(2)
     @Test
     void readerWithoutAnIdKeepsNoShardsForAWorkerThatHasDied() {
@@ -66,7 +82,13 @@ class EndOfTermTest extends Scenarios {
             awaitRunning(healthy, SHARDS / 2);
 
             dying.halt("KILL");
-            bed.together(() -> {});
+            bed.together(() -> {
+                bed.a.kill(); // The next sidecar must know that this pod has had workers.
+                bed.a.startAgain();
+                await().atMost(LONG)
+                        .ignoreExceptions()
+                        .until(() -> bed.a.ask("/v1/locks").statusCode() == 200);
+            });
 
             // The reader joins once, and the shards that it gets come back.
             await().pollInterval(Duration.ofMillis(300))

@@ -173,6 +173,14 @@ final class LockWorkers implements WorkerHost {
                 .orElse(true);
     }
 
+    /** Notes that the caller resigns this shard. Returns false if it is a worker, and this pod must take no more. */
+    boolean takesShardsAfter(Call call, Election election, int shard, long token) {
+        call.worker()
+                .ifPresent(worker ->
+                        term(election, token).ifPresent(term -> workers.onShardResigning(worker.id(), shard, term)));
+        return call.worker().isEmpty() || workers.takesShards();
+    }
+
     /** How long this pod stands down after the caller's resignation, which must not keep its other workers from the lock. */
     Optional<Duration> standDown(Call call, Optional<Duration> requested) {
         boolean othersWait = call.worker()

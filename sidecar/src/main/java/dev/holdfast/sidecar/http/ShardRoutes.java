@@ -91,6 +91,9 @@ final class ShardRoutes {
             throw new IllegalArgumentException("shard is " + shard + "; allowed: 0 to " + (elections.size() - 1));
         }
         Election election = elections.get((int) shard);
+        if (!lock.workers().takesShardsAfter(call, election, (int) shard, token)) {
+            lock.shards().asked(false); // Before the release, or the shard could come back before the next poll.
+        }
         CompletableFuture<Boolean> released = lock.workers().resign(call, election, token)
                 ? election.resign(token, lock.workers().standDown(call, standDown))
                 : CompletableFuture.completedFuture(false);

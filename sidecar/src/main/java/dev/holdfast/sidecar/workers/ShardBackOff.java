@@ -1,6 +1,8 @@
 package dev.holdfast.sidecar.workers;
 
 import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
 
 /**
  * Keeps shards away from a pod that does not work on them, which is what a low priority does for a Leader lock. A pod in a
@@ -16,6 +18,8 @@ final class ShardBackOff {
     private final WorkerHost host;
     private final Period afterCrashes = new Period();
     private final Period withoutWorker = new Period();
+    private final Map<Integer, Long> failedAt = new HashMap<>();
+    private long failsUntil;
 
     /** Doubles each time, unless the last one is long past. */
     private final class Period {
@@ -48,6 +52,24 @@ final class ShardBackOff {
     /** Whether this pod hands all shards over after a crash loop, and takes none. */
     boolean givesWay() {
         return afterCrashes.lasts() && host.hasOtherMember(true);
+    }
+
+    /**
+     * The work of a shard has failed. The plan would bring it back from a healthy pod at once, again and again. This time does
+     * not grow, because a fault that hits all pods leaves their shards with one of them until it has passed.
+     *
+     * @param since when the worker got the shard
+     */
+    void onFailure(int shard, long since) {
+        long now = host.now();
+        Long before = failedAt.put(shard, now);
+        if (before != null && now - before < LONGEST && now - since < SHORTEST) {
+            failsUntil = now + SHORTEST;
+        }
+    }
+
+    boolean takesShards() {
+        return !givesWay() && !(host.now() < failsUntil && host.hasOtherMember(true));
     }
 
     /** A request without an id has brought a shard that no worker takes. Returns whether this pod has left the roster. */

@@ -233,9 +233,17 @@ public class Workers {
                 && assignments.keySet().stream().allMatch(term -> term.worker().isEmpty());
     }
 
-    /** False while this pod leaves the shards to others after a crash loop. */
+    /** False while this pod leaves further shards to others, because its work crashes or fails. */
     public boolean takesShards() {
-        return !backOff.givesWay();
+        return backOff.takesShards();
+    }
+
+    /** Call it before {@link #resign}. A worker that gives up a shard unasked, and wants others, has failed at it. */
+    public void onShardResigning(String id, int shard, ActiveTerm term) {
+        Assignment it = assignments.get(term);
+        if (it != null && it.belongsTo(id) && it.isValid() && !term.isHandingOver() && worker(id).wantsMore) {
+            backOff.onFailure(shard, it.assignedAt);
+        }
     }
 
     /** Whether this pod has given its shards back, because no worker has taken them. */

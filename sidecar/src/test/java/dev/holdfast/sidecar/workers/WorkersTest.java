@@ -232,6 +232,33 @@ class WorkersTest {
         assertThat(minutes).containsExactly(1L, 2L, 4L, 8L, 10L, 10L);
     }
 
+    @ParameterizedTest
+    @CsvSource({"0, 59000, true, false", "0, 60000, true, true", "1, 0, true, true", "0, 0, false, true"})
+    void podTakesNoMoreForAMinuteIfAShardSoonFailsAgain(int shard, long worksFor, boolean hasOthers, boolean takes) {
+        Workers workers = new Workers(Kind.SHARDS, lock, History.NONE);
+        lock.hasStandby = hasOthers;
+        fail(workers, 0, 0);
+        assertThat(workers.takesShards()).isTrue();
+
+        fail(workers, shard, worksFor);
+
+        assertThat(workers.takesShards()).isEqualTo(takes);
+        lock.millis += 60_000;
+        assertThat(workers.takesShards()).isTrue();
+    }
+
+    private void fail(Workers workers, int shard, long after) {
+        ModelTerm term = lock.acquire(shard);
+        poll(workers, "a");
+        for (long left = after; left > 0; left -= 1_000) {
+            lock.millis += 1_000;
+            poll(workers, "a");
+        }
+        workers.onShardResigning("a", shard, term);
+        workers.resign("a", Optional.of(term));
+        lock.release(term);
+    }
+
     private void giveBackAShard(Workers workers) {
         ModelTerm term = lock.acquire(0);
         workers.update();
