@@ -62,7 +62,12 @@ class KeyCall:
                 self._sidecar.runtime.start(lambda: self._abandon(pending))
             raise
         renewal = Request("POST", f"/v1/leases/{term.grant['leaseId']}/renew")
-        term.cancel_renewal = self._sidecar.runtime.start_after(term.renewal_interval(), lambda: term.renew(renewal))
+        try:
+            start_after = self._sidecar.runtime.start_after
+            term.cancel_renewal = start_after(term.renewal_interval(), lambda: term.renew(renewal))
+        except BaseException:  # The start of a thread waits, so a signal handler may raise in it.
+            await term.release()
+            raise
         if self._keep_for:
             term.keeping = _deletion(term.grant, f"?keepFor={round(self._keep_for * 1000)}ms")
         if "slot" not in term.grant:

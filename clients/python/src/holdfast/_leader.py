@@ -35,8 +35,12 @@ async def await_leadership(worker: Worker) -> Term:
             await pause(worker.poll_after or RETRY_DELAY, worker.changed)
     changed = worker.changed
     term.cancel_renewal = changed.set
-    sidecar.runtime.start(lambda: _keep_polling(worker, term, changed))
-    term.watch()
+    try:
+        sidecar.runtime.start(lambda: _keep_polling(worker, term, changed))
+        term.watch()
+    except BaseException:  # The start of a thread waits, so a signal handler may raise in it.
+        await term.release()
+        raise
     return term
 
 

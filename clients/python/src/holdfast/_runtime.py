@@ -5,6 +5,7 @@ The protocol is written once, as coroutines. With ``Threads`` they block instead
 
 import asyncio
 import contextlib
+import inspect
 import socket
 import threading
 from collections.abc import Callable, Coroutine
@@ -15,6 +16,29 @@ from ._fork import after_fork
 
 T = TypeVar("T")
 Job = Callable[[], Coroutine[Any, Any, object]]
+
+
+class ConnectionFailure(Exception):
+    """Replaces the errors of a socket, so that nothing catches the ``TimeoutError`` of the application's time limit."""
+
+    def __init__(self, reason: Exception) -> None:
+        self.reason = reason
+
+
+def on_socket(call: Callable[..., T], *args: object) -> T:
+    """Raises ``ConnectionFailure`` for an error of the call, and passes on that of a signal handler."""
+    try:
+        return call(*args)
+    except (OSError, UnicodeError) as error:  # The latter is for the name of a host.
+        # A handler adds its frame to the traceback. So does a method in Python, such as those of gevent.
+        has_frames = getattr(error.__traceback__, "tb_next", None)
+        if has_frames and isinstance(error, OSError) and (inspect.isbuiltin(call) or not _is_usual(error)):
+            raise
+        raise ConnectionFailure(error) from error
+
+
+def _is_usual(error: OSError) -> bool:
+    return error.errno is not None or error.args == ("timed out",)
 
 
 class Wakeup:
@@ -48,9 +72,11 @@ async def pause(seconds: float, early: Event) -> None:
     if isinstance(early, Wakeup):
         early.wait(seconds)
     else:
-        with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(seconds):
-                await early.wait()
+        timer = asyncio.get_running_loop().call_later(seconds, early.set)
+        try:
+            await early.wait()
+        finally:
+            timer.cancel()
         early.clear()
 
 
@@ -98,12 +124,13 @@ class Threads:
     async def send(self, sock: socket.socket, data: bytes, connect_to: tuple[str, int] | None, timeout: float) -> None:
         sock.settimeout(timeout)
         if connect_to:
-            sock.connect(connect_to)
-        sock.sendall(data)
+            on_socket(sock.connect, connect_to)
+        on_socket(sock.sendall, data)
 
-    async def receive(self, sock: socket.socket, timeout: float) -> bytes:
+    async def receive(self, sock: socket.socket, timeout: float) -> bytes | None:
+        """Returns None after the timeout."""
         sock.settimeout(timeout)
-        return sock.recv(65536)
+        return _receive(sock)
 
 
 class Tasks:
@@ -123,25 +150,36 @@ class Tasks:
 
     async def send(self, sock: socket.socket, data: bytes, connect_to: tuple[str, int] | None, timeout: float) -> None:
         loop = asyncio.get_running_loop()
-        if connect_to:
-            sock.setblocking(False)
-            async with asyncio.timeout(timeout):
-                await loop.sock_connect(sock, connect_to)
-        await loop.sock_sendall(sock, data)
+        limit = asyncio.timeout(timeout)
+        try:
+            if connect_to:
+                sock.setblocking(False)
+                async with limit:
+                    await loop.sock_connect(sock, connect_to)
+            await loop.sock_sendall(sock, data)
+        except (OSError, UnicodeError) as error:
+            if isinstance(error, OSError) and not _is_usual(error) and not limit.expired():
+                raise  # From a signal handler.
+            raise ConnectionFailure(error) from error
 
-    async def receive(self, sock: socket.socket, timeout: float) -> bytes:
+    async def receive(self, sock: socket.socket, timeout: float) -> bytes | None:
         # A timeout around sock_recv could drop data that arrives at the same moment.
         loop, ready = asyncio.get_running_loop(), asyncio.Event()
-        timer = loop.call_later(timeout, ready.set)
         loop.add_reader(sock.fileno(), ready.set)
         try:
-            await ready.wait()
-            return sock.recv(65536)
-        except BlockingIOError:
-            raise TimeoutError from None
+            await pause(timeout, ready)
+            return _receive(sock)
         finally:
             loop.remove_reader(sock.fileno())
-            timer.cancel()
+
+
+def _receive(sock: socket.socket) -> bytes | None:
+    try:
+        return on_socket(sock.recv, 65536)
+    except ConnectionFailure as failure:
+        if isinstance(failure.reason, TimeoutError | BlockingIOError):
+            return None
+        raise
 
 
 THREADS = Threads()

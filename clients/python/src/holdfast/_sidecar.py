@@ -14,7 +14,7 @@ from urllib.parse import quote
 
 from ._clock import now
 from ._errors import ClosedError, HoldfastError, UnavailableError
-from ._runtime import Tasks, Threads, pause
+from ._runtime import ConnectionFailure, Tasks, Threads, on_socket, pause
 
 TIMEOUT = 10.0
 RETRY_DELAY = 0.1
@@ -63,10 +63,13 @@ def parse(data: bytes) -> tuple[int, Json] | None:
         return None
     length, body = _LENGTH.search(head[0]), data[head.end() :]
     if not length and head[1] != b"204":
-        raise ValueError("the response has no Content-Length")
+        raise ConnectionFailure(ValueError("the response has no Content-Length"))
     if length and len(body) < int(length[1]):
         return None
-    return int(head[1]), json.loads(body) if body else {}
+    try:
+        return int(head[1]), json.loads(body) if body else {}
+    except (json.JSONDecodeError, UnicodeError) as error:
+        raise ConnectionFailure(error) from error
 
 
 def _close_all(idle: list[socket.socket]) -> None:
@@ -115,7 +118,7 @@ class Sidecar:
         try:
             sock, address = self._idle.pop(), None
         except IndexError:
-            sock, address = socket.socket(), self._address
+            sock, address = on_socket(socket.socket), self._address
         body = json.dumps(request.body) if request.body else ""
         head = f"{request.method} {request.path} HTTP/1.1\r\nHost: {self._address[0]}\r\nContent-Length: {len(body)}"
         try:
@@ -131,23 +134,23 @@ class Sidecar:
         try:
             sock = await self.open(request, min(timeout, TIMEOUT))
             while not (parsed := parse(data)):
-                try:
-                    if not (part := await self.runtime.receive(sock, _POLL)):
-                        raise ConnectionError("the connection has ended")
+                if part := await self.runtime.receive(sock, _POLL):
                     data += part
-                except TimeoutError:
-                    if waits:
-                        self.require_open()
-                    if now() - sent_at > timeout:
-                        if not waits or not await self._is_alive():
-                            raise
-                        timeout += PING_TIMEOUT
+                    continue
+                if part is not None:
+                    raise ConnectionFailure(ConnectionError("the connection has ended"))
+                if waits:
+                    self.require_open()
+                if now() - sent_at > timeout:
+                    if not waits or not await self._is_alive():
+                        raise ConnectionFailure(TimeoutError("timed out"))
+                    timeout += PING_TIMEOUT
             self._idle.append(sock)
             sock = None
             return Response(*parsed, sent_at)
-        except (OSError, ValueError) as error:
+        except ConnectionFailure as failure:
             _close_all(self._idle)
-            advice = "does this pod have the label holdfast.dev/inject?"
+            error, advice = failure.reason, "does this pod have the label holdfast.dev/inject?"
             if isinstance(error, TimeoutError):
                 advice = "it may lack CPU, see kubectl holdfast why"
             return Response(0, {"detail": f"no sidecar responds at {self.url} ({error!r}); {advice}"}, sent_at)

@@ -232,7 +232,7 @@ class Term:
                 if not (response := await self._sidecar.send(request, left)).may_retry():
                     return response.status < 300
                 await self._sidecar.sleep(RETRY_DELAY)
-        except asyncio.CancelledError:
+        except (Exception, asyncio.CancelledError, KeyboardInterrupt, SystemExit):  # Also from a signal handler.
             self._sidecar.runtime.start(lambda: self._sidecar.send(request))
             raise
         return False

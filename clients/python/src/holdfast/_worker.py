@@ -9,6 +9,7 @@ from collections.abc import Collection, Iterable, Iterator
 from ._clock import now
 from ._errors import HoldfastError, NestedError
 from ._fork import Origin, after_fork
+from ._runtime import ConnectionFailure, on_socket
 from ._sidecar import TIMEOUT, Json, Request, Response, Sidecar, lock_path, log
 from ._term import Term
 
@@ -113,7 +114,7 @@ class Worker:
         # Without this header, the connection would stay open after a refusal.
         request = request._replace(headers=request.headers + "Connection: close\r\n")
         while self._follows():
-            with contextlib.suppress(OSError):
+            with contextlib.suppress(ConnectionFailure):
                 await self._read(await self.sidecar.open(request, TIMEOUT))
             if not self._has_ended:
                 await self.sidecar.sleep(1)
@@ -124,12 +125,10 @@ class Worker:
             while is_open and self._follows():
                 try:
                     data = await self.sidecar.runtime.receive(stream, TIMEOUT)
-                except TimeoutError:
-                    continue
-                except OSError:
+                except ConnectionFailure:
                     data = b""
-                is_open = bool(data)
-                if data != _COMMENT:
+                is_open = data != b""
+                if data not in (None, _COMMENT):
                     self.wake()
         finally:
             # The sidecar takes a close as proof that the work has ended, so a cancellation of this task is no reason.
@@ -140,8 +139,8 @@ class Worker:
         """Must come after all work. A forked process leaves the connection to its parent."""
         self._has_ended = True
         if self._stream and not self.origin.is_inherited():
-            with contextlib.suppress(OSError):
-                self._stream.shutdown(socket.SHUT_RDWR)
+            with contextlib.suppress(ConnectionFailure):
+                on_socket(self._stream.shutdown, socket.SHUT_RDWR)
 
 
 @contextlib.contextmanager
