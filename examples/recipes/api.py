@@ -13,7 +13,7 @@ client = holdfast.AsyncClient()
 
 async def write_reports(lease: holdfast.Lease) -> None:
     while True:
-        await asyncio.to_thread(write_report, lease.fencing_token)
+        await lease.to_thread(write_report, lease.fencing_token)
 
 
 @contextlib.asynccontextmanager
@@ -31,6 +31,6 @@ app = fastapi.FastAPI(lifespan=lifespan)
 async def pay(order: uuid.UUID) -> None:
     try:
         async with client.key("orders", order, wait=5) as lease:
-            await asyncio.to_thread(charge, order, lease.fencing_token)
+            await lease.to_thread(charge, order, lease.fencing_token)
     except holdfast.HeldError:
         raise fastapi.HTTPException(409, "the order is being paid") from None

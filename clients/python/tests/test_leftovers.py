@@ -4,7 +4,6 @@ import asyncio
 import concurrent.futures
 import contextlib
 import functools
-import gc
 import math
 import os
 import sys
@@ -108,18 +107,6 @@ def test_threads_of_other_work_delay_nothing(locks):
         end.set()
 
     asyncio.run(main())
-
-
-def test_no_garbage_is_collected_while_the_stacks_are_read(locks, monkeypatch):
-    seen, read = [], sys._current_frames
-    monkeypatch.setattr(sys, "_current_frames", lambda: seen.append(gc.isenabled()) or read())
-
-    async def main():
-        async with locks.async_pod().key("orders", "a"):
-            assert gc.isenabled()
-
-    asyncio.run(main())
-    assert seen == [False]
 
 
 def test_thread_of_a_cancelled_block_is_told_to_stop(locks):

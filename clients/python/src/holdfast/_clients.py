@@ -140,7 +140,7 @@ class AsyncClient:
 
     Like ``asyncio.timeout``, it cancels a block before another pod can hold its lock, and raises ``LeaseLostError``.
     A blocked event loop delays that and all renewals, so call ``lease.check()`` after long computations.
-    If a block is cancelled or raises while ``asyncio.to_thread`` or the like runs a step, it ends only with that step.
+    Run blocking steps with ``lease.to_thread``, so that the lock is kept until they have ended.
     """
 
     def __init__(self, url: str | None = None) -> None:

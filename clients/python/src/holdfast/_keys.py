@@ -63,8 +63,7 @@ class KeyCall:
             raise
         renewal = Request("POST", f"/v1/leases/{term.grant['leaseId']}/renew")
         try:
-            start_after = self._sidecar.runtime.start_after
-            term.cancel_renewal = start_after(term.renewal_interval(), lambda: term.renew(renewal))
+            term.jobs.append(self._sidecar.runtime.start_after(term.renewal_interval(), lambda: term.renew(renewal)))
         except BaseException:  # The start of a thread waits, so a signal handler may raise in it.
             await term.release()
             raise

@@ -34,9 +34,10 @@ async def await_leadership(worker: Worker) -> Term:
         else:
             await pause(worker.poll_after or RETRY_DELAY, worker.changed)
     changed = worker.changed
-    term.cancel_renewal = changed.set
+    term.jobs.append(changed.set)
+    first_poll = now() + term.interval(POLLS_PER_LEASE, worker.poll_after)
     try:
-        sidecar.runtime.start(lambda: _keep_polling(worker, term, changed))
+        term.jobs.append(sidecar.runtime.keep(lambda: _keep_polling(worker, term, changed, first_poll)))
         term.watch()
     except BaseException:  # The start of a thread waits, so a signal handler may raise in it.
         await term.release()
@@ -65,16 +66,16 @@ def log_failure(term: Term) -> Iterator[None]:
         raise
     except Exception as error:
         if not term.error():
-            log.warning("%s: this process no longer leads, because the work has raised %r", term.name, error)
+            log.warning("%s: this process gives up the lead, because the work has raised %r", term.name, error)
         raise
 
 
-async def _keep_polling(worker: Worker, term: Term, changed: Event) -> None:
+async def _keep_polling(worker: Worker, term: Term, changed: Event, first_poll: float) -> None:
     """Goes on while the work stops, because a hand-over waits for that. An older sidecar does not wait."""
-    delay = term.interval(POLLS_PER_LEASE, worker.poll_after)
-    while not term.is_over:
+    delay = first_poll - now()  # After a restart of this job, the next poll may be due.
+    while term.is_renewed:
         await pause(delay, changed)
-        if term.is_over or term.is_inherited() or not (worker.poll_after or term.is_held()):
+        if not term.is_renewed or term.is_inherited() or not (worker.poll_after or term.is_held()):
             return
         response = await worker.sidecar.send(worker.get(running=[term]))
         if response.may_retry():

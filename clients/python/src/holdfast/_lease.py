@@ -1,10 +1,15 @@
+import asyncio
 from collections.abc import Callable
 from dataclasses import dataclass, field
+from typing import ParamSpec, TypeVar
 
 from ._clock import Duration, to_seconds
 from ._errors import HoldfastError
 from ._formats import Key, fence_name, shard_of
 from ._term import Term
+
+P = ParamSpec("P")
+T = TypeVar("T")
 
 
 @dataclass(frozen=True)
@@ -36,6 +41,24 @@ class Lease:
         """Blocks this thread, and raises as soon as ``check`` would. On an event loop, use ``asyncio.sleep``."""
         self._term.sleep(to_seconds("seconds", seconds))
         self.check()
+
+    async def to_thread(self, step: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> T:
+        """Runs a blocking step as ``asyncio.to_thread`` does, and keeps the lock until that step has ended.
+
+        A cancellation or a timeout ends only this wait. The block then waits for the step at its end, even if it
+        succeeds, and ``check`` and ``sleep`` raise to tell the step. If the work must stop before a thread is free for
+        the step, or has ended, the step does not run, and this raises as ``check`` does.
+        """
+        if self._term.is_inherited():
+            raise HoldfastError("this process has inherited the lease by a fork; call to_thread in its parent")
+
+        def run() -> T:
+            with self._term.threads.step():
+                self.check()  # In this order, either the end of the block sees the step, or the step sees that end.
+                return step(*args, **kwargs)
+
+        self.check()
+        return await asyncio.to_thread(run)
 
     def on_end(self, callback: Callable[[], object]) -> None:
         """Calls back once, when the work has to stop or has ended. Use it to stop a scheduler or a consumer.

@@ -99,6 +99,11 @@ class Threads:
         thread.start()
         return thread.is_alive
 
+    def keep(self, job: Job) -> Callable[[], object]:
+        """Nothing cancels a thread, so the job must end by itself."""
+        self.start(job)
+        return lambda: None
+
     def start_after(self, seconds: float, job: Job) -> Callable[[], object]:
         """Returns a function that cancels the start. One timer polls for all, because most jobs never start."""
         self._due[job] = now() + seconds
@@ -133,20 +138,62 @@ class Threads:
         return _receive(sock)
 
 
+class LastingTask:
+    """Starts its job again when others cancel it.
+
+    At its end ``asyncio.run`` cancels all tasks, and then waits for them. Work may go on for long in that time.
+    """
+
+    def __init__(self, create: Callable[[], asyncio.Task[object]]) -> None:
+        self.is_running = True
+        self._create = create
+        self._start()
+
+    def _start(self) -> None:
+        self._task = self._create()
+        self._task.add_done_callback(self._on_done)
+
+    def _on_done(self, task: asyncio.Task[object]) -> None:
+        # A signal handler raises in whichever task runs.
+        if not task.cancelled() and not isinstance(task.exception(), KeyboardInterrupt | SystemExit):
+            self.is_running = False
+            task.result()  # The event loop logs an error.
+        elif self.is_running:
+            self._start()
+
+    def cancel(self) -> None:
+        self.is_running = False
+        self._task.cancel()
+
+
 class Tasks:
     event = asyncio.Event
 
     def __init__(self) -> None:
         self._running: set[asyncio.Task[object]] = set()  # An event loop keeps only weak references.
 
-    def start(self, job: Job) -> Callable[[], bool]:
+    def _create(self, job: Job) -> asyncio.Task[object]:
         task = asyncio.create_task(job(), name="holdfast")
         self._running.add(task)
         task.add_done_callback(self._running.discard)
+        return task
+
+    def start(self, job: Job) -> Callable[[], bool]:
+        task = self._create(job)
         return lambda: not task.done()
 
+    def lasting(self, job: Job) -> LastingTask:
+        return LastingTask(lambda: self._create(job))
+
+    def keep(self, job: Job) -> Callable[[], object]:
+        """Starts a job that only the returned function cancels."""
+        return self.lasting(job).cancel
+
     def start_after(self, seconds: float, job: Job) -> Callable[[], object]:
-        return asyncio.get_running_loop().call_later(seconds, self.start, job).cancel
+        """Like ``keep``, but later."""
+        cancels: list[Callable[[], object]] = []
+        cancels.append(asyncio.get_running_loop().call_later(seconds, lambda: cancels.append(self.keep(job))).cancel)
+        return lambda: cancels[-1]()
 
     async def send(self, sock: socket.socket, data: bytes, connect_to: tuple[str, int] | None, timeout: float) -> None:
         loop = asyncio.get_running_loop()

@@ -47,7 +47,8 @@ class ShardRun:
         finally:
             self._stop()
             if isinstance(self._sidecar.runtime, Tasks):  # A second cancellation must not end the renewals.
-                await self._sidecar.wait_while(self._sidecar.runtime.start(self._drain))
+                draining = self._sidecar.runtime.lasting(self._drain)
+                await self._sidecar.wait_while(lambda: draining.is_running)
             elif not worker.origin.is_inherited():
                 await self._drain()
 
@@ -69,9 +70,11 @@ class ShardRun:
             term = self._running[number] = Term(self._sidecar, name, grant, response.sent_at, resignation)
             fence = fence_name(self._lock, "", number)
             shard = Shard(term, term.token, fence, number, self._of, grant["shardSelector"])
-            self._sidecar.runtime.start(functools.partial(self._own, term, shard))
+            self._sidecar.runtime.keep(functools.partial(self._own, term, shard))
 
     async def _own(self, term: Term, shard: Shard) -> None:
+        if self._running.get(shard.number) is not term:
+            return  # Only a task that was cancelled before its start has something left to do.
         try:
             if self._worker.may_start(shard.number, term) and self._goes_on and not term.is_inherited():
                 term.origin = Origin()

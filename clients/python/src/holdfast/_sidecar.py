@@ -101,10 +101,10 @@ class Sidecar:
 
     async def wait_while(self, work_goes_on: Callable[[], bool]) -> None:
         """Like a TaskGroup, this passes a cancellation on only after the work has ended."""
-        cancellation = None
+        cancellation, begun = None, now()
         while work_goes_on():
             try:
-                await self.sleep(0.01)
+                await self.sleep(min(0.01 + (now() - begun) / 50, RETRY_DELAY))
             except asyncio.CancelledError as error:
                 cancellation = error
         if cancellation:

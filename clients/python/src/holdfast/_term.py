@@ -1,6 +1,7 @@
 import asyncio
 import contextlib
 import logging
+import math
 from collections.abc import AsyncIterator, Callable, Iterator
 
 from ._callbacks import EndCallbacks
@@ -9,12 +10,13 @@ from ._errors import ClosedError, HoldfastError, LeaseLostError
 from ._fork import Origin
 from ._runtime import Tasks, Wakeup, pause
 from ._sidecar import RETRY_DELAY, TIMEOUT, Json, Request, Sidecar, log
-from ._threads import WorkThreads
+from ._threads import Leftover, WorkThreads
 from ._validity import Validity
 
 RENEWALS_PER_LEASE = 3
 POLLS_PER_LEASE = 10  # For an older sidecar, which does not say when to poll.
 _HANDING_OVER = "this pod is handing over"
+_TIME_TO_CANCEL = 0.1  # A cancellation takes several turns of the event loop to reach the wait for a thread.
 _TIME_TO_NOTICE = 1.0  # After a pause of the process, the lease is over before the work can notice that.
 
 
@@ -29,7 +31,8 @@ class Term:
         self.threads = WorkThreads()
         self.origin = Origin()  # Of the work.
         self.is_over = False  # After the release.
-        self.cancel_renewal: Callable[[], object] = lambda: None
+        self.is_renewed = True
+        self.jobs: list[Callable[[], object]] = []  # Each cancels a job that serves this term.
         self.keeping: Request | None = None  # Replaces the release after work that has succeeded.
         self._sidecar = sidecar
         self._release = release
@@ -39,6 +42,7 @@ class Term:
         self._changed = sidecar.runtime.event()
         self._sleepers: set[Wakeup] = set()
         self._is_watched = False
+        self._has_threads = False
         self._extend(grant, sent_at)
         sidecar.on_close.add(self.stop)
 
@@ -67,7 +71,7 @@ class Term:
             return self._loss()
         if self._sidecar.is_closed:
             return ClosedError("the client was closed")
-        return ClosedError("the call was cancelled, or has failed") if self.validity.must_stop else None
+        return ClosedError("the call was cancelled, has failed or has ended") if self.validity.must_stop else None
 
     def _loss(self) -> LeaseLostError:
         return LeaseLostError(f"the lease was lost: {self._lost}")
@@ -104,7 +108,7 @@ class Term:
         if grant.get("fencingToken", 0) != self.token or not grant.get("validForMs"):
             self.stop(grant.get("detail", "this pod no longer holds the lock"))
             self.validity.end()
-        elif not self.is_over:
+        elif self.is_renewed:
             self._extend(grant, sent_at)
 
     def _extend(self, grant: Json, sent_at: float) -> None:
@@ -118,7 +122,7 @@ class Term:
 
     async def renew(self, renewal: Request) -> None:
         self.watch()
-        while self.is_held() and not self.is_inherited():
+        while self.is_renewed and self.is_held() and not self.is_inherited():
             response = await self._sidecar.send(renewal)
             if response.may_retry():
                 await self._sidecar.sleep(min(RETRY_DELAY, self.renewal_interval()))
@@ -139,7 +143,7 @@ class Term:
         """Runs the callbacks in time, and reports work that outlives the lease."""
         if not self._is_watched:
             self._is_watched = True
-            self._sidecar.runtime.start(self._watch)
+            self.jobs.append(self._sidecar.runtime.keep(self._watch))
 
     async def _watch(self) -> None:
         while not self.error():
@@ -206,27 +210,57 @@ class Term:
         """Waits for what the work has left running, and releases the lock."""
         if self.is_inherited():
             return
+        is_cut_short = bool(self.error() or (has_failed and isinstance(self._sidecar.runtime, Tasks)))
+        if is_cut_short:
+            self.stop()
+        self._has_threads, threads_run = bool(self.threads.steps), self._wait_for_threads(is_cut_short)
         try:
-            if self.error() or (has_failed and isinstance(self._sidecar.runtime, Tasks)):
-                self.stop()
-                threads_run = self.threads.leftovers(self.validity.left())
-                await self._sidecar.wait_while(lambda: self._callbacks.run() or threads_run())
-            else:
-                await self._sidecar.wait_while(self._callbacks.run)
+            await self._sidecar.wait_while(lambda: self._callbacks.run() or next(threads_run, False))
         finally:
             keeping = None if has_failed else self.keeping
-            if not await self.release(keeping) and keeping:
+            if self._has_threads:  # A signal handler has ended the wait, so the lease must expire.
+                self._end()
+            elif not await self.release(keeping) and keeping:
                 log.warning("%s is done, but the sidecar did not save that, so it may run again", self.name)
+
+    def _wait_for_threads(self, is_cut_short: bool) -> Iterator[bool]:
+        """Yields while a thread goes on with the work. One that only may do so gets no more than the last validity."""
+        self.stop()  # Now no step can start.
+        step_at, warn_at = now(), now() + TIMEOUT
+        self._has_threads = is_cut_short or bool(self.threads.steps)
+        while found := Leftover.STEP if self.threads.steps else is_cut_short and self.threads.search():
+            if found is Leftover.STEP and self.is_renewed:
+                step_at = now()
+                if step_at > warn_at and self.validity.left():
+                    warn_at = math.inf
+                    log.warning("%s: this process keeps the lock until the work's step in a thread ends", self.name)
+            elif not self.validity.left():
+                break
+            elif self.is_renewed and now() - step_at > _TIME_TO_CANCEL:
+                self.is_renewed = False
+                log.warning(
+                    "%s: a thread that may belong to the work is busy, so this process keeps the lock for up to %.1f s"
+                    " more; run steps with lease.to_thread, and start background tasks outside the work",
+                    self.name,
+                    self.validity.left(),
+                )
+            yield True
+        self._has_threads = False
+
+    def _end(self) -> None:
+        self.is_over, self.is_renewed = True, False
+        self.stop("its work has ended")
+        self.validity.end()
+        self.threads.end()
+        for cancel in self.jobs:
+            cancel()
+        self.jobs.clear()
+        self._sidecar.on_close.discard(self.stop)
 
     async def release(self, instead: Request | None = None) -> bool:
         """Retries, because a sidecar that restarts resumes the lease. If that fails, the lease expires."""
         request, until = instead or self._release, now() + min(max(self.validity.left(), 1), TIMEOUT)
-        self.is_over = True
-        self.stop("its work has ended")
-        self.validity.end()
-        self.threads.end()
-        self.cancel_renewal()
-        self._sidecar.on_close.discard(self.stop)
+        self._end()
         try:
             while (left := until - now()) > 0:
                 if not (response := await self._sidecar.send(request, left)).may_retry():

@@ -1,110 +1,91 @@
-"""Finds the threads that go on with a step of some work after the work itself was cut short.
+"""The steps that the work of a term has left in other threads. To cancel the wait for such a step does not end it."""
 
-To cancel ``await asyncio.to_thread(step)`` ends only the wait. No API leads from a task to such a thread, so this reads
-the stacks. It knows the pools of concurrent.futures, AnyIO and asgiref, which FastAPI and Django use.
-"""
-
-import contextvars
-import functools
-import sys
+import contextlib
+import enum
 import threading
-import traceback
-from collections.abc import Callable, Iterator
-from types import FrameType
+import weakref
+from collections.abc import Iterator
+from contextvars import Context, ContextVar
 
 from ._clock import now
-from ._collector import COLLECTOR
+from ._stacks import Call, CollectionDue, Future, busy_threads, is_abandoned, origins
 
-_EXECUTOR = "concurrent.futures.thread"
-_ANYIO = "anyio._backends._asyncio"
+# The blocks from which a call comes. Tasks inherit this, and most ways to a thread copy it.
+_inside: ContextVar[tuple["WorkThreads", ...]] = ContextVar("holdfast_threads", default=())
 
-# The blocks from which a call comes. Most ways to a thread copy this context.
-_inside: contextvars.ContextVar[tuple["WorkThreads", ...]] = contextvars.ContextVar("holdfast_threads", default=())
+# When a cancelled call of run_in_executor was first seen. It cannot belong to a later block.
+_first_seen: weakref.WeakKeyDictionary[Future, float] = weakref.WeakKeyDictionary()
+
+
+class Leftover(enum.IntEnum):
+    NONE = 0
+    UNKNOWN = 1  # A thread that may belong to the work.
+    STEP = 2
 
 
 class WorkThreads:
-    """The other threads of the work of one term."""
-
     def __init__(self) -> None:
+        self.steps: set[int] = set()  # The threads that run a step of Lease.to_thread.
         self._readers: set[int] = set()
-        self._earlier: set[FrameType] | None = None
+        self._entered_at: float | None = None
+        self._first_calls: set[Future] | None = None
+        self._found = Leftover.UNKNOWN
         self._is_over = False
 
     def enter(self) -> None:
         """Must come before asynchronous work, in its task."""
         _inside.set((*(outer for outer in _inside.get() if not outer._is_over), self))
-        self._earlier = {job for stack in _stacks().values() for job in stack.jobs()}
+        self._entered_at = now()
+
+    @contextlib.contextmanager
+    def step(self) -> Iterator[None]:
+        self.steps.add(ident := threading.get_ident())
+        try:
+            yield
+        finally:
+            self._readers.discard(ident)
+            self.steps.discard(ident)
 
     def add_reader(self) -> None:
         """The calling thread has read the validity, and may rely on it."""
         self._readers.add(threading.get_ident())
 
-    def leftovers(self, valid_for: float) -> Callable[[], bool]:
-        """Returns a function that says whether one of them still runs.
+    def search(self) -> Leftover:
+        """Reads the stacks of other threads, for work that was cut short."""
+        if self._entered_at is None and self._readers <= {threading.get_ident()}:
+            return Leftover.NONE
+        try:
+            calls = busy_threads()
+        except CollectionDue:
+            return self._found
+        self._readers.intersection_update(calls)
+        if self._first_calls is None:  # A later call comes from a task that outlives the work.
+            self._first_calls = {future for call in calls.values() for future in call.futures}
+        found = [self._judge(call, self._first_calls) for call in calls.values()]
+        self._found = max([*found, Leftover.UNKNOWN if self._readers else Leftover.NONE])
+        return self._found
 
-        A call with the work's context counts until it ends. Calls of ``run_in_executor`` have no context, and may
-        belong to other work. So they count only for ``valid_for`` seconds, as do the threads that have read that time.
-        """
-        until, readers = now() + valid_for, self._readers.copy()
-        jobs: set[FrameType] = set()
-        if self._earlier is not None:
-            jobs = {job for stack in _stacks().values() if not stack.contexts() for job in stack.jobs()} - self._earlier
-        elif not readers:
-            return lambda: False
+    def _judge(self, call: Call, first_calls: set[Future]) -> Leftover:
+        if self._entered_at is None:
+            return Leftover.NONE
+        if self._is_in(call.contexts):
+            # A task that still waits for the call may be one for the whole process, which the work happened to start.
+            is_step = any(future in first_calls and is_abandoned(future) for future in call.futures)
+            return Leftover.STEP if is_step else Leftover.UNKNOWN
+        if call.contexts:
+            return Leftover.NONE
+        may_be_step = any(
+            _first_seen.setdefault(future, now()) >= self._entered_at if future.cancelled() else self._may_await(future)
+            for future in call.futures
+        )
+        return Leftover.UNKNOWN if may_be_step or call.is_unreadable else Leftover.NONE
 
-        def are_running() -> bool:
-            busy = {ident: stack for ident, stack in _stacks().items() if not stack.is_idle()}
-            readers.intersection_update(busy)
-            jobs.intersection_update(job for stack in busy.values() for job in stack.jobs())
-            is_own = any(self in each.get(_inside, ()) for stack in busy.values() for each in stack.contexts())
-            return is_own or (bool(readers or jobs) and now() < until)
+    def _may_await(self, future: Future) -> bool:
+        contexts = origins(future)
+        return not future.done() and (not contexts or self._is_in(contexts))
 
-        return are_running
+    def _is_in(self, contexts: list[Context]) -> bool:
+        return any(self in context.get(_inside, ()) for context in contexts)
 
     def end(self) -> None:
-        self._is_over, self._earlier = True, None
-
-
-class _Stack:
-    """The frames of a thread, from the innermost one."""
-
-    def __init__(self, top: FrameType) -> None:
-        self._frames = [(frame.f_globals.get("__name__"), frame) for frame, _ in traceback.walk_stack(top)]
-
-    def jobs(self) -> list[FrameType]:
-        """The call that the thread runs for an executor, if any."""
-        return [frame for module, frame in self._frames if module == _EXECUTOR and frame.f_code.co_name == "run"]
-
-    def is_idle(self) -> bool:
-        modules = [module for module, _ in self._frames if module not in ("threading", "queue")]
-        if modules[:1] == [_ANYIO]:
-            return any(module == "queue" for module, _ in self._frames)
-        return modules[:1] == [_EXECUTOR] and not self.jobs()
-
-    def contexts(self) -> list[contextvars.Context]:
-        """Those in which a pool runs its call."""
-        with COLLECTOR.paused():
-            values = [
-                value for job in self.jobs() for value in getattr(job.f_locals.get("self"), "__dict__", {}).values()
-            ]
-            values += [
-                frame.f_locals.get("context") for module, frame in self._frames if module in (_ANYIO, "asgiref.sync")
-            ]
-        return [context for value in values for context in _contexts_in(value)]
-
-
-def _contexts_in(value: object) -> Iterator[contextvars.Context]:
-    if isinstance(value, contextvars.Context):
-        yield value
-    elif isinstance(value, tuple) and value:
-        yield from _contexts_in(value[0])  # Since Python 3.14, an executor keeps a function with its arguments.
-    elif isinstance(value, functools.partial):
-        yield from _contexts_in(value.func)
-    elif type(value) is type(len):
-        yield from _contexts_in(getattr(value, "__self__", None))
-
-
-def _stacks() -> dict[int, _Stack]:
-    own = threading.get_ident()
-    with COLLECTOR.paused():
-        return {ident: _Stack(top) for ident, top in sys._current_frames().items() if ident != own}
+        self._is_over, self._first_calls = True, None
