@@ -1,8 +1,10 @@
 """One call of ``lead`` or ``run_shards``. The sidecar gives each term to one such worker of its pod."""
 
+import atexit
 import contextlib
 import os
 import socket
+import sys
 import threading
 from collections.abc import Collection, Iterable, Iterator
 
@@ -25,6 +27,7 @@ class _Candidate:
         self.tokens: dict[int, int] = {}  # The last one of each shard.
         self.warnings: set[str] = set()
         self.runs_in_parent = False
+        self.worker: Worker | None = None
 
 
 # An older sidecar cannot tell two workers of a pod apart, so all clients share their candidates.
@@ -38,6 +41,15 @@ def _on_fork() -> None:
 
 
 after_fork(_on_fork)
+
+
+@atexit.register
+def _announce_exit() -> None:
+    """Otherwise the sidecar takes the end of a process that is recycled for a crash, if a daemon thread still leads."""
+    if not hasattr(sys, "last_value"):  # An exception has not ended the program.
+        for candidate in _candidates.copy().values():
+            if worker := candidate.worker:
+                worker.announce_exit()
 
 
 class Worker:
@@ -135,6 +147,11 @@ class Worker:
             if self._has_ended or not is_open:
                 stream.close()
 
+    def announce_exit(self) -> None:
+        if self._stream and self._follows():
+            with contextlib.suppress(ConnectionFailure):
+                on_socket(self._stream.send, b"\r\n")
+
     def end(self) -> None:
         """Must come after all work. A forked process leaves the connection to its parent."""
         self._has_ended = True
@@ -149,11 +166,12 @@ def new_worker(sidecar: Sidecar, lock: str) -> Iterator[Worker]:
     running = candidate.running  # A forked process gets another one.
     if not running.acquire(blocking=False):
         raise NestedError(f"this process already runs work for {lock}; do both in the same call")
-    worker = Worker(sidecar, lock, candidate)
+    worker = candidate.worker = Worker(sidecar, lock, candidate)
     sidecar.on_close.add(worker.wake)
     try:
         yield worker
     finally:
         sidecar.on_close.discard(worker.wake)
         worker.end()
+        candidate.worker = None
         running.release()
