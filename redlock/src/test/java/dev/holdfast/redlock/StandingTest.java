@@ -215,20 +215,6 @@ class StandingTest {
         assertThat(starting.refusals).first().isInstanceOf(Acquisition.NoQuorum.class);
     }
 
-    /** Released versions count in levels of 10^15 microseconds, and put the front of STARTING at three and a half. */
-    @Test
-    void placesFitThoseOfReleasedVersions() {
-        long quarter = 250_000_000_000_000L;
-
-        assertThat(Standing.WORKS.place(0, Standing.LAST_PREFERENCE)).isEqualTo(12 * quarter);
-        assertThat(Standing.DEGRADED.front(0)).isGreaterThan(12 * quarter);
-        assertThat(Standing.DEGRADED.place(0, Standing.LAST_PREFERENCE)).isLessThan(14 * quarter);
-        assertThat(Standing.STARTING.front(0)).isEqualTo(14 * quarter);
-        assertThat(Standing.STARTING.place(0, 1)).isEqualTo(17 * quarter);
-        assertThat(Standing.FAILING.place(0, 1)).isEqualTo(24 * quarter);
-        assertThat(Standing.LEAVING.place(0, 1)).isEqualTo(28 * quarter);
-    }
-
     @ParameterizedTest
     @EnumSource(Standing.class)
     void holderSeesOnlyBetterWaiters(Standing waiter) {

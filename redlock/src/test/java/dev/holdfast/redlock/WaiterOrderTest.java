@@ -19,7 +19,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 class WaiterOrderTest {
 
     private static final List<Standing> BEST_FIRST =
-            List.of(Standing.WORKS, Standing.STARTING, Standing.FAILING, Standing.LEAVING);
+            List.of(Standing.WORKS, Standing.DEGRADED, Standing.STARTING, Standing.FAILING, Standing.LEAVING);
 
     private static final Duration LEASE = Duration.ofSeconds(10);
     private static final Duration MOMENT = Duration.ofMillis(50);
@@ -72,7 +72,7 @@ class WaiterOrderTest {
         return IntStream.rangeClosed(0, LAST_PREFERENCE);
     }
 
-    /** Released versions compare places with the same fronts, and have the places of preference 0. */
+    /** Released versions compare places with the same fronts, and have the places of preference 0, except for DEGRADED. */
     @Test
     void noPreferenceCrossesTheFrontOfAStandingHoweverLongTheWaiterHasWaited() {
         Random random = new Random(37);
@@ -88,7 +88,8 @@ class WaiterOrderTest {
         }
         assertThat(Standing.values())
                 .extracting(standing -> (standing.place(NOW, 0) - NOW) / 1e15)
-                .containsExactly(0.0, 4.0, 6.0, 7.0);
+                .containsExactly(0.0, 3.25, 4.0, 6.0, 7.0);
+        assertThat((Standing.STARTING.front(NOW) - NOW) / 1e15).isEqualTo(3.5);
     }
 
     @ParameterizedTest

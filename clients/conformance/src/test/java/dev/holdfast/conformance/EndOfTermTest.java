@@ -63,7 +63,7 @@ class EndOfTermTest extends Scenarios {
             List<Call> healthy = standbys(each, each.b(), Stream.of("shards"));
             awaitRunning(healthy, SHARDS);
 
-            each.inA("shards", "throw", ZERO).await("start", 1);
+            each.inA("shards", "throw", Duration.ZERO).await("start", 1);
 
             await().during(SETTLING)
                     .atMost(LONG)
@@ -145,8 +145,7 @@ class EndOfTermTest extends Scenarios {
             Thread.sleep(Duration.ofSeconds(14));
 
             assertThat(rivals).flatMap(call -> call.entries("start")).isEmpty();
-            blocking.signal("CONT");
-            blocking.cancelAll();
+            blocking.halt("KILL");
             awaitRunning(rivals, 2 + SHARDS);
         });
     }

@@ -15,11 +15,15 @@ final class ShardBackOff {
 
     private static final long LONGEST = Duration.ofMinutes(10).toNanos();
 
+    /** Within this time, the worker of another pod that had failed earlier polls, and takes shards again. */
+    private static final long OTHERS_TRY = Duration.ofSeconds(5).toNanos();
+
     private final WorkerHost host;
     private final Period afterCrashes = new Period();
     private final Period withoutWorker = new Period();
     private final Map<Integer, Long> failedAt = new HashMap<>();
     private long failsUntil;
+    private long othersTryUntil;
 
     /** Doubles each time, unless the last one is long past. */
     private final class Period {
@@ -65,11 +69,14 @@ final class ShardBackOff {
         Long before = failedAt.put(shard, now);
         if (before != null && now - before < LONGEST && now - since < SHORTEST) {
             failsUntil = now + SHORTEST;
+            othersTryUntil = now + OTHERS_TRY;
         }
     }
 
+    /** If the work fails in all pods, they try in turn, so the first one that has recovered gets the shard. */
     boolean takesShards() {
-        return !givesWay() && !(host.now() < failsUntil && host.hasOtherMember(true));
+        long now = host.now();
+        return !givesWay() && !(now < failsUntil && host.hasOtherMember(now >= othersTryUntil));
     }
 
     /** A request without an id has brought a shard that no worker takes. Returns whether this pod has left the roster. */

@@ -247,6 +247,19 @@ class WorkersTest {
         assertThat(workers.takesShards()).isTrue();
     }
 
+    @Test
+    void podsInWhichAShardFailsTryItInTurn() {
+        Workers workers = new Workers(Kind.SHARDS, lock, History.NONE);
+        lock.hasStandby = true;
+        lock.standbyTakesShards = false;
+        fail(workers, 0, 0);
+        fail(workers, 0, 0);
+
+        assertThat(workers.takesShards()).isFalse();
+        lock.millis += 5_000;
+        assertThat(workers.takesShards()).isTrue();
+    }
+
     private void fail(Workers workers, int shard, long after) {
         ModelTerm term = lock.acquire(shard);
         poll(workers, "a");

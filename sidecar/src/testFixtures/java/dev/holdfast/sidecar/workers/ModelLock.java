@@ -15,6 +15,7 @@ final class ModelLock implements WorkerHost {
     final ModelRoster roster = new ModelRoster(this);
     long millis;
     boolean hasStandby;
+    boolean standbyTakesShards = true;
     int standbyChecks;
     int wakeUps;
     WorkerReport.Status status = WorkerReport.Status.UNUSED;
@@ -106,7 +107,7 @@ final class ModelLock implements WorkerHost {
 
     @Override
     public boolean hasOtherMember(boolean thatTakes) {
-        return hasStandby;
+        return hasStandby && (standbyTakesShards || !thatTakes);
     }
 
     @Override
