@@ -4,7 +4,9 @@ import contextlib
 import errno
 import signal
 import socket
+import sys
 import threading
+import time
 
 import pytest
 
@@ -81,3 +83,51 @@ def test_error_in_the_start_of_the_renewals_releases_the_lock(locks, monkeypatch
     limit = threading.Timer(5, rival.close)  # That is less than the validity.
     limit.start()
     CALLS[call](rival, lambda _: limit.cancel())
+
+
+@pytest.mark.parametrize("call", CALLS)
+def test_error_during_the_wait_for_a_callback_does_not_release_early(locks, call):
+    locks.declare_shards("outbox", 2)
+    client, has_ended, main = locks.pod(), threading.Event(), threading.get_ident()
+
+    def shut_down():
+        for _ in range(2):
+            time.sleep(0.1)
+            signal.pthread_kill(main, signal.SIGUSR1)
+        time.sleep(0.1)
+        has_ended.set()
+
+    def work(lease):
+        lease = lease["a"] if call == "keys" else lease
+        if lease.slot == 0:
+            lease.on_end(shut_down)
+            if call == "shards":
+                client.close()
+
+    previous = signal.signal(signal.SIGUSR1, lambda *_: sys.exit())
+    try:
+        with pytest.raises(SystemExit):
+            if call in ("key", "keys"):
+                with client.key("orders", "a") if call == "key" else client.keys("orders", ["a"]) as lease:
+                    work(lease)
+            else:
+                CALLS[call](client, work)
+        assert has_ended.is_set()
+    finally:
+        has_ended.wait(5)
+        signal.signal(signal.SIGUSR1, previous)
+
+
+@pytest.mark.parametrize("where", ["holdfast._clients._hold", "holdfast._term.Term.finish_blocking"])
+@pytest.mark.parametrize("call", ["key", "keys", "once"])
+def test_error_just_before_or_after_the_block_releases_the_key(locks, monkeypatch, call, where):
+    def fail_once(*_, **__):
+        monkeypatch.undo()
+        raise TimeoutError
+
+    monkeypatch.setattr(where, fail_once)
+    with pytest.raises(TimeoutError):
+        CALLS[call](locks.pod(), lambda _: None)
+
+    with locks.pod().key("orders", "a", blocking=False):
+        pass

@@ -389,13 +389,14 @@ class TestToThread:
                 runner.run(timeout(step, lease.to_thread(step, lease)))
             assert step.was_renewed
 
-    def test_interrupted_wait_for_the_step_releases_nothing(self, locks):
+    def test_third_signal_ends_the_wait_for_the_step_and_releases_nothing(self, locks):
         def step(lease):
             step.has_begun = True
             with contextlib.suppress(holdfast.ClosedError):
                 lease.sleep(math.inf)
-            time.sleep(0.1)
-            signal.pthread_kill(threading.main_thread().ident, signal.SIGUSR1)
+            for _ in range(3):
+                time.sleep(0.2)
+                signal.pthread_kill(threading.main_thread().ident, signal.SIGUSR1)
             end.wait(5)
 
         step.has_begun, end = False, threading.Event()

@@ -52,7 +52,8 @@ class Client:
         succeeded.
         """
         name = key_name(key)
-        with _hold(run_blocking(KeyCall(self._sidecar, lock, name, wait, keep_for, blocking).acquire())) as term:
+        call = KeyCall(self._sidecar, lock, name, wait, keep_for, blocking)
+        with call, _hold(run_blocking(call.acquire())) as term:
             yield lease_of(term, lock, name)
 
     @block
@@ -62,7 +63,8 @@ class Client:
         To get the keys of a holder that has crashed, wait for longer than a lease.
         """
         names = _names(keys)
-        with _hold(run_blocking(KeyCall(self._sidecar, lock, [*names.values()], wait).acquire())) as term:
+        call = KeyCall(self._sidecar, lock, [*names.values()], wait)
+        with call, _hold(run_blocking(call.acquire())) as term:
             yield {key: lease_of(term, lock, name) for key, name in names.items()}
 
     def once(self, lock: str, key: Key, work: Callable[[Lease], object], *, keep_for: Duration) -> bool:
@@ -76,9 +78,10 @@ class Client:
         must never run twice, record that it is done in the same transaction as its results.
         """
         work, name = require_blocking(work), key_name(key)
-        if term := run_blocking(KeyCall(self._sidecar, lock, name, 0, keep_for).acquire_unless_done()):
-            with _hold(term):
-                work(lease_of(term, lock, name))
+        with KeyCall(self._sidecar, lock, name, 0, keep_for) as call:
+            if term := run_blocking(call.acquire_unless_done()):
+                with _hold(term):
+                    work(lease_of(term, lock, name))
         return term is not None
 
     @block
@@ -225,7 +228,7 @@ def _hold(term: Term, observer: Observer = nullcontext) -> Iterator[Term]:
             yield term
         has_failed = False
     finally:
-        run_blocking(term.finish(has_failed=has_failed))
+        term.finish_blocking(has_failed=has_failed)
 
 
 @asynccontextmanager

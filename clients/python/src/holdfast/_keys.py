@@ -3,6 +3,7 @@ import math
 import os
 import random
 from contextvars import ContextVar
+from typing import Self
 from urllib.parse import quote
 
 from ._clock import Duration, now, to_seconds
@@ -49,6 +50,15 @@ class KeyCall:
         self._name = f"{lock}/{', '.join(names)}"
         self._ids = [f"{lock}/{name} at {sidecar.url}" for name in names]
         self._pending: Json | None = None  # A request without a response.
+        self._term: Term | None = None
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        """For the blocking client. A signal handler may raise just before a block begins, or as its release begins."""
+        if self._term and not self._term.is_over:
+            self._term.finish_blocking(has_failed=True)
 
     async def acquire(self) -> Term:
         outer = [(key, term) for key, term in _outer.get() if term.is_held()]
@@ -56,7 +66,7 @@ class KeyCall:
             if key in self._ids:
                 raise NestedError(f"the caller holds {key}; pass its lease to the inner work")
         try:
-            term = await (self._retry() if self._blocking else self._try())
+            term = self._term = await (self._retry() if self._blocking else self._try())
         except BaseException:
             if pending := self._pending:
                 self._sidecar.runtime.start(lambda: self._abandon(pending))

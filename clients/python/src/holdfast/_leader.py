@@ -75,7 +75,7 @@ async def _keep_polling(worker: Worker, term: Term, changed: Event, first_poll: 
     delay = first_poll - now()  # After a restart of this job, the next poll may be due.
     while term.is_renewed:
         await pause(delay, changed)
-        if not term.is_renewed or term.is_inherited() or not (worker.poll_after or term.is_held()):
+        if not term.is_renewed or not worker.is_running() or not (worker.poll_after or term.is_held()):
             return
         response = await worker.sidecar.send(worker.get(running=[term]))
         if response.may_retry():

@@ -67,6 +67,19 @@ def run_blocking(coroutine: Coroutine[Any, Any, T]) -> T:
     raise AssertionError("a coroutine has suspended without an event loop")
 
 
+def run_to_end(job: Job) -> None:
+    """Runs a job that waits for work. Passes a signal handler's error on only afterwards, or at the third one."""
+    errors: list[BaseException] = []
+    while len(errors) < 3:
+        try:
+            run_blocking(job())
+            break
+        except BaseException as error:
+            errors.append(error)
+    if errors:
+        raise errors[0]
+
+
 async def pause(seconds: float, early: Event) -> None:
     """Sleeps until the event is set, and clears it."""
     if isinstance(early, Wakeup):

@@ -8,7 +8,7 @@ from ._clock import now
 from ._fork import Origin
 from ._formats import fence_name
 from ._lease import Shard
-from ._runtime import Tasks, pause
+from ._runtime import Tasks, pause, run_to_end
 from ._sidecar import RETRY_DELAY, Response, log
 from ._term import POLLS_PER_LEASE, Term
 from ._worker import Worker
@@ -50,7 +50,7 @@ class ShardRun:
                 draining = self._sidecar.runtime.lasting(self._drain)
                 await self._sidecar.wait_while(lambda: draining.is_running)
             elif not worker.origin.is_inherited():
-                await self._drain()
+                run_to_end(self._drain)
 
     def _update(self, response: Response) -> None:
         if "of" not in response.body:

@@ -8,7 +8,7 @@ from ._callbacks import EndCallbacks
 from ._clock import now
 from ._errors import ClosedError, HoldfastError, LeaseLostError
 from ._fork import Origin
-from ._runtime import Tasks, Wakeup, pause
+from ._runtime import Tasks, Wakeup, pause, run_to_end
 from ._sidecar import RETRY_DELAY, TIMEOUT, Json, Request, Sidecar, log
 from ._threads import Leftover, WorkThreads
 from ._validity import Validity
@@ -42,7 +42,6 @@ class Term:
         self._changed = sidecar.runtime.event()
         self._sleepers: set[Wakeup] = set()
         self._is_watched = False
-        self._has_threads = False
         self._extend(grant, sent_at)
         sidecar.on_close.add(self.stop)
 
@@ -206,28 +205,41 @@ class Term:
         if error:
             log.error("%s: the work has failed", self.name, exc_info=error)
 
+    def finish_blocking(self, *, has_failed: bool) -> None:
+        try:
+            run_to_end(lambda: self.finish(has_failed=has_failed))
+        finally:
+            if not self.is_over and not self.is_inherited():
+                self._end()  # Work still runs, so the lease must expire.
+
     async def finish(self, *, has_failed: bool) -> None:
         """Waits for what the work has left running, and releases the lock."""
-        if self.is_inherited():
+        if self.is_over or self.is_inherited():
             return
-        is_cut_short = bool(self.error() or (has_failed and isinstance(self._sidecar.runtime, Tasks)))
+        is_async = isinstance(self._sidecar.runtime, Tasks)
+        is_cut_short = bool(self.error() or (has_failed and is_async))
         if is_cut_short:
             self.stop()
-        self._has_threads, threads_run = bool(self.threads.steps), self._wait_for_threads(is_cut_short)
+        threads_run, goes_on = self._wait_for_threads(is_cut_short), True
+
+        def work_goes_on() -> bool:
+            nonlocal goes_on
+            goes_on = self._callbacks.run() or next(threads_run, False)
+            return goes_on
+
         try:
-            await self._sidecar.wait_while(lambda: self._callbacks.run() or next(threads_run, False))
+            await self._sidecar.wait_while(work_goes_on)
         finally:
             keeping = None if has_failed else self.keeping
-            if self._has_threads:  # A signal handler has ended the wait, so the lease must expire.
-                self._end()
-            elif not await self.release(keeping) and keeping:
+            if not goes_on and not await self.release(keeping) and keeping:
                 log.warning("%s is done, but the sidecar did not save that, so it may run again", self.name)
+            elif goes_on and is_async:  # A signal handler has ended the wait, so the lease must expire.
+                self._end()
 
     def _wait_for_threads(self, is_cut_short: bool) -> Iterator[bool]:
         """Yields while a thread goes on with the work. One that only may do so gets no more than the last validity."""
         self.stop()  # Now no step can start.
         step_at, warn_at = now(), now() + TIMEOUT
-        self._has_threads = is_cut_short or bool(self.threads.steps)
         while found := Leftover.STEP if self.threads.steps else is_cut_short and self.threads.search():
             if found is Leftover.STEP and self.is_renewed:
                 step_at = now()
@@ -245,7 +257,6 @@ class Term:
                     self.validity.left(),
                 )
             yield True
-        self._has_threads = False
 
     def _end(self) -> None:
         self.is_over, self.is_renewed = True, False

@@ -118,14 +118,14 @@ class Worker:
         """Keeps the dedicated connection open, and sets ``changed`` after each event."""
         self.sidecar.runtime.start(self._follow)
 
-    def _follows(self) -> bool:
+    def is_running(self) -> bool:
         return not self._has_ended and not self.origin.is_inherited()
 
     async def _follow(self) -> None:
         request = self.get("/events")
         # Without this header, the connection would stay open after a refusal.
         request = request._replace(headers=request.headers + "Connection: close\r\n")
-        while self._follows():
+        while self.is_running():
             with contextlib.suppress(ConnectionFailure):
                 await self._read(await self.sidecar.open(request, TIMEOUT))
             if not self._has_ended:
@@ -134,7 +134,7 @@ class Worker:
     async def _read(self, stream: socket.socket) -> None:
         self._stream, is_open = stream, True
         try:
-            while is_open and self._follows():
+            while is_open and self.is_running():
                 try:
                     data = await self.sidecar.runtime.receive(stream, TIMEOUT)
                 except ConnectionFailure:
@@ -148,7 +148,7 @@ class Worker:
                 stream.close()
 
     def announce_exit(self) -> None:
-        if self._stream and self._follows():
+        if self._stream and self.is_running():
             with contextlib.suppress(ConnectionFailure):
                 on_socket(self._stream.send, b"\r\n")
 
