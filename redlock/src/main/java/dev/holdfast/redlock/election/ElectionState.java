@@ -89,6 +89,7 @@ class ElectionState {
     private int preference;
     private boolean isWanted = true;
     private boolean standsDownLong;
+    private boolean wasSupervised;
     private Duration standDown = Duration.ZERO;
     private Tick standDownSince;
 
@@ -492,12 +493,13 @@ class ElectionState {
     /** The result completes when all listeners have ended their work as leader. */
     CompletableFuture<?> endTerm(Term term, Reason reason) {
         term.lease.stopSaving(); // A term that has ended for the application never comes back.
+        wasSupervised = isSupervised; // A listener may end the supervision before the release.
         enter(new Releasing(term, new CompletableFuture<>()));
         return emit(new ElectionEvent.Lost(term.lease.fencingToken(), reason));
     }
 
     void onListenersFinished(Term term) {
-        boolean mayStillWork = isSupervised && stoppedToken != term.lease.fencingToken();
+        boolean mayStillWork = (isSupervised || wasSupervised) && stoppedToken != term.lease.fencingToken();
         await(
                 term.lease.release(term.successor(), mayStillWork ? Departure.VANISHED : term.departure()),
                 () -> onReleaseFinished(term));

@@ -205,6 +205,20 @@ class ActiveTermTest {
     }
 
     @Test
+    void lockDelayFollowsASupervisedTermEvenIfItsEndEndsTheSupervision() {
+        leader.supervise();
+        leader.observe(event -> {
+            if (event instanceof ElectionEvent.Lost) {
+                leader.endSupervision();
+            }
+        });
+
+        Duration validFor = beginHandOver();
+
+        assertAbout(untilStandbyLeads(), validFor.plus(LOCK_DELAY));
+    }
+
+    @Test
     void pauseIsFollowedByNoLockDelay() {
         Duration validFor = beginHandOver();
         leader.suspend(true);
