@@ -40,7 +40,7 @@ final class ValidityReaders {
     /**
      * Returns when each other thread has ended its task, or its validity has passed. An interrupt does not end this.
      *
-     * @param deadline that of the lease. From now on, no thread is told a later one.
+     * @param deadline the lease's deadline. After this call, {@link #add} never returns a later one.
      */
     void await(long deadline) {
         synchronized (this) {

@@ -469,7 +469,7 @@ class ElectionState {
         onPromisesEnded(term);
     }
 
-    /** A lease does not report that during a hand-over. */
+    /** During a hand-over, the lease sends no event when {@code maxHold} is over. */
     private boolean hasReachedMaxHold(Term term) {
         return lock.maxHold()
                 .filter(limit ->

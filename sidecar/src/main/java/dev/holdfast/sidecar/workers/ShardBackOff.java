@@ -6,7 +6,7 @@ import java.util.Map;
 
 /**
  * Keeps shards away from a pod that does not work on them, which is what a low priority does for a Leader lock. A pod in a
- * crash loop stays in the roster, and one without workers leaves it. So the former is the one that remains if there is no better pod.
+ * crash loop stays in the roster, and one without workers leaves it. So if only such pods are left, the one with workers gets the shards.
  */
 final class ShardBackOff {
 
