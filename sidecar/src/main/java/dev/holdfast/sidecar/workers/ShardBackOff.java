@@ -2,6 +2,7 @@ package dev.holdfast.sidecar.workers;
 
 import java.time.Duration;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 
 /**
@@ -18,12 +19,16 @@ final class ShardBackOff {
     /** Within this time, the worker of another pod that had failed earlier polls, and takes shards again. */
     private static final long OTHERS_TRY = Duration.ofSeconds(5).toNanos();
 
+    /** A client that stops in order says so within this time after it has released its first shard. */
+    private static final long STOP_FOLLOWS = Duration.ofSeconds(2).toNanos();
+
     private final WorkerHost host;
     private final Period afterCrashes = new Period();
     private final Period withoutWorker = new Period();
-    private final Map<Integer, Long> failedAt = new HashMap<>();
-    private long failsUntil;
-    private long othersTryUntil;
+    private final Map<Integer, Failure> lastFailures = new HashMap<>();
+    private final Map<Integer, Failure> earlierFailures = new HashMap<>();
+
+    private record Failure(String worker, long at, boolean isRepeated) {}
 
     /** Doubles each time, unless the last one is long past. */
     private final class Period {
@@ -64,19 +69,33 @@ final class ShardBackOff {
      *
      * @param since when the worker got the shard
      */
-    void onFailure(int shard, long since) {
+    void onFailure(String worker, int shard, long since) {
         long now = host.now();
-        Long before = failedAt.put(shard, now);
-        if (before != null && now - before < LONGEST && now - since < SHORTEST) {
-            failsUntil = now + SHORTEST;
-            othersTryUntil = now + OTHERS_TRY;
+        Failure before = lastFailures.get(shard);
+        boolean isRepeated = before != null && now - before.at < LONGEST && now - since < SHORTEST;
+        earlierFailures.compute(shard, (_, _) -> before);
+        lastFailures.put(shard, new Failure(worker, now, isRepeated));
+    }
+
+    /** A client stops its shards and says that it wants no more at the same time, so a release that came first was no failure. */
+    void onStop(String worker) {
+        for (int shard : List.copyOf(lastFailures.keySet())) {
+            lastFailures.computeIfPresent(
+                    shard,
+                    (_, last) -> last.worker.equals(worker) && host.now() - last.at < STOP_FOLLOWS
+                            ? earlierFailures.remove(shard)
+                            : last);
         }
     }
 
     /** If the work fails in all pods, they try in turn, so the first one that has recovered gets the shard. */
     boolean takesShards() {
-        long now = host.now();
-        return !givesWay() && !(now < failsUntil && host.hasOtherMember(now >= othersTryUntil));
+        long sinceFailure = lastFailures.values().stream()
+                .filter(Failure::isRepeated)
+                .mapToLong(failure -> host.now() - failure.at)
+                .min()
+                .orElse(SHORTEST);
+        return !givesWay() && !(sinceFailure < SHORTEST && host.hasOtherMember(sinceFailure >= OTHERS_TRY));
     }
 
     /** A request without an id has brought a shard that no worker takes. Returns whether this pod has left the roster. */

@@ -137,7 +137,7 @@ public class Workers {
         }
         followTerms();
         Worker worker = worker(poll.worker());
-        worker.wantsMore = poll.wantsMore();
+        setWantsMore(poll.worker(), poll.wantsMore());
         worker.hasLeft &= !poll.wantsMore();
         long pollAfter = pollPeriod();
         Map<ActiveTerm, Duration> validity = new HashMap<>();
@@ -242,7 +242,7 @@ public class Workers {
     public void onShardResigning(String id, int shard, ActiveTerm term) {
         Assignment it = assignments.get(term);
         if (it != null && it.belongsTo(id) && it.isValid() && !term.isHandingOver() && worker(id).wantsMore) {
-            backOff.onFailure(shard, it.assignedAt);
+            backOff.onFailure(id, shard, it.assignedAt);
         }
     }
 
@@ -296,13 +296,19 @@ public class Workers {
 
     /** A worker wants no shards any more. Returns whether it was the last one of this pod. */
     public boolean leave(String id) {
-        Worker worker = worker(id);
-        worker.wantsMore = false;
-        worker.hasLeft = true;
+        setWantsMore(id, false);
+        worker(id).hasLeft = true;
         update();
         // After a restart of the sidecar, a worker has its shards before it has polled.
         return !isAnyPresent(other -> !other.hasLeft)
                 && assignments.values().stream().noneMatch(it -> it.isKept() && !it.belongsTo(id));
+    }
+
+    private void setWantsMore(String id, boolean wantsMore) {
+        if (worker(id).wantsMore && !wantsMore) {
+            backOff.onStop(id);
+        }
+        worker(id).wantsMore = wantsMore;
     }
 
     /** Whether another worker of this pod would begin a term. */

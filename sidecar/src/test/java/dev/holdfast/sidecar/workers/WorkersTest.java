@@ -260,6 +260,24 @@ class WorkersTest {
         assertThat(workers.takesShards()).isTrue();
     }
 
+    @ParameterizedTest
+    @CsvSource({"0, true, true", "0, false, true", "2000, true, false", "2000, false, false"})
+    void releaseThatOvertakesAnOrderlyStopIsNoFailure(long stopsAfter, boolean drains, boolean takes) {
+        Workers workers = new Workers(Kind.SHARDS, lock, History.NONE);
+        lock.hasStandby = true;
+
+        for (int call = 0; call < 2; call++) {
+            fail(workers, 0, 0);
+            lock.millis += stopsAfter;
+            if (drains) {
+                workers.poll(new Workers.Poll("a", Set.of(), false, false));
+            }
+            workers.leave("a");
+        }
+
+        assertThat(workers.takesShards()).isEqualTo(takes);
+    }
+
     private void fail(Workers workers, int shard, long after) {
         ModelTerm term = lock.acquire(shard);
         poll(workers, "a");
