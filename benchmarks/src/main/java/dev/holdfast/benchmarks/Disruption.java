@@ -20,7 +20,12 @@ enum Disruption {
     FREEZE("the application freezes"),
     TWO_REDIS_PODS("two Redis pods deleted, 20 s apart"),
     ALL_REDIS_PODS("all Redis pods deleted"),
+    NO_DNS("a rollout while DNS is frozen"),
+    ALL_PODS("all pods deleted"),
     TWO_REBOOTS("two machines reboot"),
+    THREE_REBOOTS("all three reboot"),
+    REDIS_AND_TWO_REBOOTS("all Redis pods deleted, then two machines reboot"),
+    REDIS_AND_THREE_REBOOTS("all Redis pods deleted, then all three reboot"),
     REBOOT_AND_LOSS("one reboots, then another is lost");
 
     private static final Duration OUTAGE = Duration.ofMinutes(1);
@@ -28,6 +33,9 @@ enum Disruption {
 
     /** A leader works on for less than this without Redis. */
     private static final Duration LEASE = Duration.ofSeconds(10);
+
+    /** By then, deleted Redis pods vote again for a lease of ten seconds. */
+    private static final Duration AFTER_SHORT_QUARANTINE = Duration.ofSeconds(25);
 
     /** After this time, the status of the node set shows a fault, even if that has hit the operator too. */
     private static final Duration STATUS_DELAY = Duration.ofSeconds(30);
@@ -78,14 +86,33 @@ enum Disruption {
                 system.run("delete", "pod", "holdfast-cluster-1-0", "--wait=false");
                 Thread.sleep(LEASE);
             }
-            case ALL_REDIS_PODS -> {
-                system.run("delete", "pod", "--selector=holdfast.dev/node-set=cluster", "--wait=false");
-                Thread.sleep(LEASE);
+            case ALL_REDIS_PODS -> deleteRedisPods(system, LEASE);
+            case NO_DNS -> {
+                var dns = process(cluster, "coredns ").pid();
+                Executables.shell(cluster.home, "kill -STOP " + dns);
+                try {
+                    rollOut(all);
+                    for (var pods : all) {
+                        pods.awaitLeader();
+                    }
+                } finally {
+                    Executables.shell(cluster.home, "kill -CONT " + dns);
+                }
             }
-            case TWO_REBOOTS -> {
+            case ALL_PODS -> {
+                system.run("delete", "pod", "--all", "--all-namespaces", "--wait=false");
+                Thread.sleep(LEASE);
+                return withStatusDelay(() -> {});
+            }
+            case TWO_REBOOTS, THREE_REBOOTS, REDIS_AND_TWO_REBOOTS, REDIS_AND_THREE_REBOOTS -> {
+                if (this == REDIS_AND_TWO_REBOOTS || this == REDIS_AND_THREE_REBOOTS) {
+                    deleteRedisPods(system, AFTER_SHORT_QUARANTINE);
+                }
+                var machines = this == TWO_REBOOTS || this == REDIS_AND_TWO_REBOOTS ? "2 3" : "1 2 3";
                 Executables.shell(
                         cluster.home,
-                        "cd ../e2e/cluster && ./machine lose 2 && ./machine lose 3 && ./machine start 2 && ./machine start 3");
+                        "cd ../e2e/cluster && for step in lose start; do for each in %s; do ./machine $step $each || exit; done; done"
+                                .formatted(machines));
                 Thread.sleep(LEASE);
             }
             case REBOOT_AND_LOSS -> {
@@ -97,6 +124,18 @@ enum Disruption {
             }
         }
         return () -> {};
+    }
+
+    private static void deleteRedisPods(Kubectl system, Duration pause) throws Exception {
+        system.run("delete", "pod", "--selector=holdfast.dev/node-set=cluster", "--wait=false");
+        Thread.sleep(pause);
+    }
+
+    private static ProcessHandle process(BenchmarkCluster cluster, String command) {
+        return cluster.processes().stream()
+                .filter(process -> BenchmarkCluster.commandLine(process).contains(command))
+                .findAny()
+                .orElseThrow();
     }
 
     private static Repair withStatusDelay(Repair repair) {
@@ -133,10 +172,7 @@ enum Disruption {
     }
 
     private static void freezeApiServer(BenchmarkCluster cluster) throws IOException, InterruptedException {
-        var server = cluster.processes().stream()
-                .filter(process -> BenchmarkCluster.commandLine(process).contains("kube-apiserver "))
-                .findAny()
-                .orElseThrow();
+        var server = process(cluster, "kube-apiserver ");
         Executables.shell(
                 cluster.home,
                 "trap 'kill -CONT %1$d' EXIT; kill -STOP %1$d && sleep %2$d"

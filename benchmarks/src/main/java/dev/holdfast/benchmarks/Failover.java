@@ -46,7 +46,7 @@ record Failover(
                 EnumSet.range(Disruption.FREEZE, Disruption.REBOOT_AND_LOSS),
                 true,
                 "Holdfast is a new installation, and its pods have the README's two locks. In the last column, the Mutex lock has no `maxLeaseDuration`, so its namespace keeps the whole quarantine."
-                        + " The machines that reboot or are lost each have a candidate and a Redis node. In the last event, the standbys' machine reboots, and the leaders' machine is lost 20 s later."
+                        + " The machines that reboot or are lost each have a Redis node, and two of them have a candidate. The third has the control plane and DNS. Reboots after a deletion follow it by 25 s. In the last event, the standbys' machine reboots, and the leaders' machine is lost 20 s later."
                         + " The next event waits until all Redis nodes vote again.");
     }
 
