@@ -498,6 +498,11 @@ spec:
                       description: "The address that sidecars connect to."
                       maxLength: 317
                       type: "string"
+                    clusterIP:
+                      description: "The IP address that sidecars use while DNS gives\
+                        \ no response. Not for external nodes."
+                      maxLength: 317
+                      type: "string"
                     name:
                       description: "The node's StatefulSet. For an external node,\
                         \ its position in endpoints, from 0."

@@ -48,6 +48,14 @@ record JsonMap(Map<?, ?> fields) {
         return values.stream().map(String::valueOf).toList();
     }
 
+    /** Empty if it is absent. */
+    Map<String, String> textsByName(String name) {
+        Map<?, ?> values = value(name, Map.class, "an object").orElse(Map.of());
+        return values.entrySet().stream()
+                .collect(toUnmodifiableMap(
+                        entry -> entry.getKey().toString(), entry -> String.valueOf(entry.getValue())));
+    }
+
     /** A list of objects whose values are texts. Empty if it is absent. */
     List<Map<String, String>> labels(String name) {
         List<?> values = value(name, List.class, "a list").orElse(List.of());

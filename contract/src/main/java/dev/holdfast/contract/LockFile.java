@@ -360,6 +360,8 @@ public record LockFile(
      * @param addresses host:port, in order
      * @param external whether people run the nodes, so that an address may lead to another server, or to several
      * @param sharing absent unless several clusters share the set
+     * @param clusterIps by the host of a node, the IP address of its {@linkplain PodContract#clusterIpService second Service}.
+     *     Unlike the other components, these may change while a sidecar runs
      */
     public record Nodes(
             String name,
@@ -370,7 +372,27 @@ public record LockFile(
             boolean functions,
             List<String> addresses,
             boolean external,
-            Optional<Sharing> sharing) {
+            Optional<Sharing> sharing,
+            Map<String, String> clusterIps) {
+
+        /** Nodes without {@link #clusterIps}. */
+        public Nodes(
+                String name,
+                String uid,
+                Duration maxLeaseDuration,
+                boolean durable,
+                boolean tls,
+                boolean functions,
+                List<String> addresses,
+                boolean external,
+                Optional<Sharing> sharing) {
+            this(name, uid, maxLeaseDuration, durable, tls, functions, addresses, external, sharing, Map.of());
+        }
+
+        /** The same nodes, with other {@link #clusterIps}. */
+        public Nodes withClusterIps(Map<String, String> ips) {
+            return new Nodes(name, uid, maxLeaseDuration, durable, tls, functions, addresses, external, sharing, ips);
+        }
 
         private Map<String, Object> toJson(boolean isLimited) {
             Map<String, Object> json = new LinkedHashMap<>();
@@ -393,6 +415,9 @@ public record LockFile(
                 json.put("cluster", shared.cluster());
                 json.put("clusters", shared.clusters());
             });
+            if (!clusterIps.isEmpty()) {
+                json.put("clusterIPs", new TreeMap<>(clusterIps));
+            }
             return json;
         }
 
@@ -409,7 +434,8 @@ public record LockFile(
                     json.flag("external"),
                     isShared
                             ? Optional.of(new Sharing(json.text("cluster"), json.texts("clusters")))
-                            : Optional.empty());
+                            : Optional.empty(),
+                    json.textsByName("clusterIPs"));
         }
     }
 }

@@ -145,16 +145,21 @@ public final class PodContract {
         return "holdfast-" + nodeSet + "-credentials";
     }
 
-    /** The second Service of a node of the cluster's Redis. Its address outlasts the node's pod, so no DNS cache delays a new pod. */
+    /** The second Service of a node that the operator runs. Its address outlasts the node's pod, so no DNS cache delays a new pod. */
     public static String clusterIpService(String node) {
         return node + "-ip";
     }
 
     /** The name of that Service for the name of the node's headless one; empty for any other host. */
-    public static Optional<String> fallbackHost(String host) {
+    public static Optional<String> clusterIpHost(String host) {
         int dot = host.indexOf('.');
-        return host.startsWith("holdfast-" + CLUSTER_NODE_SET + '-') && host.endsWith(".svc")
+        return host.startsWith("holdfast-") && host.endsWith(".svc")
                 ? Optional.of(clusterIpService(host.substring(0, dot)) + host.substring(dot))
                 : Optional.empty();
+    }
+
+    /** {@link #clusterIpHost}, but only for a node of the cluster's Redis. Sidecars up to 0.0.5 use no others. */
+    public static Optional<String> fallbackHost(String host) {
+        return clusterIpHost(host).filter(_ -> host.startsWith("holdfast-" + CLUSTER_NODE_SET + '-'));
     }
 }

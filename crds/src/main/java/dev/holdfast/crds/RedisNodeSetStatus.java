@@ -63,5 +63,16 @@ public record RedisNodeSetStatus(
             State state,
 
             @JsonPropertyDescription("Why the node does not vote.") @Size(max = 32_768) @Nullable
-            String reason) {}
+            String reason,
+
+            @JsonPropertyDescription(
+                    "The IP address that sidecars use while DNS gives no response. Not for external nodes.")
+            @Nullable
+            String clusterIP) {
+
+        /** A node without {@code clusterIP}. */
+        public Node(String name, String address, State state, @Nullable String reason) {
+            this(name, address, state, reason, null);
+        }
+    }
 }

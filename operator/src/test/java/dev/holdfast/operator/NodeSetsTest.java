@@ -4,7 +4,9 @@ import static dev.holdfast.operator.TestNamespace.SOON;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.contract.LockFile;
 import dev.holdfast.contract.LockFile.AppHealth;
+import dev.holdfast.operator.api.Json;
 import dev.holdfast.sidecar.config.LockConfig;
 import dev.holdfast.sidecar.config.SidecarConfig;
 import io.fabric8.kubernetes.api.model.apps.StatefulSet;
@@ -12,6 +14,7 @@ import io.fabric8.kubernetes.client.utils.Serialization;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import org.junit.jupiter.api.AfterEach;
@@ -40,6 +43,33 @@ class NodeSetsTest {
     @AfterEach
     void stop() {
         loops.close();
+    }
+
+    @Test
+    void fileOfALockFollowsTheClusterIpsOfItsNodesAndKeepsTheirAddresses() {
+        namespace.createLock("payments", "{}");
+        namespace.bringUpNodes();
+        namespace.awaitLock("payments", "Ready", "Ready");
+        await().atMost(SOON).until(() -> nodesInFile().clusterIps().size() == 3);
+        List<String> addresses = nodesInFile().addresses();
+        var service = server.client().services().inNamespace(namespace.name()).withName("holdfast-default-1-ip");
+        String uid = service.get().getMetadata().getUid();
+
+        service.delete();
+
+        await().atMost(SOON).ignoreExceptions().untilAsserted(() -> {
+            assertThat(service.get().getMetadata().getUid()).isNotEqualTo(uid);
+            assertThat(nodesInFile().clusterIps())
+                    .containsEntry(
+                            "holdfast-default-1." + namespace.name() + ".svc",
+                            service.get().getSpec().getClusterIP());
+        });
+        assertThat(nodesInFile().addresses()).isEqualTo(addresses);
+    }
+
+    private LockFile.Nodes nodesInFile() {
+        return LockFile.ofJson(Json.fieldsOf(Objects.requireNonNull(namespace.configuration("payments"))))
+                .nodeSet();
     }
 
     @Test

@@ -13,6 +13,7 @@ import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.ElectionEvent;
 import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.redlock.redis.NodeSet;
+import dev.holdfast.sidecar.config.ClusterIps;
 import dev.holdfast.sidecar.config.ConfigWatch;
 import dev.holdfast.sidecar.config.LockConfig;
 import dev.holdfast.sidecar.config.SidecarConfig;
@@ -241,7 +242,7 @@ public final class SidecarMain {
     private Redlock nodes(NodeSet set) {
         return nodeSets.computeIfAbsent(set.uid(), _ -> {
             RedlockObserver observer = metrics.observer(set.name(), set.nodes().size());
-            Redlock opened = set.open(config.pod(), environment, observer);
+            Redlock opened = ClusterIps.addTo(set, config.lockFolder()).open(config.pod(), environment, observer);
             state.keep(opened, set.uid());
             serving.thenRun(opened::start);
             metrics.add(set.name(), opened);

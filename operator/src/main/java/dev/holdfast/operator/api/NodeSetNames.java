@@ -5,6 +5,8 @@ import dev.holdfast.crds.NamedNode;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.crds.RedisNodeSetSpec.External;
 import dev.holdfast.crds.RedisNodeSetSpec.Tls;
+import dev.holdfast.crds.RedisNodeSetStatus.Node;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
@@ -145,6 +147,19 @@ public record NodeSetNames(String set, String namespace) {
                                 external.endpoints().stream(),
                                 external.nodes().values().stream().map(NamedNode::address))
                         .toList();
+    }
+
+    /** The ClusterIPs in a set's status, by the hosts of their nodes. */
+    public static Map<String, String> clusterIps(RedisNodeSet nodeSet) {
+        Map<String, String> ips = new HashMap<>();
+        if (nodeSet.getStatus() != null) {
+            for (Node node : nodeSet.getStatus().nodes()) {
+                if (node.clusterIP() != null) {
+                    ips.put(node.address().replace(":" + PORT, ""), node.clusterIP());
+                }
+            }
+        }
+        return Map.copyOf(ips);
     }
 
     /** The name of a node set in messages. */

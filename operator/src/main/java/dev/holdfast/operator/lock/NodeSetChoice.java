@@ -86,9 +86,13 @@ final class NodeSetChoice {
                             + DurationText.format(longest) + " of " + NodeSetNames.inMessages(name)
                             + "; shorten it, or delete the lock and apply it again with another node set");
         }
-        return isOnCluster
+        LockNodes nodes = isOnCluster
                 ? clusterNodes.apply(lock.getMetadata().getNamespace())
                 : LockNodes.of(set.get(), nodeSets.clusterName());
+        // These come from the set in this cache, because its changes start the lock's reconciliation.
+        return nodes instanceof LockNodes.Ready(var told, var quorum, var summary)
+                ? new LockNodes.Ready(told.withClusterIps(NodeSetNames.clusterIps(set.get())), quorum, summary)
+                : nodes;
     }
 
     private String withoutNodeSet(String name) {

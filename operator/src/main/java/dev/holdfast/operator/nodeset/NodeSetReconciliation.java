@@ -1,5 +1,6 @@
 package dev.holdfast.operator.nodeset;
 
+import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.crds.RedisNodeSetStatus;
 import dev.holdfast.crds.RedisNodeSetStatus.Node;
@@ -28,6 +29,7 @@ import dev.holdfast.operator.nodeset.redis.NodeFiles;
 import dev.holdfast.redlock.NodeStatus;
 import dev.holdfast.redlock.redis.KeptKeys;
 import io.fabric8.kubernetes.api.model.Pod;
+import io.fabric8.kubernetes.api.model.Service;
 import io.fabric8.kubernetes.api.model.apps.StatefulSet;
 import io.fabric8.kubernetes.api.model.networking.v1.NetworkPolicy;
 import io.fabric8.kubernetes.client.KubernetesClient;
@@ -113,7 +115,7 @@ final class NodeSetReconciliation {
         // Before the bootstrap, no node votes. So the operator can replace a node that does not start.
         Supplier<List<Node>> inspection = () -> bootstrap.isOver() ? inspectNodes(files, statefulSets) : List.of();
         List<Node> nodes = inspection.get();
-        NodeSetStatus status = new NodeSetStatus(set, bootstrap, nodes);
+        NodeSetStatus status = new NodeSetStatus(set, bootstrap, withClusterIps(nodes));
         copyKeptKeys(nodes, files.credentials());
         status.quorumExpectedAt = watchQuarantines(nodes, files.credentials());
         errors.applyOrThrow("Pod", () -> tools.replacement.showVotes(statefulSets, nodes));
@@ -160,11 +162,8 @@ final class NodeSetReconciliation {
         NodeSetResources wanted = new NodeSetResources(set, files);
         NetworkPolicy policy = wanted.networkPolicy(tools.settings.operatorNamespace(), tenants.areInAllNamespaces());
         errors.collect("Service", () -> objects.services.apply(set, wanted.services(), context));
-        if (tools.settings.isForAll(set)) {
-            // They only save time, so a quota that refuses them must not show as a fault.
-            new ApplyErrors()
-                    .collect("Service", () -> objects.services.apply(set, wanted.clusterIpServices(), context));
-        }
+        // The nodes work without these, so a quota that refuses them must not show as a fault.
+        new ApplyErrors().collect("Service", () -> objects.services.apply(set, wanted.clusterIpServices(), context));
         errors.collect("NetworkPolicy", () -> objects.networkPolicies.apply(set, List.of(policy), context));
         errors.collect("PodDisruptionBudget", () -> objects.budgets.apply(set, List.of(wanted.budget()), context));
         errors.collect(
@@ -182,6 +181,25 @@ final class NodeSetReconciliation {
                 .map(node -> node.getMetadata().getName())
                 .collect(Collectors.toSet());
         return tenants.addVotes(tools.nodes.inspect(set, files.credentials()), ready);
+    }
+
+    /** The files of locks take these addresses from the status. */
+    private List<Node> withClusterIps(List<Node> nodes) {
+        Map<String, String> ips = context.getSecondaryResourcesAsStream(Service.class)
+                .filter(service ->
+                        service.getSpec() != null && service.getSpec().getClusterIP() != null)
+                .filter(service -> !service.getSpec().getClusterIP().equals("None") && !service.isMarkedForDeletion())
+                .collect(Collectors.toMap(
+                        service -> service.getMetadata().getName(),
+                        service -> service.getSpec().getClusterIP()));
+        return nodes.stream()
+                .map(node -> new Node(
+                        node.name(),
+                        node.address(),
+                        node.state(),
+                        node.reason(),
+                        ips.get(PodContract.clusterIpService(node.name()))))
+                .toList();
     }
 
     /** Gives a node that has restarted the keys that {@code keepFor} still refuses. */

@@ -15,6 +15,8 @@ final class Failures {
 
     static final String UNREQUESTED = "it sent a reply without a request";
 
+    static final String NO_DNS_RESPONSE = "DNS gives no response for its name";
+
     static final String FULL = "it is out of memory; it renews and releases leases, but grants no locks";
 
     /** How the errors of Redis begin, and what they mean. The first that fits counts. */
@@ -76,6 +78,9 @@ final class Failures {
         }
         if (tls) {
             return "no TLS with it, or its certificate is not trusted: " + message(root);
+        }
+        if (root instanceof NodeResolver.NoResponseException) {
+            return NO_DNS_RESPONSE;
         }
         if (root instanceof UnknownHostException) {
             // The resolver's message varies from call to call, but a node's reason must only change when its status

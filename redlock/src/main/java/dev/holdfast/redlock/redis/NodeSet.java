@@ -184,8 +184,14 @@ public record NodeSet(
      * A node's address.
      *
      * @param fallbackHost another name of the same server, for when {@code host} cannot be reached. TLS still checks {@code host}
+     * @param resolver looks up both names; if absent, only the system's resolver does
      */
-    public record Endpoint(String host, int port, Optional<String> fallbackHost) {
+    public record Endpoint(String host, int port, Optional<String> fallbackHost, Optional<NodeResolver> resolver) {
+
+        /** An address without a resolver. */
+        public Endpoint(String host, int port, Optional<String> fallbackHost) {
+            this(host, port, fallbackHost, Optional.empty());
+        }
 
         /** An address without a fallback. */
         public Endpoint(String host, int port) {
@@ -194,7 +200,12 @@ public record NodeSet(
 
         /** The same address, with the fallback that the function returns for its host. */
         public Endpoint withFallback(Function<String, Optional<String>> ofHost) {
-            return new Endpoint(host, port, ofHost.apply(host));
+            return new Endpoint(host, port, ofHost.apply(host), resolver);
+        }
+
+        /** The same address, with this resolver. */
+        public Endpoint withResolver(NodeResolver other) {
+            return new Endpoint(host, port, fallbackHost, Optional.of(other));
         }
 
         /**

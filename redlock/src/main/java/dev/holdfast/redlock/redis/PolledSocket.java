@@ -9,6 +9,7 @@ import java.net.Socket;
 import java.net.SocketAddress;
 import java.net.SocketException;
 import java.net.SocketTimeoutException;
+import java.net.UnknownHostException;
 import java.nio.ByteBuffer;
 import java.nio.channels.SocketChannel;
 import java.util.ArrayList;
@@ -41,23 +42,27 @@ final class PolledSocket extends Socket {
     /** A fallback shares the timeout, so that a node that is down costs no more time. The socket blocks at first. */
     static PolledSocket open(NodeSet.Endpoint node, int connectMillis, int readMillis) throws IOException {
         if (node.fallbackHost().isEmpty()) {
-            return open(node.host(), node.port(), connectMillis, readMillis);
+            return open(node, node.host(), connectMillis, readMillis);
         }
         try {
-            return open(node.host(), node.port(), connectMillis / 2, readMillis);
+            return open(node, node.host(), connectMillis / 2, readMillis);
         } catch (IOException first) {
             try {
-                return open(node.fallbackHost().get(), node.port(), connectMillis / 2, readMillis);
+                return open(node, node.fallbackHost().get(), connectMillis / 2, readMillis);
             } catch (IOException second) {
-                first.addSuppressed(second);
-                throw first;
+                // The fallback need not exist, so the failure of a connection says more than that of a lookup.
+                throw second instanceof UnknownHostException ? first : second;
             }
         }
     }
 
     /** Tries the addresses of the name in a random order, as Jedis does. */
-    private static PolledSocket open(String host, int port, int connectMillis, int readMillis) throws IOException {
-        List<InetAddress> addresses = new ArrayList<>(List.of(InetAddress.getAllByName(host)));
+    private static PolledSocket open(NodeSet.Endpoint node, String name, int connectMillis, int readMillis)
+            throws IOException {
+        List<InetAddress> addresses = new ArrayList<>(
+                node.resolver().isPresent()
+                        ? node.resolver().get().resolve(node, name)
+                        : List.of(InetAddress.getAllByName(name)));
         Collections.shuffle(addresses);
         while (true) {
             SocketChannel channel = SocketChannel.open();
@@ -68,7 +73,7 @@ final class PolledSocket extends Socket {
                 socket.setSoLinger(true, 0); // Closing drops the requests that have not left yet.
                 socket.setSendBufferSize(SEND_BUFFER);
                 socket.setSoTimeout(readMillis);
-                socket.connect(new InetSocketAddress(addresses.removeLast(), port), connectMillis);
+                socket.connect(new InetSocketAddress(addresses.removeLast(), node.port()), connectMillis);
                 return new PolledSocket(channel);
             } catch (IOException e) {
                 channel.close();

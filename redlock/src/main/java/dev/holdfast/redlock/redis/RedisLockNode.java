@@ -461,7 +461,7 @@ final class RedisLockNode implements LockNode {
 
     private void failOverdue(Tick now) {
         boolean isConnected = connection != null;
-        String reason = isConnected ? "no answer in time" : "no connection in time";
+        String reason = isConnected ? "no answer in time" : whyNotConnected();
         forEachPending(pending -> {
             if (pending.age.elapsed(now) >= timeouts.of(pending.request, isConnected)) {
                 answer(pending, new Reply.Unreachable(reason));
@@ -473,6 +473,13 @@ final class RedisLockNode implements LockNode {
             timeouts.backOff(now);
             disconnect(reason);
         }
+    }
+
+    private String whyNotConnected() {
+        NodeSet.Endpoint endpoint = set.nodes().get(node);
+        boolean waitsForDns =
+                endpoint.resolver().filter(it -> it.isWaiting(endpoint)).isPresent();
+        return waitsForDns ? Failures.NO_DNS_RESPONSE : "no connection in time";
     }
 
     // Notifications.

@@ -3,7 +3,6 @@ package dev.holdfast.sidecar.config;
 import dev.holdfast.contract.LockFile;
 import dev.holdfast.contract.LockFile.AppHealth;
 import dev.holdfast.contract.LockMode;
-import dev.holdfast.contract.PodContract;
 import dev.holdfast.contract.Sharing;
 import dev.holdfast.contract.SidecarFiles;
 import dev.holdfast.redlock.Lock;
@@ -95,10 +94,8 @@ public record LockConfig(
     }
 
     private static NodeSet nodeSet(Path directory, LockFile.Nodes nodes) {
-        List<Endpoint> endpoints = nodes.addresses().stream()
-                .map(Endpoint::parse)
-                .map(node -> nodes.functions() ? node.withFallback(PodContract::fallbackHost) : node)
-                .toList();
+        List<Endpoint> endpoints =
+                nodes.addresses().stream().map(Endpoint::parse).toList();
         Path folder = directory.resolve(SidecarFiles.credentials(nodes.name()));
         Security security = new Security(
                 () -> credentials(folder),

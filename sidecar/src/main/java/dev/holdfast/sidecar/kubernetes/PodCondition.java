@@ -143,7 +143,11 @@ record PodCondition(
         long voting = election.nodes().stream()
                 .filter(node -> node.state() == NodeStatus.State.VOTING)
                 .count();
-        return CandidateReport.noQuorum(voting, election.nodes().size(), election.quorum());
+        CandidateReport report =
+                CandidateReport.noQuorum(voting, election.nodes().size(), election.quorum());
+        return ConnectionFailures.of(election.nodes())
+                .map(seen -> seen.addTo(report))
+                .orElse(report);
     }
 
     /** What replaces this condition when the process stops. It removes the same annotation. */

@@ -56,6 +56,8 @@ class SettingsReachTheSidecarTest {
         Map<String, Record> changed = changes(ONE, OTHER);
         // Only external nodes can be shared, so the test below changes that.
         assertThat(changed.remove("nodeSet.sharing")).isEqualTo(ONE);
+        // Each connection reads these itself; see WithoutDnsTest.
+        assertThat(changed.remove("nodeSet.clusterIps")).isEqualTo(ONE);
         // Only people read the namespace. This also shows that an unused setting would be found.
         assertThat(used((LockFile) Objects.requireNonNull(changed.remove("namespace"))))
                 .isEqualTo(used(ONE));

@@ -1,0 +1,60 @@
+package dev.holdfast.sidecar.config;
+
+import dev.holdfast.contract.LockFile;
+import dev.holdfast.contract.PodContract;
+import dev.holdfast.redlock.redis.NodeResolver;
+import dev.holdfast.redlock.redis.NodeSet;
+import dev.holdfast.redlock.redis.NodeSet.Endpoint;
+import io.vertx.core.json.DecodeException;
+import io.vertx.core.json.JsonObject;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Function;
+
+/** Lets a sidecar reach the operator's Redis nodes through their Services with a ClusterIP, also without DNS. */
+public final class ClusterIps {
+
+    private ClusterIps() {}
+
+    /** The same set, whose connections use the addresses that the files of its locks have at the time. */
+    public static NodeSet addTo(NodeSet set, Path lockFolder) {
+        Function<String, Optional<InetAddress>> known =
+                set.external() ? _ -> Optional.empty() : host -> read(lockFolder, set.uid(), host);
+        NodeResolver resolver = new NodeResolver(known);
+        List<Endpoint> nodes = set.nodes().stream()
+                .map(node -> set.external() ? node : node.withFallback(PodContract::clusterIpHost))
+                .map(node -> node.withResolver(resolver))
+                .toList();
+        return new NodeSet(
+                set.name(),
+                set.uid(),
+                nodes,
+                set.maxLease(),
+                set.durable(),
+                set.functions(),
+                set.security(),
+                set.external(),
+                set.clusters());
+    }
+
+    /** A file with another uid has the addresses of other nodes, even if their names are the same. */
+    private static Optional<InetAddress> read(Path lockFolder, String uid, String host) {
+        try {
+            for (Path file : SidecarConfig.files(lockFolder)) {
+                LockFile.Nodes nodes = LockFile.ofJson(new JsonObject(Files.readString(file)).getMap())
+                        .nodeSet();
+                String ip = nodes.clusterIps().get(host);
+                if (ip != null && nodes.uid().equals(uid)) {
+                    return Optional.of(InetAddress.ofLiteral(ip));
+                }
+            }
+        } catch (IOException | DecodeException | IllegalArgumentException _) {
+            // The configuration's watch reports a damaged file.
+        }
+        return Optional.empty();
+    }
+}

@@ -1,0 +1,80 @@
+package dev.holdfast.sidecar.kubernetes;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.holdfast.contract.CandidateReport;
+import dev.holdfast.contract.CandidateReport.Cause;
+import dev.holdfast.contract.ConnectionFailure;
+import dev.holdfast.redlock.Lock;
+import dev.holdfast.redlock.NodeStatus;
+import dev.holdfast.redlock.Redlock;
+import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.redis.NodeSet;
+import dev.holdfast.redlock.redis.NodeSet.Credentials;
+import dev.holdfast.redlock.redis.NodeSet.Endpoint;
+import dev.holdfast.redlock.redis.NodeSet.Security;
+import dev.holdfast.redlock.redis.RedisProcess;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+
+@Timeout(60)
+class ConnectionFailuresTest {
+
+    @Test
+    void conditionSaysWhatTheEngineHasSeen() throws Exception {
+        try (RedisProcess server = RedisProcess.any("--requirepass", "right")) {
+            awaitFailure(new Endpoint("[no name]", 6379), "no such name");
+            awaitFailure(server.endpoint(), "password refused");
+            server.freeze();
+            awaitFailure(server.endpoint(), "timeout");
+            server.kill();
+            awaitFailure(server.endpoint(), "connection refused");
+        }
+    }
+
+    private static void awaitFailure(Endpoint node, String failure) {
+        Security login = new Security(() -> Optional.of(new Credentials("default", "wrong")), Optional.empty());
+        Duration lease = Duration.ofSeconds(1);
+        try (Redlock redlock = NodeSet.managed("set", "uid", List.of(node), lease, false, login)
+                        .open("pod");
+                Election election =
+                        new Election(redlock, new Lock("payments", lease, Duration.ZERO, Optional.empty(), 1, true))) {
+            election.start();
+            Awaitility.await()
+                    .untilAsserted(() -> assertThat(
+                                    PodCondition.of(election, false, false).message())
+                            .isEqualTo("no quorum: 0 of 1 nodes, 1 needed (" + failure + ")"));
+        }
+    }
+
+    @Test
+    void mostCommonFailureCounts() {
+        String dns = "DNS gives no response for its name";
+
+        assertThat(of("Connect timed out", "no answer in time", dns)).contains(ConnectionFailure.TIMEOUT);
+        assertThat(of("Connect timed out", dns, "status not known yet")).contains(ConnectionFailure.NO_DNS_RESPONSE);
+        assertThat(of("status not known yet")).isEmpty();
+    }
+
+    private static Optional<ConnectionFailure> of(String... reasons) {
+        return ConnectionFailures.of(Stream.of(reasons)
+                .map(reason -> new NodeStatus("a:6379", NodeStatus.State.UNREACHABLE, reason, 0))
+                .toList());
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void operatorReadsTheFailureAndTheCause(ConnectionFailure failure) {
+        CandidateReport report = failure.addTo(CandidateReport.noQuorum(0, 3, 2));
+
+        assertThat(ConnectionFailure.in(report.conditionMessage())).contains(failure);
+        assertThat(Cause.of(report.reason(), report.conditionMessage())).contains(Cause.NO_QUORUM);
+    }
+}
