@@ -1,5 +1,6 @@
 package dev.holdfast.operator;
 
+import dev.holdfast.operator.api.Poller;
 import io.fabric8.kubernetes.api.model.coordination.v1.Lease;
 import io.fabric8.kubernetes.api.model.coordination.v1.LeaseBuilder;
 import io.fabric8.kubernetes.client.ConfigBuilder;
@@ -18,6 +19,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -44,6 +46,8 @@ final class LeaderElection implements AutoCloseable {
     private static final Duration RETRY = Duration.ofSeconds(2);
     private static final Duration VACANT = LEASE_DURATION.multipliedBy(2);
 
+    private static final Duration STANDBY_POLL = Duration.ofMillis(500);
+
     private static final Duration PATIENCE = Duration.ofSeconds(10);
     /** The elector notices the end of its lease only between two requests, so a request that hangs must fail soon. */
     private static final Duration REQUEST = Duration.ofSeconds(4);
@@ -62,6 +66,7 @@ final class LeaderElection implements AutoCloseable {
     private volatile boolean closed;
     private volatile boolean hasReadLocks;
     private volatile boolean leading;
+    private volatile BooleanSupplier lacksQuorum = () -> false;
 
     /**
      * Starts nothing yet.
@@ -121,6 +126,11 @@ final class LeaderElection implements AutoCloseable {
         return leading;
     }
 
+    /** Whether this replica leads, and the cluster's Redis has no quorum. */
+    boolean awaitsQuorum() {
+        return leading && lacksQuorum.getAsBoolean();
+    }
+
     /** Whether any loops have filled their caches since the start of this process. */
     boolean hasReadLocks() {
         return hasReadLocks;
@@ -152,14 +162,21 @@ final class LeaderElection implements AutoCloseable {
         AtomicBoolean lost = new AtomicBoolean();
         Future<?> election = CompletableFuture.completedFuture(null);
         try (Reconciliation started = loops.apply(client);
-                StandIn standIn = new StandIn(() -> lease().get(), identity, started::newSweep)) {
+                StandIn standIn = new StandIn(() -> lease().get(), identity, started::newSweep);
+                Poller standby = new Poller("standby-watch", STANDBY_POLL, () -> {
+                    if (!won.get()) {
+                        started.standBy(standIn.mayLeaderBeLost());
+                    }
+                })) {
             started.fillCaches();
             election = elector(won, lost).start();
             standIn.start();
+            standby.start();
             hasReadLocks = true;
             while (!lost.get() && !closed && !started.isOutdated()) {
                 if (won.get() && !leading) {
                     started.reconcile();
+                    lacksQuorum = started::lacksQuorum;
                     leading = true;
                     log.atInfo().addKeyValue("identity", identity).log("this replica reconciles");
                 }

@@ -23,6 +23,7 @@ final class LeaderPulse {
     private boolean followsAnother;
     private @Nullable Long leadsSince;
     private boolean isMissed;
+    private boolean hasSeenRenewal;
 
     /** @param identity of this replica, as the Lease names it */
     LeaderPulse(String identity) {
@@ -39,6 +40,7 @@ final class LeaderPulse {
             isMissed = followsAnother && now - leadsSince < WARM_UP.toNanos();
         } else {
             if (!lease.getMetadata().getResourceVersion().equals(version)) {
+                hasSeenRenewal |= version != null;
                 version = lease.getMetadata().getResourceVersion();
                 versionSince = now;
             }
@@ -51,6 +53,11 @@ final class LeaderPulse {
     /** Whether the leader is silent or has left, or this replica has only just taken its place. */
     boolean isMissed() {
         return isMissed;
+    }
+
+    /** Whether another replica has the Lease, and is missed or has not been seen to renew it yet. */
+    boolean mayBeLost() {
+        return followsAnother && (isMissed || !hasSeenRenewal);
     }
 
     /** Whether this replica leads, and its loops need no help. */

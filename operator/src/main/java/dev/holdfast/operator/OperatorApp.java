@@ -198,6 +198,10 @@ final class OperatorApp implements AutoCloseable {
         return leadership.isLeading();
     }
 
+    boolean awaitsQuorum() {
+        return leadership.awaitsQuorum();
+    }
+
     /** Makes this replica unready. Everything else continues. */
     void leave() {
         leaving = true;

@@ -21,6 +21,11 @@ public final class OperatorMain {
     /** The API server may still know this replica's address for this long. */
     private static final Duration LINGER = Duration.ofSeconds(3);
 
+    /** Enough for new Redis pods and the quarantine of a default lease. It leaves time to close within the grace period. */
+    private static final Duration LONGEST_WAIT_FOR_QUORUM = Duration.ofSeconds(17);
+
+    private static final Duration POLL = Duration.ofMillis(200);
+
     private OperatorMain() {}
 
     public static void main(String[] arguments) throws InterruptedException {
@@ -55,11 +60,23 @@ public final class OperatorMain {
         replica.leave();
         try {
             Thread.sleep(LINGER);
+            awaitQuorum(replica);
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
         }
         replica.close();
         Runtime.getRuntime().halt(0);
+    }
+
+    /** If the Redis pods were deleted too, their quarantine would begin only when the next leader has started. */
+    private static void awaitQuorum(OperatorApp replica) throws InterruptedException {
+        if (replica.awaitsQuorum()) {
+            log.info("this replica ends when the cluster's Redis has a quorum again, or in some seconds");
+        }
+        long began = System.nanoTime();
+        while (replica.awaitsQuorum() && System.nanoTime() - began < LONGEST_WAIT_FOR_QUORUM.toNanos()) {
+            Thread.sleep(POLL);
+        }
     }
 
     /** Uses the logger, so that every line of this process is JSON. */

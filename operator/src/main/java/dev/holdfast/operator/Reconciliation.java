@@ -16,6 +16,7 @@ import dev.holdfast.operator.nodeset.NodeSetReconciler;
 import dev.holdfast.operator.nodeset.NodeSetSettings;
 import dev.holdfast.operator.nodeset.OwnNodeSet;
 import dev.holdfast.operator.nodeset.clusters.SharedSets;
+import dev.holdfast.operator.nodeset.managed.NodeBootstrap;
 import dev.holdfast.operator.nodeset.redis.NodeBars;
 import dev.holdfast.operator.nodeset.redis.NodeClient;
 import dev.holdfast.operator.nodeset.redis.NodeClient.YieldingClient;
@@ -28,9 +29,11 @@ import io.javaoperatorsdk.operator.Operator;
 import io.javaoperatorsdk.operator.api.monitoring.Metrics;
 import io.javaoperatorsdk.operator.api.reconciler.Reconciler;
 import io.javaoperatorsdk.operator.processing.Controller;
+import io.javaoperatorsdk.operator.processing.event.ResourceID;
 import java.time.Clock;
 import java.time.Duration;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Collectors;
@@ -218,6 +221,29 @@ final class Reconciliation implements AutoCloseable {
         return new HolderSweep(locks, lockReconciler);
     }
 
+    /** Call it again and again after {@link #fillCaches}, while this replica does not lead. Blocks for round trips. */
+    void standBy(boolean mayLeaderBeLost) {
+        clusterRedis()
+                .filter(_ -> mayLeaderBeLost)
+                .ifPresentOrElse(setReconciler::watchAsStandby, setReconciler::pauseWatch);
+    }
+
+    /** By its status. Call it after {@link #fillCaches}. */
+    boolean lacksQuorum() {
+        return clusterRedis()
+                .map(RedisNodeSet::getStatus)
+                .filter(status -> status.voting() < status.quorum())
+                .isPresent();
+    }
+
+    /** Empty unless the operator runs its nodes, and has admitted them. */
+    private Optional<RedisNodeSet> clusterRedis() {
+        return nodeSets.getEventSourceManager()
+                .getControllerEventSource()
+                .get(new ResourceID(PodContract.CLUSTER_NODE_SET, settings.operatorNamespace()))
+                .filter(set -> set.getSpec().external() == null && NodeBootstrap.isAdmitted(set));
+    }
+
     /** Only the leader does this. */
     void guardRollbacks() {
         rollbackGuard.start();
@@ -239,6 +265,7 @@ final class Reconciliation implements AutoCloseable {
         locks.stop();
         nodeSets.stop();
         operator.stop(); // Waits for the running reconciliations.
+        setReconciler.endWatch();
         sharedSets.close();
         namespaces.stop();
     }

@@ -28,6 +28,7 @@ final class StandIn implements AutoCloseable {
     private final Supplier<HolderSweep> sweeps;
     private final Thread thread = Thread.ofVirtual().name("stand-in").unstarted(this::run);
     private volatile boolean closed;
+    private volatile boolean mayLeaderBeLost;
     /** Null while a leader does the work. */
     private @Nullable HolderSweep sweep;
 
@@ -48,10 +49,16 @@ final class StandIn implements AutoCloseable {
         thread.start();
     }
 
+    /** As of the last reading of the Lease. */
+    boolean mayLeaderBeLost() {
+        return mayLeaderBeLost;
+    }
+
     private void run() {
         try {
             while (!closed && !pulse.hasTakenOver(System.nanoTime())) {
                 pulse.observe(read(), System.nanoTime());
+                mayLeaderBeLost = pulse.mayBeLost();
                 if (pulse.isMissed()) {
                     sweepFor(READ);
                 } else {

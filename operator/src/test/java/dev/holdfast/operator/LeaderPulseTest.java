@@ -43,6 +43,16 @@ class LeaderPulseTest {
     }
 
     @Test
+    void newReplicaDoubtsTheLeaderUntilItsFirstRenewal() {
+        pulse.observe(lease("other", 1, 15), at(0));
+        assertThat(pulse.mayBeLost()).isTrue();
+        pulse.observe(lease("other", 2, 15), at(2));
+        assertThat(pulse.mayBeLost()).isFalse();
+        pulse.observe(lease("other", 2, 15), at(5));
+        assertThat(pulse.mayBeLost()).isTrue();
+    }
+
+    @Test
     void leaderThatHasLeftIsMissedAtOnce() {
         assertThat(isMissed(0, lease("other", 1, LeaderElection.RELEASED_SECONDS)))
                 .isTrue();

@@ -32,6 +32,8 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import org.junit.jupiter.api.AfterEach;
@@ -55,6 +57,9 @@ class QuarantineBoundsTest {
 
     private final List<Reconciliation> leaders = new ArrayList<>();
     private final List<RedisNodeClient> connections = new ArrayList<>();
+    /** How long each quarantine had lasted when it was to end early. */
+    private final List<Duration> quarantines = new CopyOnWriteArrayList<>();
+
     private ApiServer server;
     private KubernetesClient client;
     private TestNamespace operator;
@@ -86,14 +91,21 @@ class QuarantineBoundsTest {
         assertThat(bound()).isEqualTo(ofSeconds(1));
     }
 
-    @SuppressWarnings("unchecked")
     private void startLeader() {
+        Reconciliation leader = newReplica();
+        leader.start();
+        leader.applyClusterNodeSet();
+    }
+
+    @SuppressWarnings("unchecked")
+    private Reconciliation newReplica() {
         RedisNodeClient nodes = redis.nodes();
         connections.add(nodes);
         NodeClient observed = (NodeClient) Proxy.newProxyInstance(
                 NodeClient.class.getClassLoader(), new Class<?>[] {NodeClient.class}, (_, method, arguments) -> {
                     if (method.getName().equals("watchQuarantine")) {
                         early = (Function<String, Optional<EarlyAdmission>>) arguments[2];
+                        arguments[2] = early.andThen(found -> found.map(this::recording));
                     }
                     return method.invoke(nodes, arguments);
                 });
@@ -106,8 +118,22 @@ class QuarantineBoundsTest {
                 "sidecar");
         var leader = new Reconciliation(client, observed, Set.of(shop.name()), settings, Map.of(), Metrics.NOOP);
         leaders.add(leader);
-        leader.start();
-        leader.applyClusterNodeSet();
+        return leader;
+    }
+
+    private EarlyAdmission recording(EarlyAdmission real) {
+        return new EarlyAdmission() {
+            @Override
+            public CompletionStage<Bound> readBound() {
+                return real.readBound();
+            }
+
+            @Override
+            public CompletionStage<Boolean> mayUseClock(Duration watchedFor) {
+                quarantines.add(watchedFor);
+                return real.mayUseClock(watchedFor);
+            }
+        };
     }
 
     private void stopLeaders() {
@@ -360,6 +386,30 @@ class QuarantineBoundsTest {
         awaitBound(ofSeconds(2));
     }
 
+    @Test
+    void standbyCountsTheQuarantineAndEndsItOnlyAsLeader() throws IOException {
+        maxLeaseDuration = "10m";
+        start();
+        stopLeaders();
+        for (int slot = 0; slot < 3; slot++) {
+            redis.replace("holdfast-cluster-" + slot);
+        }
+        Reconciliation standby = newReplica();
+        standby.fillCaches();
+        standby.standBy(true);
+        await().during(ofSeconds(5)).atMost(SOON).until(() -> {
+            standby.standBy(true);
+            return quarantines.isEmpty();
+        });
+
+        standby.reconcile();
+
+        await().atMost(SOON)
+                .until(() -> SecretStore.value(requireNonNull(operator.secret(NODES)), BOUNDS)
+                        .contains("\nclock "));
+        assertThat(quarantines).first().matches(lasted -> lasted.compareTo(ofSeconds(4)) > 0);
+    }
+
     /** Without a bound, the nodes would vote only after ten minutes. */
     @Test
     void nodesThatRestartAtOnceVoteWhenTheStatusHasSaid() throws IOException {
@@ -386,7 +436,9 @@ class QuarantineBoundsTest {
                 .until(
                         () -> shop.lockCondition("payments", "Ready").getMessage(),
                         message -> message.contains("a quorum is expected after the quarantine, at "));
+        assertThat(leaders.getFirst().lacksQuorum()).isTrue();
         shop.awaitLock("payments", "Ready", "Ready");
+        await().atMost(SOON).until(() -> !leaders.getFirst().lacksQuorum());
 
         assertThat(Instant.now()).isAfter(Instant.parse(expectedAt)).isAfter(lostAt.plusSeconds(6));
         assertThat(SecretStore.value(requireNonNull(operator.secret(NODES)), BOUNDS))

@@ -96,7 +96,8 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
                 replacement,
                 new NodeSpread(client, replacement, events, wallClock),
                 new LocalNodes(settings.clusterName(), wallClock, objects, nodes, replacement),
-                sharedSets);
+                sharedSets,
+                new StandbyWatch(nodes));
     }
 
     @Override
@@ -115,6 +116,25 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
                 context, objects.services, objects.statefulSets, objects.budgets, objects.networkPolicies));
         sources.addAll(List.of(secrets, locks, watches, NodeSetEventSources.pods(context)));
         return sources;
+    }
+
+    /** See {@link StandbyWatch}. Call it again and again, when the caches are filled. Blocks for round trips. */
+    public void watchAsStandby(RedisNodeSet cluster) {
+        NodeSetNames names = NodeSetNames.of(cluster);
+        Objects.requireNonNull(store)
+                .read(names.namespace(), names.nodeFiles())
+                .filter(NodeFiles::isIntact)
+                .ifPresent(secret -> tools.standbyWatch().watch(cluster, secret));
+    }
+
+    /** Another replica leads. */
+    public void pauseWatch() {
+        tools.standbyWatch().pause();
+    }
+
+    /** These loops end, so they will never lead. */
+    public void endWatch() {
+        tools.standbyWatch().end();
     }
 
     public boolean isOpenShift() {

@@ -28,6 +28,7 @@ import dev.holdfast.operator.nodeset.redis.NodeClient.Credentials;
 import dev.holdfast.operator.nodeset.redis.NodeFiles;
 import dev.holdfast.redlock.NodeStatus;
 import dev.holdfast.redlock.redis.KeptKeys;
+import dev.holdfast.redlock.redis.SharedNodes.Outcome;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.Service;
 import io.fabric8.kubernetes.api.model.apps.StatefulSet;
@@ -76,7 +77,8 @@ final class NodeSetReconciliation {
             NodeReplacement replacement,
             NodeSpread spread,
             LocalNodes localNodes,
-            SharedSets sharedSets) {}
+            SharedSets sharedSets,
+            StandbyWatch standbyWatch) {}
 
     private final Tools tools;
     private final RedisNodeSet set;
@@ -116,7 +118,10 @@ final class NodeSetReconciliation {
         Supplier<List<Node>> inspection = () -> bootstrap.isOver() ? inspectNodes(files, statefulSets) : List.of();
         List<Node> nodes = inspection.get();
         NodeSetStatus status = new NodeSetStatus(set, bootstrap, withClusterIps(nodes));
-        copyKeptKeys(nodes, files.credentials());
+        boolean haveKeptKeys = copyKeptKeys(nodes, files.credentials());
+        if (tenants.areInAllNamespaces()) {
+            takeOverWatch(haveKeptKeys);
+        }
         status.quorumExpectedAt = watchQuarantines(nodes, files.credentials());
         errors.applyOrThrow("Pod", () -> tools.replacement.showVotes(statefulSets, nodes));
         boolean isUpToDate = replaceOutdatedPod(files, statefulSets, inspection, status);
@@ -202,13 +207,24 @@ final class NodeSetReconciliation {
                 .toList();
     }
 
-    /** Gives a node that has restarted the keys that {@code keepFor} still refuses. */
-    private void copyKeptKeys(List<Node> nodes, Credentials credentials) {
-        if (nodes.stream().filter(node -> node.state() != State.Unreachable).count() > 1) {
-            List<NodeStatus.State> states = nodes.stream()
-                    .map(node -> NodeStatus.State.valueOf(node.state().name().toUpperCase(Locale.ROOT)))
-                    .toList();
-            tools.nodes.shared(set, credentials, it -> KeptKeys.copy(it.set(NodeSetNames.uid(set)), states));
+    /** Gives a node that has restarted the keys that {@code keepFor} still refuses. Returns whether all nodes have them. */
+    private boolean copyKeptKeys(List<Node> nodes, Credentials credentials) {
+        if (nodes.stream().filter(node -> node.state() != State.Unreachable).count() <= 1) {
+            return nodes.size() == 1;
+        }
+        List<NodeStatus.State> states = nodes.stream()
+                .map(node -> NodeStatus.State.valueOf(node.state().name().toUpperCase(Locale.ROOT)))
+                .toList();
+        return tools.nodes.shared(set, credentials, it -> KeptKeys.copy(it.set(NodeSetNames.uid(set)), states)).stream()
+                .allMatch(new Outcome.Done<>(true)::equals);
+    }
+
+    /** If a node lacks kept keys, the quarantines begin again, which leaves time for further attempts to copy them. */
+    private void takeOverWatch(boolean haveKeptKeys) {
+        if (haveKeptKeys) {
+            tools.standbyWatch.handOver(tenants.earlyAdmissions());
+        } else {
+            tools.standbyWatch.end();
         }
     }
 
