@@ -140,6 +140,14 @@ public final class AdmissionHandler {
                 .addKeyValue("decision", injection.decision())
                 .addKeyValue("reason", injection.reasonName())
                 .log("pod admission decided");
+        if (injection instanceof Inject inject) {
+            // Most pods are created by controllers, which show a warning to nobody.
+            inject.warnings()
+                    .forEach(warning -> log.atWarn()
+                            .addKeyValue("namespace", namespace)
+                            .addKeyValue("pod", name)
+                            .log(warning));
+        }
         return injection;
     }
 

@@ -73,7 +73,7 @@ sealed interface Injection {
 
     /**
      * One operation of a JSON patch (RFC 6902). A pod keeps everything that it has. The only values that may be
-     * replaced are those that the webhook would write.
+     * replaced are those that the webhook would write, and the requests of a {@link PodBudget}.
      *
      * @param value a Kubernetes object, a list of objects, or a string
      */

@@ -126,26 +126,39 @@ final class PodInjector {
         StopOnLoss.check(pod, start, ports, wanted);
         Container sidecar = sidecar(pod, start, ports, wanted);
         Optional<Container> wait = Optional.empty();
-        // A sidecar that is there keeps its resources, because an autoscaler's webhook may have chosen them.
-        // It may also be too old for a wait container.
-        boolean isNew = SidecarContainer.in(pod.getSpec()).isEmpty();
+        List<Addition> patch = new ArrayList<>();
+        List<String> warnings = new ArrayList<>(ports.warnings(declared));
+        // A sidecar that is there keeps its resources, because an autoscaler's webhook may have chosen them. Only an
+        // automatic request follows the pod. The sidecar may also be too old for a wait container.
+        Optional<Container> present = SidecarContainer.in(pod.getSpec());
+        boolean isNew = present.isEmpty();
+        boolean isAuto = isAutoCpu();
         if (isNew) {
             List<LimitRange> ranges = lookup.limitRanges(namespace);
-            ResourceRequirements resources = SidecarResources.of(pod, configuredResources(pod, wanted), ranges);
+            ResourceRequirements configured = isAuto
+                    ? AutoCpuRequest.raise(pod.getSpec(), locksAndShards(wanted), settings.resources())
+                    : settings.resources();
+            ResourceRequirements resources = SidecarResources.of(pod, configured, ranges);
             sidecar.setResources(resources);
+            if (isAuto) {
+                sidecar = AutoCpuRequest.noted(pod, sidecar);
+            }
             if (start == Start.WhenHeld && settings.addsWaitContainer()) {
                 sidecar = WaitContainer.tell(sidecar);
                 wait = Optional.of(
                         WaitContainer.of(sidecar, ports, SidecarResources.forWait(pod.getSpec(), resources, ranges)));
             }
+            patch.addAll(SidecarResources.growthOfPod(pod.getSpec(), sidecar, wait));
+            warnings.addAll(SidecarResources.warnings(pod, configured, resources, ranges));
+        } else if (isAuto) {
+            patch.addAll(AutoCpuRequest.followPod(pod, present.get(), locksAndShards(wanted)));
         }
         boolean waits = wait.isPresent() || WaitContainer.in(pod.getSpec()).isPresent();
         List<Volume> volumes = new ArrayList<>(SidecarVolumes.of(wanted, credentials, start));
         if (waits) {
             volumes.add(WaitContainer.volume());
         }
-        SidecarContainer.in(pod.getSpec()).flatMap(SidecarVolumes::stateOf).ifPresent(volumes::add);
-        List<Addition> patch = new ArrayList<>();
+        present.flatMap(SidecarVolumes::stateOf).ifPresent(volumes::add);
         Optional<StopOnLoss> stop = StopOnLoss.of(pod, ports);
         if (stop.isPresent()) {
             sidecar = stop.get().tell(sidecar);
@@ -158,7 +171,6 @@ final class PodInjector {
             patch.addAll(WaitContainer.additions(pod));
         }
         Istio.nativeProxy(pod, sidecar).filter(_ -> isNew).ifPresent(patch::add);
-        List<String> warnings = new ArrayList<>(ports.warnings(declared));
         Istio.warning(pod, sidecar).ifPresent(warnings::add);
         SidecarResources.warningFor(
                         sidecar, wanted.stream().mapToInt(WantedLock::shards).sum())
@@ -181,15 +193,12 @@ final class PodInjector {
         return wanted.stream().mapToInt(lock -> Math.max(1, lock.shards())).sum();
     }
 
-    private ResourceRequirements configuredResources(Pod pod, List<WantedLock> wanted) {
-        boolean isAuto = switch (settings.autoCpu()) {
+    private boolean isAutoCpu() {
+        return switch (settings.autoCpu()) {
             case NEVER -> false;
             case UNLESS_UPGRADED -> !lookup.isUpgraded();
             case ALWAYS -> true;
         };
-        return isAuto
-                ? SidecarResources.withAutoCpu(pod.getSpec(), locksAndShards(wanted), settings.resources())
-                : settings.resources();
     }
 
     /**

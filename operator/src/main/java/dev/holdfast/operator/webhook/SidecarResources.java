@@ -1,5 +1,6 @@
 package dev.holdfast.operator.webhook;
 
+import dev.holdfast.operator.webhook.Injection.Addition;
 import io.fabric8.kubernetes.api.model.Container;
 import io.fabric8.kubernetes.api.model.LimitRange;
 import io.fabric8.kubernetes.api.model.Pod;
@@ -7,18 +8,17 @@ import io.fabric8.kubernetes.api.model.PodSpec;
 import io.fabric8.kubernetes.api.model.Quantity;
 import io.fabric8.kubernetes.api.model.ResourceRequirements;
 import io.fabric8.kubernetes.api.model.ResourceRequirementsBuilder;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Chooses the sidecar's request and limit of one resource. What the pod's annotations ask for is used or refused. The
  * rest starts from the chart's values, and gives way until the API server accepts it.
  */
 final class SidecarResources {
-    /** In millicores. With this much, a sidecar starts within half a minute even if it gets no more than its request. */
-    private static final long GREATEST_AUTO_CPU = 100;
-
     private final PodSpec pod;
     private final ComputeResource resource;
     private final Bounds bounds;
@@ -46,25 +46,17 @@ final class SidecarResources {
         return chosen.build();
     }
 
-    /**
-     * Raises the configured CPU request to a tenth of the pod's, or to 1m for each lock and shard. The kernel divides a
-     * pod's CPU by the requests of its containers, so a busy application leaves its sidecar only that share.
-     */
-    static ResourceRequirements withAutoCpu(PodSpec pod, int locksAndShards, ResourceRequirements configured) {
-        ComputeResource cpu = ComputeResource.CPU;
-        long ofPod = cpu.requestIn(pod.getResources())
-                .orElseGet(() -> Stream.concat(
-                                pod.getContainers().stream(),
-                                pod.getInitContainers().stream().filter(SidecarResources::runsAlways))
-                        .mapToLong(container ->
-                                cpu.requestIn(container.getResources()).orElse(0L))
-                        .sum());
-        long request = Math.min(GREATEST_AUTO_CPU, Math.max(ofPod / 10, locksAndShards));
-        return request <= cpu.in(configured.getRequests()).orElse(0L)
-                ? configured
-                : new ResourceRequirementsBuilder(configured)
-                        .addToRequests(cpu.key, new Quantity(cpu.format(request)))
-                        .build();
+    /** Raises the pod's own requests by those of its new containers; see {@link PodBudget}. */
+    static List<Addition> growthOfPod(PodSpec pod, Container sidecar, Optional<Container> wait) {
+        return Stream.of(ComputeResource.values())
+                .flatMap(resource -> new PodBudget(pod, resource)
+                                .growth(
+                                        resource.requestIn(sidecar.getResources())
+                                                .orElse(0L),
+                                        wait.flatMap(it -> resource.requestIn(it.getResources()))
+                                                .orElse(0L))
+                                .stream())
+                .toList();
     }
 
     /**
@@ -90,10 +82,6 @@ final class SidecarResources {
             }
         }
         return chosen.build();
-    }
-
-    private static boolean runsAlways(Container init) {
-        return "Always".equals(init.getRestartPolicy());
     }
 
     private static Optional<Asked> asked(Optional<Setting> annotation, Bounds bounds) throws Refusal {
@@ -127,7 +115,7 @@ final class SidecarResources {
                 .or(() -> resource.requestIn(configured)
                         .or(() -> askedLimit.map(Asked::amount))
                         .or(() -> bounds.ratio().map(_ -> resource.usualLimit))
-                        .map(amount -> Math.min(amount, roomInPod())));
+                        .map(amount -> Math.min(amount, new PodBudget(pod, resource).room())));
         if (wanted.isEmpty()) {
             return;
         }
@@ -192,26 +180,52 @@ final class SidecarResources {
         }
     }
 
-    /** What the containers leave of the pod's own {@code spec.resources}. Their requests must not add up to more. */
-    private long roomInPod() {
-        Optional<Long> whole = resource.requestIn(pod.getResources());
-        if (whole.isEmpty()) {
-            return ComputeResource.ENDLESS;
-        }
-        long always = 0;
-        long most = pod.getContainers().stream().mapToLong(this::requestOf).sum();
-        for (Container init : pod.getInitContainers()) {
-            if (runsAlways(init)) {
-                always += requestOf(init);
-            } else {
-                most = Math.max(most, requestOf(init));
+    /**
+     * Warns if the pod's own resources leave its new sidecar too little, and if the sidecar costs the pod its QoS class.
+     *
+     * @param configured what {@link #of} was given
+     * @param chosen what it returned
+     */
+    static List<String> warnings(
+            Pod pod, ResourceRequirements configured, ResourceRequirements chosen, List<LimitRange> ranges) {
+        List<String> warnings = new ArrayList<>();
+        for (ComputeResource resource : ComputeResource.values()) {
+            long room = new PodBudget(pod.getSpec(), resource).room();
+            long wanted = Math.min(
+                    resource.requestIn(configured).orElse(0L),
+                    resource.limitIn(chosen).orElse(ComputeResource.ENDLESS));
+            if (room < wanted && Setting.of(pod, resource.requestAnnotation).isEmpty()) {
+                warnings.add("spec.resources leaves the Holdfast sidecar " + resource.format(room) + " of the "
+                        + resource.format(wanted) + " of " + resource.key
+                        + " that it needs; raise it, or lower the containers' requests");
             }
         }
-        return Math.max(0, whole.get() - always - most);
+        if (isGuaranteedByContainers(pod.getSpec()) && !mayBeGuaranteed(chosen, ranges)) {
+            warnings.add("the Holdfast sidecar changes this pod's QoS class from Guaranteed to Burstable; set the"
+                    + " annotations holdfast.dev/sidecar-{cpu,memory}-{request,limit}, with equal requests and limits");
+        }
+        return warnings;
     }
 
-    private long requestOf(Container container) {
-        return resource.requestIn(container.getResources()).orElse(0L);
+    /** If a pod has resources of its own, only those decide about its class. */
+    private static boolean isGuaranteedByContainers(PodSpec pod) {
+        return Stream.of(ComputeResource.values())
+                .allMatch(resource -> resource.requestIn(pod.getResources()).isEmpty()
+                        && Stream.concat(pod.getContainers().stream(), pod.getInitContainers().stream())
+                                .allMatch(container -> requestsItsLimit(resource, container.getResources())));
+    }
+
+    /** What the sidecar leaves open, it gets from a LimitRange after this webhook. */
+    private static boolean mayBeGuaranteed(ResourceRequirements sidecar, List<LimitRange> ranges) {
+        return Stream.of(ComputeResource.values())
+                .allMatch(resource -> resource.requestIn(sidecar).isEmpty()
+                        ? Bounds.of(resource, ranges).defaultLimit().isPresent()
+                        : requestsItsLimit(resource, sidecar));
+    }
+
+    private static boolean requestsItsLimit(ComputeResource resource, @Nullable ResourceRequirements resources) {
+        Optional<Long> limit = resource.limitIn(resources);
+        return limit.orElse(0L) > 0 && limit.equals(resource.requestIn(resources));
     }
 
     /** Warns of a CPU limit under which a new sidecar misses the timeouts of so many shards. */

@@ -6,11 +6,14 @@ import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.operator.RealApiServer;
 import dev.holdfast.operator.certificates.RestrictedNamespace;
+import dev.holdfast.operator.certificates.ServingCertificate.ChainAndKey;
 import dev.holdfast.operator.certificates.WebhookCertificate;
 import io.fabric8.kubernetes.api.model.Container;
 import io.fabric8.kubernetes.api.model.ContainerBuilder;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.PodBuilder;
+import io.fabric8.kubernetes.api.model.PodSpec;
+import io.fabric8.kubernetes.api.model.ResourceRequirements;
 import io.fabric8.kubernetes.api.model.SecretBuilder;
 import io.fabric8.kubernetes.api.model.ServiceBuilder;
 import io.fabric8.kubernetes.api.model.admissionregistration.v1.MutatingWebhookConfigurationBuilder;
@@ -27,6 +30,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
@@ -56,14 +60,16 @@ class InjectionOnApiServerTest {
             Set.of(),
             true,
             true,
-            InjectionSettings.AutoCpu.NEVER,
+            InjectionSettings.AutoCpu.ALWAYS,
             true);
 
     private final Vertx vertx = Vertx.vertx();
     private final List<String> counted = Collections.synchronizedList(new ArrayList<>());
+    private final CompletableFuture<ChainAndKey> firstCertificate = new CompletableFuture<>();
     private final KubernetesClient client;
     private final WebhookServer server;
     private final WebhookCertificate certificates;
+    private FakeAutoscaler autoscaler;
 
     InjectionOnApiServerTest(KubernetesClient client) {
         this.client = client;
@@ -83,6 +89,10 @@ class InjectionOnApiServerTest {
         certificates.start();
         await().until(() -> certificates.obstacle().isEmpty());
         createService();
+        ChainAndKey certificate = firstCertificate.join();
+        autoscaler = new FakeAutoscaler(vertx, certificate.chain(), certificate.key());
+        // First, so that it is in effect when Holdfast's webhook is.
+        client.resource(autoscaler.configuration()).create();
         createConfiguration();
         awaitWebhook();
     }
@@ -94,6 +104,7 @@ class InjectionOnApiServerTest {
                 .mutatingWebhookConfigurations()
                 .withName(CONFIGURATION)
                 .delete();
+        client.resource(autoscaler.configuration()).delete();
         certificates.close();
         server.close();
         vertx.close();
@@ -172,6 +183,68 @@ class InjectionOnApiServerTest {
 
         // Then
         assertThat(pod.getSpec().getInitContainers().getFirst().getResources()).isNotEqualTo(SETTINGS.resources());
+    }
+
+    /** The API server fills in the pod's requests before it calls the webhook. Results are CPU, then memory. */
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+                                         | cpu: 850m, memory: 100Mi | limits: {memory: 1Gi}                       | 85m 96Mi  | 935m 196Mi
+                                         | cpu: 850m                | limits: {memory: 1Gi}                       | 85m 96Mi  | 935m 1Gi
+                                         | cpu: 850m, memory: 1000Mi | limits: {cpu: 900m, memory: 1Gi}           | 50m 24Mi  | 900m 1Gi
+                                         | cpu: 850m, memory: 100Mi | requests: {cpu: 860m}, limits: {memory: 1Gi} | 10m 96Mi | 860m 196Mi
+            @cpu-request: 300m           | cpu: 850m, memory: 100Mi | limits: {memory: 1Gi}                       | 300m 96Mi | 1150m 196Mi
+            holdfast.dev/start: WhenHeld | cpu: 850m, memory: 100Mi | limits: {memory: 1Gi}                       | 85m 96Mi  | 935m 196Mi
+            holdfast.dev/start: WhenHeld, @memory-request: 160Mi | cpu: 850m, memory: 100Mi | limits: {memory: 1Gi} | 85m 160Mi | 935m 320Mi
+            """)
+    void requestsThatTheApiServerGaveThePodGrowWithTheSidecar(
+            @Nullable String annotations, String requests, String whole, String ofSidecar, String ofPod) {
+        // Given
+        TestPod given =
+                TestPod.of(annotations, "resources: {requests: {" + requests + "}}", "resources: {" + whole + "}");
+
+        // When
+        PodSpec pod = create(given.model()).getSpec();
+
+        // Then
+        assertThat(requests(pod.getInitContainers().getFirst().getResources())).isEqualTo(ofSidecar);
+        assertThat(requests(pod.getResources())).isEqualTo(ofPod);
+    }
+
+    /** The application asks for 100m. The autoscaler's webhook sets its request, and perhaps the sidecar's. */
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+                              | 850m |     | 85m
+                              | 2    |     | 100m
+                              | 50m  |     | 10m
+                              | 2    | 25m | 25m
+            @cpu-request: 10m | 2    |     | 10m
+            @cpu-limit: 60m   | 2    |     | 60m
+            """)
+    void onlyAnAutomaticRequestFollowsAnAutoscaler(
+            @Nullable String annotations, String ofApplication, @Nullable String ofSidecar, String result) {
+        // Given
+        Pod given = TestPod.of(annotations, "resources: {requests: {cpu: 100m}}", "")
+                .model();
+        FakeAutoscaler.recommend(given, ofApplication, ofSidecar);
+
+        // When
+        PodSpec pod = create(given).getSpec();
+
+        // Then
+        assertThat(pod.getContainers().getFirst().getResources().getRequests().get("cpu"))
+                .hasToString(ofApplication);
+        assertThat(requests(pod.getInitContainers().getFirst().getResources())).isEqualTo(result + " 96Mi");
+    }
+
+    private Pod create(Pod pod) {
+        return client.resource(hardened(pod))
+                .inNamespace(namespaceOf(scenario("bare-pod")))
+                .create();
+    }
+
+    private static String requests(ResourceRequirements resources) {
+        return resources.getRequests().get("cpu") + " "
+                + resources.getRequests().get("memory");
     }
 
     @Test
@@ -260,7 +333,10 @@ class InjectionOnApiServerTest {
                 client,
                 new WebhookCertificate.Place(OPERATOR_NAMESPACE, SERVICE, CONFIGURATION),
                 InstantSource.system(),
-                certificate -> server.present(certificate.chain(), certificate.key()));
+                certificate -> {
+                    server.present(certificate.chain(), certificate.key());
+                    firstCertificate.complete(certificate);
+                });
     }
 
     /** The API server reaches this process under the name in the certificate. */

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.fabric8.kubernetes.api.model.LimitRange;
+import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.Quantity;
 import io.fabric8.kubernetes.api.model.ResourceRequirements;
 import io.fabric8.kubernetes.api.model.ResourceRequirementsBuilder;
@@ -84,11 +85,12 @@ class SidecarResourcesTest {
                 .hasMessageContaining(reason);
     }
 
+    /** A pod with limits of its own arrives with requests too, because the API server has filled them in. */
     @ParameterizedTest
     @CsvSource(delimiter = '|', textBlock = """
             resources: {requests: {memory: 1Gi}}                                     | 10m - 96Mi 160Mi
             resources: {requests: {memory: 100Mi, cpu: 200m}}                        | 0 - 50Mi 160Mi
-            resources: {limits: {memory: 128Mi}}                                     | 10m - 78Mi 128Mi
+            resources: {requests: {cpu: 200m, memory: 50Mi}, limits: {memory: 128Mi}} | 10m - 78Mi 128Mi
             resources: {requests: {cpu: 1}}, initContainers: [{resources: {limits: {cpu: 995m}}}] | 5m - 96Mi 160Mi
             resources: {requests: {cpu: 1}}, initContainers: [{restartPolicy: Always, resources: {requests: {cpu: 797m}}}] | 3m - 96Mi 160Mi
             """)
@@ -126,10 +128,49 @@ class SidecarResourcesTest {
             throws Refusal {
         TestPod pod = TestPod.of(annotations, "resources: {" + Objects.toString(resources, "") + "}", spec);
 
-        ResourceRequirements configured =
-                SidecarResources.withAutoCpu(pod.model().getSpec(), elections, OF_CHART);
+        ResourceRequirements configured = AutoCpuRequest.raise(pod.model().getSpec(), elections, OF_CHART);
 
         assertThat(chosen(pod, configured, range)).isEqualTo(cpu + " 96Mi 160Mi");
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+                              | requests: {cpu: 1}                                       |                                                       |
+                              | requests: {cpu: 1}                                       | resources: {requests: {cpu: 1010m}}                   |
+                              | requests: {cpu: 1}                                       | resources: {requests: {cpu: 1004m}}                   | 4m of the 10m of cpu
+            @cpu-request: '0' | requests: {cpu: 1}                                       | resources: {requests: {cpu: 1}}                       |
+                              | requests: {memory: 1Gi}                                  | resources: {requests: {memory: 1Gi}, limits: {memory: 2Gi}} |
+                              | requests: {memory: 1Gi}                                  | resources: {requests: {memory: 1Gi}, limits: {memory: 1Gi}} | 0 of the 96Mi of memory
+                              | requests: {cpu: 1, memory: 1Gi}, limits: {cpu: 1, memory: 1Gi} |                                                 | from Guaranteed to Burstable
+                              | requests: {cpu: 1, memory: 1Gi}, limits: {cpu: 2, memory: 1Gi} |                                                 |
+                              | requests: {cpu: 1, memory: 1Gi}, limits: {cpu: 1, memory: 1Gi} | initContainers: [{name: prepare}]               |
+                              | requests: {cpu: 1, memory: 1Gi}, limits: {cpu: 1, memory: 1Gi} | resources: {requests: {cpu: 2, memory: 2Gi}, limits: {cpu: 2, memory: 2Gi}} |
+            @cpu-request: 50m, @cpu-limit: 50m | requests: {cpu: 1, memory: 1Gi}, limits: {cpu: 1, memory: 1Gi} |                                | from Guaranteed to Burstable
+            @cpu-request: 50m, @cpu-limit: 50m, @memory-request: 160Mi | requests: {cpu: 1, memory: 1Gi}, limits: {cpu: 1, memory: 1Gi} |        |
+            """)
+    void podIsWarnedIfItLeavesNoRoomOrLosesItsClass(
+            @Nullable String annotations, String resources, @Nullable String spec, @Nullable String warning)
+            throws Refusal {
+        Pod pod =
+                TestPod.of(annotations, "resources: {" + resources + "}", spec).model();
+
+        List<String> warnings =
+                SidecarResources.warnings(pod, OF_CHART, SidecarResources.of(pod, OF_CHART, List.of()), List.of());
+
+        assertThat(warnings)
+                .hasSize(warning == null ? 0 : 1)
+                .allSatisfy(text -> assertThat(text).contains(warning));
+    }
+
+    @Test
+    void sidecarWithoutResourcesMayBeGuaranteedByALimitRange() {
+        ResourceRequirements none = new ResourceRequirements();
+        Pod pod = TestPod.of("", "resources: {requests: {cpu: 1, memory: 1Gi}, limits: {cpu: 1, memory: 1Gi}}", "")
+                .model();
+
+        assertThat(SidecarResources.warnings(pod, none, none, List.of())).hasSize(1);
+        assertThat(SidecarResources.warnings(pod, none, none, List.of(range("default: {cpu: 1, memory: 1Gi}"))))
+                .isEmpty();
     }
 
     @Test
