@@ -31,10 +31,10 @@ import dev.holdfast.sidecar.mutex.Mutex;
 import dev.holdfast.sidecar.workers.WorkerReport;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
-import io.vertx.core.VertxBuilder;
 import io.vertx.core.VertxOptions;
 import io.vertx.core.file.FileSystemOptions;
 import io.vertx.core.transport.Transport;
+import java.net.InetSocketAddress;
 import java.security.Security;
 import java.time.Clock;
 import java.time.Duration;
@@ -47,6 +47,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.IntConsumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -71,6 +72,7 @@ public final class SidecarMain {
                     + " as a copy by kubectl debug does; to debug a pod with its locks, run kubectl debug without --copy-to";
 
     private final SidecarConfig config;
+    private final EarlySocket sockets;
 
     /** Callbacks run on the engine's own threads, because none of them blocks here. */
     private final Environment environment = new EventLoopEnvironment(new SystemEnvironment(Runnable::run));
@@ -84,6 +86,9 @@ public final class SidecarMain {
     /** CPU is scarce at startup: open the API first, connect to Redis afterwards. */
     private final CompletableFuture<Void> serving = new CompletableFuture<>();
 
+    /** A shutdown waits for this, so that no election starts after it has stopped them all. */
+    private final CompletableFuture<Void> started = new CompletableFuture<>();
+
     private final Vertx vertx;
     private final SidecarMetrics metrics;
     private final Optional<PodConditions> conditions;
@@ -96,11 +101,12 @@ public final class SidecarMain {
     /** Present if nothing but the application itself would stop its work after a hand-over. */
     private volatile Optional<ApiServer> unguarded = Optional.empty();
 
-    private SidecarMain(SidecarConfig config, Optional<Transport> transport) {
+    private SidecarMain(SidecarConfig config, EarlySocket sockets) {
         this.config = config;
+        this.sockets = sockets;
         this.metrics = new SidecarMetrics(
                 config.locks().stream().flatMap(lock -> lock.cluster().stream()).findFirst());
-        this.vertx = startVertx(transport);
+        this.vertx = startVertx(sockets);
         this.state = new SavedState(config, Clock.systemUTC());
         this.conditions = conditions(config.cluster());
         this.cpu = new CpuWatch(environment, CpuWatch::waitedByThisThread, this::onStarved);
@@ -145,15 +151,50 @@ public final class SidecarMain {
                 LockWait.await(SidecarConfig.healthPort(System.getenv()));
                 return;
             }
-            Optional<Transport> transport = EarlySocket.open(SidecarConfig.apiAddress(System.getenv()));
+            // Not earlier, because the application would start if the wait above ended with code 0.
+            AtomicReference<Runnable> onSignal = exitInOrderAfterSignal();
+            EarlySocket sockets =
+                    EarlySocket.open(SidecarConfig.apiAddress(System.getenv()), earlyHealthAddress(System.getenv()));
             SidecarConfig config = SidecarConfig.read(System.getenv());
             log.atInfo().addKeyValue("version", version).log("the sidecar starts");
-            SidecarMain sidecar = new SidecarMain(config, transport);
-            Runtime.getRuntime().addShutdownHook(new Thread(sidecar::stop, "holdfast-stop"));
+            SidecarMain sidecar = new SidecarMain(config, sockets);
+            onSignal.set(sidecar::stop);
             sidecar.serve();
+            sidecar.started.complete(null);
         } catch (IllegalArgumentException e) {
             fail(String.valueOf(e.getMessage()), BAD_CONFIGURATION);
         }
+    }
+
+    /**
+     * Makes SIGTERM end the process with code 0 from now on. A short Job may be over before its sidecar has started, and
+     * Java's own code 143 would count as an error.
+     *
+     * @return what to do before the exit, which is nothing at first
+     */
+    private static AtomicReference<Runnable> exitInOrderAfterSignal() {
+        AtomicReference<Runnable> before = new AtomicReference<>(() -> {});
+        Runnable exit = () -> {
+            before.get().run();
+            Runtime.getRuntime().halt(0);
+        };
+        try {
+            Runtime.getRuntime().addShutdownHook(new Thread(exit, "holdfast-stop"));
+        } catch (IllegalStateException _) {
+            exit.run(); // The signal has come already.
+        }
+        return before;
+    }
+
+    /**
+     * Where the {@code preStop} hook of a pod arrives. With {@code WhenHeld}, no application ends before the first
+     * sidecar has started, and the probes of a running one must not wait for a restart.
+     */
+    private static Optional<InetSocketAddress> earlyHealthAddress(Map<String, String> variables) {
+        return variables.containsKey(SidecarVariables.HEALTH_ADDRESS)
+                        || Start.WhenHeld.name().equals(variables.get(SidecarVariables.START))
+                ? Optional.empty()
+                : Optional.of(new InetSocketAddress(SidecarConfig.healthPort(variables)));
     }
 
     /**
@@ -168,7 +209,7 @@ public final class SidecarMain {
     }
 
     /** Starts Vert.x with few threads, which sleep while the sidecar is idle. */
-    private static Vertx startVertx(Optional<Transport> transport) {
+    private static Vertx startVertx(Transport transport) {
         VertxOptions options = new VertxOptions()
                 .setEventLoopPoolSize(1)
                 .setWorkerPoolSize(1)
@@ -179,9 +220,7 @@ public final class SidecarMain {
                 .setFileSystemOptions(new FileSystemOptions()
                         .setClassPathResolvingEnabled(false)
                         .setFileCachingEnabled(false));
-        VertxBuilder builder = Vertx.builder().with(options);
-        transport.ifPresent(builder::withTransport);
-        return builder.build();
+        return Vertx.builder().with(options).withTransport(transport).build();
     }
 
     private Optional<PodConditions> conditions(Cluster cluster) {
@@ -258,8 +297,10 @@ public final class SidecarMain {
         }
         HealthServer health = guarded(healthServer()).onEnding(end::onHook).serveHere(api);
         // The API comes first, because the first server adopts the early socket.
-        Future<?> listening = api.listen(config.port(), config.forContainers())
-                .compose(_ -> health.listen(config.healthAddress(), config.healthPort()));
+        Future<?> listening = api.listen(config.port(), config.forContainers()).compose(_ -> {
+            sockets.offerHealthSocket();
+            return health.listen(config.healthAddress(), config.healthPort());
+        });
         try {
             listening.toCompletionStage().toCompletableFuture().get(10, TimeUnit.SECONDS);
         } catch (ExecutionException | TimeoutException e) {
@@ -369,12 +410,12 @@ public final class SidecarMain {
 
     private void stop() {
         Tick signal = environment.now();
+        started.join();
         watch.close();
         new Shutdown(environment, locks, leases, conditions, end, state, startsWhenHeld())
                 .run(
                         signal,
                         unstarted.filter(UnstartedHolder::hasAskedForRestart).isPresent());
-        Runtime.getRuntime().halt(0);
     }
 
     private static void fail(String message, int code) {

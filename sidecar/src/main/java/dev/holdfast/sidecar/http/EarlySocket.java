@@ -15,35 +15,45 @@ import java.nio.channels.ServerSocketChannel;
 import java.util.Optional;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The socket of the API, opened before the rest of the sidecar starts. An application may start beside its sidecar. Its
- * first calls then wait in the kernel instead of being refused. Thread-safe.
+ * The sockets that are opened before the rest of the sidecar starts. An application may start beside its sidecar, and
+ * even end before it. Its first calls, and the kubelet's {@code preStop} hook, then wait in the kernel instead of being
+ * refused. Thread-safe.
  */
 public final class EarlySocket implements Transport {
 
     /** The kernel lowers this to its own limit. */
     private static final int BACKLOG = Integer.MAX_VALUE;
 
-    private final ServerSocketChannel socket;
-    private final AtomicBoolean isAdopted = new AtomicBoolean();
+    private final AtomicReference<@Nullable ServerSocketChannel> forNextServer;
+    private final Optional<ServerSocketChannel> health;
 
-    private EarlySocket(ServerSocketChannel socket) {
-        this.socket = socket;
+    private EarlySocket(Optional<ServerSocketChannel> api, Optional<ServerSocketChannel> health) {
+        this.forNextServer = new AtomicReference<>(api.orElse(null));
+        this.health = health;
     }
 
     /**
-     * Listens on the address. Give the result to Vert.x, whose first server must ask for the same port.
-     *
-     * @return empty if that fails. The server then tries again, and reports the reason
+     * Listens on the addresses. Give the result to Vert.x, whose first server must ask for the port of the API. If a
+     * socket cannot be opened, its server tries again, and reports the reason.
      */
-    public static Optional<Transport> open(InetSocketAddress address) {
+    public static EarlySocket open(InetSocketAddress api, Optional<InetSocketAddress> health) {
+        return new EarlySocket(listen(api), health.flatMap(EarlySocket::listen));
+    }
+
+    /** The next server must ask for the health port. Call it once, when the API listens. */
+    public void offerHealthSocket() {
+        forNextServer.set(health.orElse(null));
+    }
+
+    private static Optional<ServerSocketChannel> listen(InetSocketAddress address) {
         try {
             ServerSocketChannel socket = ServerSocketChannel.open();
             try {
-                return Optional.of(new EarlySocket(socket.bind(address, BACKLOG)));
+                return Optional.of(socket.bind(address, BACKLOG));
             } catch (IOException e) {
                 socket.close();
                 throw e;
@@ -73,14 +83,17 @@ public final class EarlySocket implements Transport {
         return null;
     }
 
-    /** The usual transport of Vert.x, whose first server gets the early socket. */
+    /** The usual transport of Vert.x, whose servers get the early sockets. */
     private final class Nio implements io.vertx.core.spi.transport.Transport {
         private final io.vertx.core.spi.transport.Transport usual = Transport.NIO.implementation();
 
         @Override
         public ChannelFactory<? extends ServerChannel> serverChannelFactory(boolean domainSocket) {
             ChannelFactory<? extends ServerChannel> later = usual.serverChannelFactory(domainSocket);
-            return () -> isAdopted.getAndSet(true) ? later.newChannel() : new Adopted(socket);
+            return () -> {
+                ServerSocketChannel socket = forNextServer.getAndSet(null);
+                return socket == null ? later.newChannel() : new Adopted(socket);
+            };
         }
 
         @Override
@@ -125,7 +138,7 @@ public final class EarlySocket implements Transport {
         @Override
         protected void doBind(SocketAddress address) throws IOException {
             if (((InetSocketAddress) address).getPort() != localAddress().getPort()) {
-                throw new IOException("the first server must listen on " + localAddress() + ", not on " + address);
+                throw new IOException("this server must listen on " + localAddress() + ", not on " + address);
             }
         }
     }
