@@ -15,6 +15,7 @@ import io.micrometer.core.instrument.Timer;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.LongStream;
@@ -30,7 +31,13 @@ final class ReconcileMetrics implements Metrics {
     private static final String QUEUED = "reconciliations.queue.size.";
 
     private final MeterRegistry registry;
-    private final Map<String, AtomicInteger> gauges = new ConcurrentHashMap<>();
+    private final Map<String, AtomicInteger> executions = new ConcurrentHashMap<>();
+
+    /**
+     * By controller. A count would drift, because versions of the SDK differ in what they report for a resource that is
+     * deleted while it waits.
+     */
+    private final Map<String, Set<ResourceID>> queues = new ConcurrentHashMap<>();
 
     ReconcileMetrics(MeterRegistry registry) {
         this.registry = registry;
@@ -39,12 +46,13 @@ final class ReconcileMetrics implements Metrics {
     @Override
     public void controllerRegistered(Controller<? extends HasMetadata> controller) {
         Tags kind = Tags.of("kind", controller.getAssociatedGroupVersionKind().getKind());
+        String name = controller.getConfiguration().getName();
         for (String prefix : new String[] {RUNNING, QUEUED}) {
-            String name = prefix + controller.getConfiguration().getName();
             // A gauge of earlier loops would keep its last value.
-            registry.find(PREFIX + name).gauges().forEach(registry::remove);
-            registry.gauge(PREFIX + name, kind, gauge(name));
+            registry.find(PREFIX + prefix + name).gauges().forEach(registry::remove);
         }
+        registry.gauge(PREFIX + RUNNING + name, kind, running(name));
+        registry.gaugeCollectionSize(PREFIX + QUEUED + name, kind, queue(name));
     }
 
     @Override
@@ -57,17 +65,19 @@ final class ReconcileMetrics implements Metrics {
     @Override
     public void cleanupDone(ResourceID resource, Map<String, Object> metadata) {
         count("events.delete", metadata);
+        queue(metadata).remove(resource);
     }
 
     @Override
     public void reconciliationSubmitted(HasMetadata resource, RetryInfo retry, Map<String, Object> metadata) {
         count("reconciliations.started", metadata);
-        gauge(QUEUED + metadata.get(Constants.CONTROLLER_NAME)).incrementAndGet();
+        queue(metadata).add(ResourceID.fromResource(resource));
     }
 
     @Override
     public void reconciliationSucceeded(HasMetadata resource, Map<String, Object> metadata) {
         count("reconciliations.success", metadata);
+        queue(metadata).remove(ResourceID.fromResource(resource));
     }
 
     @Override
@@ -78,16 +88,12 @@ final class ReconcileMetrics implements Metrics {
                 metadata,
                 "exception",
                 cause(failure).getClass().getSimpleName());
+        queue(metadata).remove(ResourceID.fromResource(resource));
     }
 
     /** Fabric8 throws one class for all failures of the network, so the cause says more. */
     private static Throwable cause(Throwable failure) {
         return Objects.requireNonNullElse(failure.getCause(), failure);
-    }
-
-    @Override
-    public void reconciliationFinished(HasMetadata resource, RetryInfo retry, Map<String, Object> metadata) {
-        gauge(QUEUED + metadata.get(Constants.CONTROLLER_NAME)).decrementAndGet();
     }
 
     @Override
@@ -100,7 +106,7 @@ final class ReconcileMetrics implements Metrics {
                         .mapToObj(Duration::ofMillis)
                         .toArray(Duration[]::new))
                 .register(registry);
-        AtomicInteger running = gauge(RUNNING + execution.controllerName());
+        AtomicInteger running = running(execution.controllerName());
         running.incrementAndGet();
         try {
             T result = timer.recordCallable(execution::execute);
@@ -118,8 +124,16 @@ final class ReconcileMetrics implements Metrics {
         }
     }
 
-    private AtomicInteger gauge(String name) {
-        return gauges.computeIfAbsent(name, _ -> new AtomicInteger());
+    private AtomicInteger running(String controller) {
+        return executions.computeIfAbsent(controller, _ -> new AtomicInteger());
+    }
+
+    private Set<ResourceID> queue(Map<String, Object> metadata) {
+        return queue(String.valueOf(metadata.get(Constants.CONTROLLER_NAME)));
+    }
+
+    private Set<ResourceID> queue(String controller) {
+        return queues.computeIfAbsent(controller, _ -> ConcurrentHashMap.newKeySet());
     }
 
     private void count(String name, Map<String, Object> metadata, String... tags) {
