@@ -9,6 +9,7 @@ import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.json.JsonMapper;
+import dev.holdfast.contract.PodContract;
 import dev.holdfast.operator.api.Json;
 import dev.holdfast.operator.trimming.ProxyView;
 import dev.holdfast.operator.webhook.Injection.Addition;
@@ -96,7 +97,7 @@ public final class AdmissionHandler {
         }
         Injection injection = isNewPod(request) ? decide(request) : new Skip(Skip.Reason.NOT_A_NEW_POD);
         count.accept(injection.decision(), injection.reasonName());
-        return Answer.review(write(uid, injection));
+        return Answer.review(write(uid, injection, isSecondReview(request.path("object"))));
     }
 
     private String bind(String uid, JsonNode request, LockBinding binding) {
@@ -117,6 +118,22 @@ public final class AdmissionHandler {
                 && "Pod".equals(request.path("kind").path("kind").asText())
                 && "CREATE".equals(request.path("operation").asText())
                 && request.path("subResource").asText().isEmpty();
+    }
+
+    /**
+     * Whether the sidecar was added during this request. The API server has listed the fields that the pod's creator sent
+     * before it calls any webhook.
+     */
+    private static boolean isSecondReview(JsonNode pod) {
+        JsonNode managers = pod.at("/metadata/managedFields");
+        String sidecar = "/fieldsV1/f:spec/f:initContainers/k:{\"name\":\"" + PodContract.SIDECAR + "\"}";
+        return !managers.isEmpty()
+                && managers.valueStream()
+                        .allMatch(manager -> manager.at(sidecar).isMissingNode())
+                && pod.at("/spec/initContainers")
+                        .valueStream()
+                        .anyMatch(container -> PodContract.SIDECAR.equals(
+                                container.path("name").asText()));
     }
 
     private Injection decide(JsonNode request) {
@@ -180,8 +197,12 @@ public final class AdmissionHandler {
                 "Holdfast could not decide about this pod, and its operator's log says why; create the pod again");
     }
 
-    private static String write(String uid, Injection injection) {
+    private static String write(String uid, Injection injection, boolean isSecondReview) {
         var response = response(uid, !(injection instanceof Deny), injection.decision() + ' ' + injection.reasonName());
+        if (isSecondReview) {
+            // The API server keeps the first review's annotation, and logs a warning about any other.
+            response.remove("auditAnnotations");
+        }
         switch (injection) {
             case Inject inject -> {
                 addPatch(response, inject.patch());

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 import static org.awaitility.Awaitility.await;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import dev.holdfast.operator.RealApiServer;
 import dev.holdfast.operator.certificates.RestrictedNamespace;
 import dev.holdfast.operator.certificates.ServingCertificate.ChainAndKey;
@@ -67,19 +68,18 @@ class InjectionOnApiServerTest {
     private final List<String> counted = Collections.synchronizedList(new ArrayList<>());
     private final CompletableFuture<ChainAndKey> firstCertificate = new CompletableFuture<>();
     private final KubernetesClient client;
+    private final AdmissionHandler handler;
     private final WebhookServer server;
     private final WebhookCertificate certificates;
     private FakeAutoscaler autoscaler;
 
     InjectionOnApiServerTest(KubernetesClient client) {
         this.client = client;
-        this.server = new WebhookServer(
-                vertx,
-                0,
-                new AdmissionHandler(
-                        SETTINGS,
-                        new ApiLookup(client, (_, _) -> false, () -> false, () -> false),
-                        (decision, reason) -> counted.add(decision + ' ' + reason)));
+        this.handler = new AdmissionHandler(
+                SETTINGS,
+                new ApiLookup(client, (_, _) -> false, () -> false, () -> false),
+                (decision, reason) -> counted.add(decision + ' ' + reason));
+        this.server = new WebhookServer(vertx, 0, handler);
         this.certificates = certificates();
     }
 
@@ -236,6 +236,35 @@ class InjectionOnApiServerTest {
         assertThat(requests(pod.getInitContainers().getFirst().getResources())).isEqualTo(result + " 96Mi");
     }
 
+    /** The API server would log a warning for each pod. The copy has the sidecar from its creator. */
+    @Test
+    void onlyTheFirstReviewOfAPodHasAnAuditAnnotation() {
+        Pod given = TestPod.of("", "resources: {requests: {cpu: 100m}}", "").model();
+        FakeAutoscaler.recommend(given, "100m", null);
+
+        Pod first = create(given);
+        JsonNode second =
+                Review.response(handler.handle(autoscaler.lastReview()).body());
+        client.resource(copyOf(first)).create();
+        JsonNode ofCopy =
+                Review.response(handler.handle(autoscaler.lastReview()).body());
+
+        assertThat(second.path("allowed").asBoolean()).isTrue();
+        assertThat(second.has("auditAnnotations")).isFalse();
+        assertThat(ofCopy.at("/auditAnnotations/decision").asText()).isEqualTo("skip already-injected");
+    }
+
+    private static Pod copyOf(Pod pod) {
+        return new PodBuilder(pod)
+                .editMetadata()
+                .withName("copy")
+                .withResourceVersion(null)
+                .withUid(null)
+                .endMetadata()
+                .withStatus(null)
+                .build();
+    }
+
     private Pod create(Pod pod) {
         return client.resource(hardened(pod))
                 .inNamespace(namespaceOf(scenario("bare-pod")))
@@ -255,15 +284,7 @@ class InjectionOnApiServerTest {
         Pod first = client.resource(hardened(scenario)).inNamespace(namespace).create();
 
         // When
-        Pod copy = client.resource(new PodBuilder(first)
-                        .editMetadata()
-                        .withName("copy")
-                        .withResourceVersion(null)
-                        .withUid(null)
-                        .endMetadata()
-                        .withStatus(null)
-                        .build())
-                .create();
+        Pod copy = client.resource(copyOf(first)).create();
 
         // Then
         assertThat(copy.getSpec()).isEqualTo(first.getSpec());
