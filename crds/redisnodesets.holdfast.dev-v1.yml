@@ -19,23 +19,18 @@ spec:
   - additionalPrinterColumns:
     - jsonPath: ".spec.nodes"
       name: "Nodes"
-      priority: 0
       type: "integer"
     - jsonPath: ".status.voting"
       name: "Voting"
-      priority: 0
       type: "integer"
     - jsonPath: ".status.quorum"
       name: "Quorum"
-      priority: 0
       type: "integer"
     - jsonPath: ".status.conditions[?(@.type==\"Ready\")].status"
       name: "Ready"
-      priority: 0
       type: "string"
     - jsonPath: ".metadata.creationTimestamp"
       name: "Age"
-      priority: 0
       type: "date"
     name: "v1alpha1"
     schema:

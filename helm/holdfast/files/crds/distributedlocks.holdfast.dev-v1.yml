@@ -19,31 +19,24 @@ spec:
   - additionalPrinterColumns:
     - jsonPath: ".spec.mode"
       name: "Mode"
-      priority: 0
       type: "string"
     - jsonPath: ".status.heldBy"
       name: "Holder"
-      priority: 0
       type: "string"
     - jsonPath: ".status.holder.fencingToken"
       name: "Token"
-      priority: 0
       type: "integer"
     - jsonPath: ".status.holder.since"
       name: "Since"
-      priority: 0
       type: "date"
     - jsonPath: ".status.candidates"
       name: "Candidates"
-      priority: 0
       type: "integer"
     - jsonPath: ".status.conditions[?(@.type==\"Ready\")].status"
       name: "Ready"
-      priority: 0
       type: "string"
     - jsonPath: ".metadata.creationTimestamp"
       name: "Age"
-      priority: 0
       type: "date"
     name: "v1alpha1"
     schema:

@@ -109,7 +109,10 @@ spec:
             - name: HOLDFAST_SECRET_PROPAGATION_TIMEOUT
               value: {{ include "holdfast.secretPropagationTimeout" . | quote }}
             - name: HOLDFAST_WATCH_NAMESPACES
-              value: {{ join "," .Values.watchNamespaces | quote }}
+              {{- /* The API server drops an empty value, so each server-side apply by another manager would be a conflict. */}}
+              {{- with .Values.watchNamespaces }}
+              value: {{ join "," . | quote }}
+              {{- end }}
             {{- if include "holdfast.certificate.secret" . }}
             - name: HOLDFAST_WEBHOOK_CERTIFICATE
               value: /etc/holdfast/webhook-certificate

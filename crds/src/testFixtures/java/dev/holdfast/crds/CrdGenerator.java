@@ -62,6 +62,10 @@ final class CrdGenerator {
                     version.setAdditionalPrinterColumns(version.getAdditionalPrinterColumns().stream()
                             .sorted(Comparator.comparingInt(column -> COLUMNS.indexOf(column.getName())))
                             .toList());
+                    // The API server drops a zero, so each server-side apply by another manager would be a conflict.
+                    version.getAdditionalPrinterColumns().stream()
+                            .filter(column -> Objects.equals(column.getPriority(), 0))
+                            .forEach(column -> column.setPriority(null));
                 });
                 String name = crd.getMetadata().getName() + "-v1.yml";
                 files.put(name, HEADER + Serialization.asYaml(crd));

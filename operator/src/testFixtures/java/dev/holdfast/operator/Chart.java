@@ -71,15 +71,20 @@ record Chart(List<HasMetadata> objects) {
     }
 
     private static Stream<HasMetadata> manifests(Map<String, String> values) {
+        return Stream.of(text(values).split("(?m)^---$", -1))
+                .filter(document -> document.contains("kind:"))
+                .map(YAML::unmarshal);
+    }
+
+    /** All objects, as Helm prints them. */
+    static String text(Map<String, String> values) {
         var template = new Helm(Path.of("../helm/holdfast"))
                 .template()
                 .withName("holdfast")
                 .withNamespace(NAMESPACE)
                 .withKubeVersion(KUBERNETES);
         values.forEach(template::set);
-        return Stream.of(template.call().split("(?m)^---$", -1))
-                .filter(document -> document.contains("kind:"))
-                .map(YAML::unmarshal);
+        return template.call();
     }
 
     /** Creates the chart's namespace first. */

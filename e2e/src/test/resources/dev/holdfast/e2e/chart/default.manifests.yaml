@@ -470,7 +470,6 @@ spec:
             - name: HOLDFAST_SECRET_PROPAGATION_TIMEOUT
               value: "5m"
             - name: HOLDFAST_WATCH_NAMESPACES
-              value: ""
           ports:
             - name: webhook
               containerPort: 9443
