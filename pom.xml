@@ -298,7 +298,6 @@
           <version>3.5.2</version>
           <configuration>
             <from>
-              <!-- A release pins the digest of that day here. -->
               <image>${image.base}</image>
             </from>
             <container>

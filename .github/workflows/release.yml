@@ -103,8 +103,22 @@ jobs:
           chart=$(.github/release chart "$REGISTRY")
           cosign sign --yes "$chart"
 
+  # A new package on GHCR may be private. This job has no login, like a user. Make the packages public, and run it again.
+  pull:
+    needs: publish
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    permissions: {}
+    steps:
+      - name: Pull the images and the chart without a login
+        run: |
+          for name in operator sidecar local run; do
+            docker pull "$REGISTRY/$name:${GITHUB_REF_NAME#v}"
+          done
+          helm pull "oci://$REGISTRY/charts/holdfast" --version "${GITHUB_REF_NAME#v}"
+
   library:
-    needs: publish # Maven Central deletes nothing, so this comes after all that can fail
+    needs: pull # Maven Central deletes nothing, so this comes after all that can fail
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:
