@@ -81,11 +81,11 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: holdfast-VERSION
 rules:
-  # The operator changes only caBundle.
+  # The operator changes only caBundle. list and watch: to write it again at once if a tool removes it.
   - apiGroups: [admissionregistration.k8s.io]
     resources: [mutatingwebhookconfigurations]
     resourceNames: [holdfast]
-    verbs: [get, patch]
+    verbs: [get, list, watch, patch]
 ---
 # Source: holdfast/templates/rbac/operator.yaml
 apiVersion: rbac.authorization.k8s.io/v1

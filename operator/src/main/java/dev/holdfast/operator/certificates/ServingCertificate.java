@@ -3,6 +3,7 @@ package dev.holdfast.operator.certificates;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -14,7 +15,11 @@ public abstract sealed class ServingCertificate implements AutoCloseable
     private static final Logger log = LoggerFactory.getLogger(ServingCertificate.class);
     private static final Duration RETRY = Duration.ofSeconds(5);
 
+    /** The least time between two checks, in case another program undoes each repair. */
+    private static final Duration PAUSE = Duration.ofSeconds(1);
+
     private final CountDownLatch closed = new CountDownLatch(1);
+    private final Semaphore changes = new Semaphore(0);
 
     /** Returns at once. Checks the certificate until {@link #close}. */
     public final void start() {
@@ -23,12 +28,18 @@ public abstract sealed class ServingCertificate implements AutoCloseable
 
     private void run() {
         try {
-            Duration next;
-            do {
-                next = checkNow();
-            } while (!closed.await(next.toMillis(), TimeUnit.MILLISECONDS));
+            while (closed.getCount() > 0) {
+                Duration next = checkNow();
+                watch();
+                if (!closed.await(PAUSE.toMillis(), TimeUnit.MILLISECONDS)
+                        && changes.tryAcquire(next.minus(PAUSE).toMillis(), TimeUnit.MILLISECONDS)) {
+                    changes.drainPermits();
+                }
+            }
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
+        } finally {
+            stopWatching();
         }
     }
 
@@ -48,12 +59,24 @@ public abstract sealed class ServingCertificate implements AutoCloseable
      */
     abstract Duration check();
 
+    /** Runs after each check, on its thread. Makes sure that a change leads to {@link #checkSoon}. Does not throw. */
+    void watch() {}
+
+    /** Runs after the last check, on its thread. */
+    void stopWatching() {}
+
+    /** Ends the wait for the next check. Does not block. */
+    final void checkSoon() {
+        changes.release();
+    }
+
     /** Why the webhook has no good certificate; empty if it has one. */
     public abstract Optional<String> obstacle();
 
     @Override
     public final void close() {
         closed.countDown();
+        checkSoon();
     }
 
     /**

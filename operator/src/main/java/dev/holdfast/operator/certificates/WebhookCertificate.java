@@ -6,6 +6,8 @@ import io.fabric8.kubernetes.api.model.SecretBuilder;
 import io.fabric8.kubernetes.api.model.admissionregistration.v1.MutatingWebhookConfiguration;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import io.fabric8.kubernetes.client.KubernetesClientException;
+import io.fabric8.kubernetes.client.informers.ResourceEventHandler;
+import io.fabric8.kubernetes.client.informers.SharedIndexInformer;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.InstantSource;
@@ -45,6 +47,9 @@ public final class WebhookCertificate extends ServingCertificate {
     private final InstantSource clock;
     private final Consumer<ChainAndKey> server;
     private volatile @Nullable ChainAndKey served;
+
+    /** Null before the first watch. */
+    private @Nullable SharedIndexInformer<MutatingWebhookConfiguration> informer;
 
     /**
      * The objects of the webhook.
@@ -92,6 +97,55 @@ public final class WebhookCertificate extends ServingCertificate {
             served = certificate;
         }
         return published ? PERIOD : RETRY;
+    }
+
+    /**
+     * A tool that replaces the configuration removes the CA, and the API server then refuses all pods with locks. A new
+     * watch begins with the present state, so no change since the check is missed.
+     */
+    @Override
+    void watch() {
+        if (informer != null && !informer.stopped().toCompletableFuture().isDone()) {
+            return;
+        }
+        // A mere watch would need no right to list, but API servers with an older etcd refuse one without a version.
+        SharedIndexInformer<MutatingWebhookConfiguration> next = client.admissionRegistration()
+                .v1()
+                .mutatingWebhookConfigurations()
+                .withName(place.configuration())
+                .runnableInformer(0)
+                .addEventHandler(new ConfigurationChanges());
+        informer = next;
+        var _ = next.start().exceptionally(failure -> {
+            next.stop();
+            log.atWarn()
+                    .addKeyValue("cause", String.valueOf(failure.getMessage()))
+                    .log("cannot watch the webhook's configuration; the operator checks it once a minute");
+            return null;
+        });
+    }
+
+    @Override
+    void stopWatching() {
+        if (informer != null) {
+            informer.stop();
+        }
+    }
+
+    private final class ConfigurationChanges implements ResourceEventHandler<MutatingWebhookConfiguration> {
+
+        @Override
+        public void onAdd(MutatingWebhookConfiguration configuration) {
+            checkSoon();
+        }
+
+        @Override
+        public void onUpdate(MutatingWebhookConfiguration before, MutatingWebhookConfiguration now) {
+            checkSoon();
+        }
+
+        @Override
+        public void onDelete(MutatingWebhookConfiguration configuration, boolean isFinalStateUnknown) {}
     }
 
     /**

@@ -226,6 +226,34 @@ class WebhookCertificateTest {
         }
     }
 
+    /** The next regular check comes after the test has given up. */
+    @Test
+    void replacedConfigurationGetsTheAuthorityAgain() {
+        // Given
+        createConfiguration();
+        MutatingWebhookConfiguration manifest = configuration();
+        manifest.getMetadata().setResourceVersion(null);
+        try (WebhookCertificate certificates = new Replica().certificates) {
+            certificates.start();
+            await().until(() -> certificates.obstacle().isEmpty());
+
+            for (int i = 0; i < 2; i++) {
+                // When
+                client.resource(manifest).unlock().update();
+
+                // Then
+                await().atMost(Duration.ofSeconds(20))
+                        .until(
+                                () -> configuration()
+                                        .getWebhooks()
+                                        .getFirst()
+                                        .getClientConfig()
+                                        .getCaBundle(),
+                                encoded(stored().authorities())::equals);
+            }
+        }
+    }
+
     private List<Replica> replicas(int count) {
         List<Replica> replicas = new ArrayList<>();
         for (int i = 0; i < count; i++) {
