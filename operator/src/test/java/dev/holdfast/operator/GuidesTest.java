@@ -39,8 +39,10 @@ class GuidesTest {
     private static final Set<String> OTHERS = Set.of(
             // kinds of objects
             "EndpointSlice",
+            "Event",
             "Eviction",
             "NetworkPolicy",
+            "PersistentVolumeClaim",
             "Pod",
             "PodDisruptionBudget",
             "RedisNodeSet",
@@ -60,6 +62,7 @@ class GuidesTest {
             "OnDelete",
             "ContainersReady",
             "ReadinessGatesNotReady",
+            "FailedCreate",
             // reasons of containers
             "ContainerCreating",
             "PodInitializing",

@@ -113,9 +113,10 @@ class InflatedObjectsTest {
 
     /** The cache forgets the former owner, and tells it. */
     @ParameterizedTest
-    @ValueSource(strings = {"null", """
+    @ValueSource(strings = {"""
+            [{"apiVersion":"v1","kind":"ConfigMap","name":"other","uid":"1"}]""", """
             [{"apiVersion":"holdfast.dev/v1alpha1","kind":"DistributedLock","name":"other","uid":"1"}]"""})
-    void aServiceWithoutItsOwnerIsForeign(String owners) {
+    void aServiceWithAnotherOwnerIsForeign(String owners) {
         patch(Service.class, "payments", "{\"metadata\":{\"ownerReferences\":" + owners + "}}");
 
         namespace.awaitLock("payments", "Ready", "ObjectRefused");

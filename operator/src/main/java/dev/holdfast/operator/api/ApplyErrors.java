@@ -73,6 +73,11 @@ public final class ApplyErrors {
         });
     }
 
+    /** Adds what the API server has told another controller. */
+    public void addRefusal(String kind, String said) {
+        add(kind + " refused: " + said);
+    }
+
     private void refused(String kind, KubernetesClientException e) {
         String said = e.getStatus() == null ? e.getMessage() : e.getStatus().getMessage();
         String message = kind + " refused: " + (e.getCode() == CONFLICT ? TAKEN : "") + said;

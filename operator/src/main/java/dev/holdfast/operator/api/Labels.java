@@ -1,5 +1,7 @@
 package dev.holdfast.operator.api;
 
+import io.fabric8.kubernetes.api.model.HasMetadata;
+import java.util.HashMap;
 import java.util.Map;
 
 /** The labels of all objects that the operator creates. */
@@ -15,29 +17,39 @@ public final class Labels {
 
     public static final String INSTANCE = "app.kubernetes.io/instance";
 
-    private static final String NAME = "app.kubernetes.io/name";
+    public static final String NAME = "app.kubernetes.io/name";
+
+    /** The values of {@link #NAME}. */
+    public static final String OF_A_LOCK = "holdfast-lock";
+
+    public static final String OF_A_NODE_SET = "holdfast-redis";
+
+    /** With the value {@code true}, Velero leaves an object out of its backups. It must never be part of a selector. */
+    public static final String NO_BACKUP = "velero.io/exclude-from-backup";
 
     private Labels() {}
 
     public static Map<String, String> ofNodeSet(String set) {
-        return Map.of(MANAGED_BY, HOLDFAST, NAME, "holdfast-redis", INSTANCE, set, NODE_SET, set);
+        return Map.of(MANAGED_BY, HOLDFAST, NAME, OF_A_NODE_SET, INSTANCE, set, NODE_SET, set);
     }
 
     public static Map<String, String> ofNode(String set, int slot) {
         return Map.of(
-                MANAGED_BY,
-                HOLDFAST,
-                NAME,
-                "holdfast-redis",
-                INSTANCE,
-                set,
-                NODE_SET,
-                set,
-                SLOT,
-                Integer.toString(slot));
+                MANAGED_BY, HOLDFAST, NAME, OF_A_NODE_SET, INSTANCE, set, NODE_SET, set, SLOT, Integer.toString(slot));
     }
 
     public static Map<String, String> ofLock(String lock) {
-        return Map.of(MANAGED_BY, HOLDFAST, NAME, "holdfast-lock", INSTANCE, lock);
+        return Map.of(MANAGED_BY, HOLDFAST, NAME, OF_A_LOCK, INSTANCE, lock);
+    }
+
+    public static boolean isExcludedFromBackups(HasMetadata object) {
+        return "true".equals(object.getMetadata().getLabels().get(NO_BACKUP));
+    }
+
+    /** Adds {@link #NO_BACKUP} to an object that is about to be written. */
+    static void excludeFromBackups(HasMetadata object) {
+        Map<String, String> labels = new HashMap<>(object.getMetadata().getLabels());
+        labels.put(NO_BACKUP, "true");
+        object.getMetadata().setLabels(labels);
     }
 }

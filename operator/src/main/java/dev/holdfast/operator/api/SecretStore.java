@@ -110,11 +110,12 @@ public record SecretStore(
     }
 
     /**
-     * Writes a Secret if it differs from the present one.
+     * Writes a Secret if it differs from the present one. Backups leave it out.
      *
      * @param before the Secret as it was read; the API server refuses the change if the Secret has changed since
      */
     public void write(Optional<Secret> before, Secret wanted) {
+        Labels.excludeFromBackups(wanted);
         ResourceID id = ResourceID.fromResource(wanted);
         if (before.isEmpty()) {
             cache.handleRecentResourceCreate(id, client.resource(wanted).create());
@@ -158,6 +159,7 @@ public record SecretStore(
                         .getAnnotations()
                         .entrySet()
                         .containsAll(wanted.getMetadata().getAnnotations().entrySet())
+                && Labels.isExcludedFromBackups(found)
                 && owners(found).equals(owners(wanted))
                 && !hasSurplusInstance(found, wanted);
     }

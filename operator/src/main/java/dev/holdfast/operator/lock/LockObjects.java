@@ -1,9 +1,11 @@
 package dev.holdfast.operator.lock;
 
+import dev.holdfast.contract.LockFile;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.api.ApplyErrors;
 import dev.holdfast.operator.api.ManagedResources;
+import dev.holdfast.operator.api.Orphans;
 import dev.holdfast.operator.lock.ShardMigration.Division;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.lock.pods.PodPatches;
@@ -33,7 +35,10 @@ final class LockObjects {
     private final String sidecarImage;
     private final ManagedResources<Secret, DistributedLock> secrets = new ManagedResources<>(Secret.class);
     private final ManagedResources<Service, DistributedLock> services =
-            new ManagedResources<>(Service.class, (_, service) -> LockResources.isHolderService(service));
+            // An orphan of another name may be a user's copy.
+            new ManagedResources<>(
+                    Service.class,
+                    (_, service) -> LockResources.isHolderService(service) && !Orphans.isOrphan(service));
     private final ManagedResources<EndpointSlice, DistributedLock> endpoints =
             new ManagedResources<>(EndpointSlice.class, (_, slice) -> LockResources.isHolderSlice(slice));
     private final ManagedResources<RoleBinding, DistributedLock> roleBindings =
@@ -76,6 +81,7 @@ final class LockObjects {
                     : SidecarVersions.ANY;
             errors.collect("Secret", () -> {
                 Secret next = wanted.configuration(ready.nodes(), division, isPausedElsewhere, sidecars);
+                present.filter(Orphans::isOrphan).ifPresent(orphan -> checkNotShared(wanted, orphan, ready.nodes()));
                 if (isOnCluster(lock)
                         && present.filter(it -> it.getData().equals(next.getData()))
                                 .isEmpty()) {
@@ -89,6 +95,15 @@ final class LockObjects {
         errors.collect(
                 "RoleBinding", () -> roleBindings.apply(lock, wanted.roleBindings(holders.serviceAccounts()), context));
         errors.collect("Service", () -> services.apply(lock, wanted.services(), context));
+    }
+
+    /** The webhook keeps the pods of a cloned cluster from a shared lock because its Secret has no owner. */
+    private static void checkNotShared(LockResources lock, Secret orphan, LockFile.Nodes nodes) {
+        if (nodes.sharing().isPresent() || lock.wasShared(orphan)) {
+            throw new IllegalArgumentException(orphan.getMetadata().getName()
+                    + " comes from a backup or an earlier lock, and the operator never takes back the Secret of a lock that"
+                    + " clusters share; delete it");
+        }
     }
 
     private static boolean isOnCluster(DistributedLock lock) {

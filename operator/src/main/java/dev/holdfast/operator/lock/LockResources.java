@@ -8,6 +8,7 @@ import dev.holdfast.crds.DistributedLockSpec;
 import dev.holdfast.crds.DistributedLockSpec.HolderService;
 import dev.holdfast.operator.api.Json;
 import dev.holdfast.operator.api.Labels;
+import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.operator.lock.ShardMigration.Division;
 import io.fabric8.kubernetes.api.model.ContainerPort;
@@ -98,6 +99,13 @@ final class LockResources {
         return new SidecarVersions(
                 LockFile.requiresLeaseLimit(Json.fieldsOf(SecretStore.value(secret, LockFile.name(name)))),
                 Optional.of(SecretStore.annotation(secret, OLDER_SIDECAR)).filter(image -> !image.isEmpty()));
+    }
+
+    /** Whether this Secret names nodes that clusters share; see {@link NodeSetNames#uid}. */
+    boolean wasShared(Secret secret) {
+        return LockFile.uidIn(Json.fieldsOf(SecretStore.value(secret, LockFile.name(name))))
+                .filter(uid -> uid.startsWith("shared."))
+                .isPresent();
     }
 
     /** What {@link #configuration} has recorded in this Secret. */

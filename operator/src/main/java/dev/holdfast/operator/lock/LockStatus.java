@@ -14,6 +14,7 @@ import dev.holdfast.operator.lock.clusters.ClusterHandover;
 import dev.holdfast.operator.lock.clusters.Standby;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.nodeset.LockNodes;
+import io.fabric8.kubernetes.api.model.Secret;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import io.fabric8.kubernetes.client.KubernetesClientException;
 import java.net.HttpURLConnection;
@@ -54,12 +55,24 @@ final class LockStatus {
         this.wallClock = wallClock;
     }
 
+    /** For a lock without a Secret. */
+    boolean write(DistributedLock lock, LockNodes nodes, LockHolders pods, AcrossClusters across, ModeStatus mode) {
+        return write(lock, Optional.empty(), nodes, pods, across, mode);
+    }
+
     /**
      * Updates the status if it has changed.
      *
+     * @param secret with the configuration of the lock's sidecars
      * @return false if the lock has changed since it was read. Then its status stays, because it may be newer
      */
-    boolean write(DistributedLock lock, LockNodes nodes, LockHolders pods, AcrossClusters across, ModeStatus mode) {
+    boolean write(
+            DistributedLock lock,
+            Optional<Secret> secret,
+            LockNodes nodes,
+            LockHolders pods,
+            AcrossClusters across,
+            ModeStatus mode) {
         DistributedLockStatus before = Objects.requireNonNullElse(lock.getStatus(), NO_STATUS);
         List<Turn> history = Objects.requireNonNullElse(before.history(), List.of());
         List<Holder> known = holders(before);
@@ -73,7 +86,8 @@ final class LockStatus {
 
         long generation = lock.getMetadata().getGeneration();
         Conditions conditions = new Conditions(before.conditions(), generation, wallClock);
-        describeNodes(nodes, pods, mode.flaw().or(across::notNamed), mode.advice(), conditions);
+        String restart = secret.map(it -> OutdatedSidecars.advice(it, pods)).orElse("");
+        describeNodes(nodes, pods, mode.flaw().or(across::notNamed), mode.advice(), restart, conditions);
         mode.describeHolders(conditions);
         across.addTo(conditions);
         Optional<SuspendedCondition> suspended = mode.pause().condition();
@@ -150,12 +164,14 @@ final class LockStatus {
      * Sets Ready and NodeSetReady.
      *
      * @param flaw why the lock is not ready, although its pods work
+     * @param restart names the pods that need a restart, if there are any
      */
     private void describeNodes(
             LockNodes nodes,
             LockHolders lockHolders,
             Optional<LockNodes.Waiting> flaw,
             String advice,
+            String restart,
             Conditions conditions) {
         switch (nodes) {
             case LockNodes.Waiting(var reason, var message) ->
@@ -165,12 +181,12 @@ final class LockStatus {
                 conditions.set("Ready", false, "NoQuorum", summary).set("NodeSetReady", false, "NoQuorum", summary);
             case LockNodes.Ready(var told, var _, var summary) -> {
                 if (isCutOff(lockHolders)) {
-                    conditions.set("Ready", false, "NodesUnreachable", unreachable(told.addresses()));
+                    conditions.set("Ready", false, "NodesUnreachable", unreachable(told.addresses()) + restart);
                 } else if (flaw.isPresent()) {
                     conditions.set(
                             "Ready", false, flaw.get().reason(), flaw.get().message());
                 } else {
-                    conditions.set("Ready", true, "Ready", summary + advice);
+                    conditions.set("Ready", true, "Ready", summary + advice + restart);
                 }
                 conditions.set("NodeSetReady", true, "QuorumAvailable", summary);
             }

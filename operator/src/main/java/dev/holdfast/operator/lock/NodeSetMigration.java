@@ -20,7 +20,7 @@ import java.util.function.LongSupplier;
 
 /**
  * Keeps a lock on its nodes while pods use them. The nodes of a lock change if its node set is deleted and created
- * again, or if the lock is deleted and applied again with another {@code nodeSet}. Running sidecars stay on the old
+ * again, if the lock is applied again with another {@code nodeSet}, or by a restore. Running sidecars stay on the old
  * nodes, so a pod on the new nodes could be a second holder. Therefore a lock moves only when all its pods are gone and
  * all their leases have expired. Thread-safe.
  */
@@ -55,7 +55,8 @@ final class NodeSetMigration {
         boolean mustMove = configuration
                 .map(text -> found instanceof Ready ready
                         && !LockFile.uidIn(Json.fieldsOf(text))
-                                .equals(Optional.of(ready.nodes().uid())))
+                                .equals(Optional.of(ready.nodes().uid()))
+                        && !isUnusedCopy(lock, text, lockHolders))
                 // The old configuration is gone. A sidecar may use other nodes if its pod names another set or is older
                 // than this set.
                 .orElseGet(() -> moving.has(uid) || hadToMove(lock) || lockHolders.runsSidecarOfAnother(set, made));
@@ -67,8 +68,9 @@ final class NodeSetMigration {
             moving.postpone(uid);
             return waiting(
                     found,
-                    "pods still use the old nodes, of another set or of a deleted set of the same name; scale all pods of the"
-                            + " lock (" + lockHolders.living().size() + ") to zero to move it to "
+                    "pods still use the old nodes, of another set, of a deleted set of the same name or from a backup: "
+                            + ShardMigration.names(lockHolders.living()) + "; scale all pods of the lock ("
+                            + lockHolders.living().size() + ") to zero to move it to "
                             + NodeSetNames.inMessages(set));
         }
         // The new set does not know the longest lease on the old nodes.
@@ -87,6 +89,18 @@ final class NodeSetMigration {
         }
         // Otherwise the wait stays over until the configuration names the new nodes, because writing it may fail.
         return found;
+    }
+
+    /**
+     * Whether the configuration was restored from another namespace, and no pod of this one is known to have had it. Its
+     * leases belong to another lock then, and the webhook has refused new pods.
+     */
+    private boolean isUnusedCopy(DistributedLock lock, String configuration, LockHolders pods) {
+        return Json.fieldsOf(configuration).get("namespace") instanceof String original
+                && !original.equals(lock.getMetadata().getNamespace())
+                && pods.all().isEmpty()
+                && !moving.has(lock.getMetadata().getUid())
+                && !hadToMove(lock);
     }
 
     /** Has the same reason while the new nodes are not ready, but says what they wait for. */

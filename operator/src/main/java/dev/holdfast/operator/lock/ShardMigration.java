@@ -253,7 +253,7 @@ final class ShardMigration {
         return " when all old leases have expired, in about " + DurationText.format(lease);
     }
 
-    private static String names(List<Pod> pods) {
+    static String names(List<Pod> pods) {
         return ShardStatus.some(
                 pods.stream().map(pod -> pod.getMetadata().getName()).sorted().toList());
     }

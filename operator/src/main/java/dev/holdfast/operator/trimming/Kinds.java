@@ -36,7 +36,13 @@ import java.util.stream.Stream;
 final class Kinds {
 
     /** @param isOurs whether a cache keeps the trimmed object */
-    record Kind(Resource shape, Predicate<JsonNode> isOurs) {}
+    record Kind(Resource shape, Predicate<JsonNode> isOurs) {
+
+        /** The same kind, of which a cache also keeps these objects without an owner. */
+        Kind and(Predicate<JsonNode> orphans) {
+            return new Kind(shape, isOurs.or(orphans));
+        }
+    }
 
     private static final int KIB = 1 << 10;
 
@@ -82,6 +88,7 @@ final class Kinds {
             Labels.MANAGED_BY,
             Labels.NODE_SET,
             Labels.SLOT,
+            Labels.NO_BACKUP,
             "app.kubernetes.io/name",
             "app.kubernetes.io/instance",
             "app.kubernetes.io/component",
@@ -119,28 +126,39 @@ final class Kinds {
             Map.entry("distributedlocks", new Kind(lock(), _ -> true)),
             Map.entry("redisnodesets", new Kind(custom(fields().andRest(), 128 * KIB), _ -> true)),
             Map.entry("pods", new Kind(pod(), Ownership::namesLocksOrIsNode)),
-            Map.entry("secrets", new Kind(SECRET, it -> Ownership.hasOwner(it) || Ownership.isClusterCredentials(it))),
-            Map.entry("services", service()),
+            Map.entry(
+                    "secrets",
+                    new Kind(SECRET, it -> Ownership.hasOwner(it) || Ownership.isClusterCredentials(it))
+                            .and(Ownership::isOrphanedLockObject)),
+            Map.entry("services", service().and(Ownership::isOrphanedService)),
             Map.entry(
                     "endpointslices",
                     applied(
-                            Ownership::fitsOrIsLock,
-                            STATUS.with(WORD, "addressType").with(REST, "endpoints", "ports"),
-                            16 * KIB)),
-            Map.entry("rolebindings", applied(Ownership::fits, STATUS.with(REST, "roleRef", "subjects"), 8 * KIB)),
-            Map.entry("statefulsets", applied(Ownership::fits, statefulSet(), 48 * KIB)),
-            Map.entry("networkpolicies", applied(Ownership::fits, STATUS.with(REST, "spec"), 8 * KIB)),
+                                    Ownership::fitsOrIsLock,
+                                    STATUS.with(WORD, "addressType").with(REST, "endpoints", "ports"),
+                                    16 * KIB)
+                            .and(Ownership::isOrphanedSlice)),
+            Map.entry(
+                    "rolebindings",
+                    applied(Ownership::fits, STATUS.with(REST, "roleRef", "subjects"), 8 * KIB)
+                            .and(Ownership::isOrphanedLockObject)),
+            Map.entry(
+                    "statefulsets",
+                    applied(Ownership::fits, statefulSet(), 48 * KIB).and(Ownership::isOrphanedNode)),
+            Map.entry(
+                    "networkpolicies",
+                    applied(Ownership::fits, STATUS.with(REST, "spec"), 8 * KIB).and(Ownership::isOrphanOfASet)),
             Map.entry(
                     "poddisruptionbudgets",
                     applied(
-                            Ownership::fits,
-                            STATUS.with(REST, "spec").with(fields().with(WORD, "disruptionsAllowed"), "status"),
-                            8 * KIB)),
+                                    Ownership::fits,
+                                    STATUS.with(REST, "spec").with(fields().with(WORD, "disruptionsAllowed"), "status"),
+                                    8 * KIB)
+                            .and(Ownership::isOrphanOfASet)),
+            Map.entry("events", uncached(event())),
             Map.entry("limitranges", uncached(limitRange())),
             Map.entry("replicasets", uncached(replicaSet())),
-            Map.entry(
-                    "persistentvolumeclaims",
-                    uncached(STATUS.with(IDENTITY, "metadata").with(fields().with(NAME, "volumeName"), "spec"))));
+            Map.entry("persistentvolumeclaims", uncached(claim())));
 
     private Kinds() {}
 
@@ -218,7 +236,7 @@ final class Kinds {
         Fields labels = new Fields(
                 Map.of(), (key, pod) -> pod.at("/metadata/labels").size() < POD_LABELS ? WORD : OWN_KEYS.of(key, pod));
         Fields metadata = IDENTITY.with(CONTROLLER, "ownerReferences")
-                .with(labels.with(WORD, Labels.NODE_SET, "controller-revision-hash"), "labels")
+                .with(labels.with(WORD, Labels.NODE_SET, Labels.NO_BACKUP, "controller-revision-hash"), "labels")
                 .with(
                         OWN_KEYS.with(
                                         text(8 * KIB),
@@ -380,6 +398,16 @@ final class Kinds {
     private static Fields path(Shape value, String name, String... names) {
         Shape inner = names.length == 0 ? value : path(value, names[0], Arrays.copyOfRange(names, 1, names.length));
         return fields().with(inner, name).andRest();
+    }
+
+    private static Fields claim() {
+        return STATUS.with(
+                        IDENTITY.with(fields().with(WORD, Labels.MANAGED_BY, Labels.NO_BACKUP), "labels"), "metadata")
+                .with(fields().with(NAME, "volumeName"), "spec");
+    }
+
+    private static Fields event() {
+        return STATUS.with(IDENTITY, "metadata").with(WORD, "lastTimestamp");
     }
 
     private static Fields limitRange() {

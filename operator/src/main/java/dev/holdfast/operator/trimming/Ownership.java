@@ -55,6 +55,44 @@ final class Ownership {
         return !owner(resource).isMissingNode();
     }
 
+    /** The Secret or the RoleBinding of a lock, without its owner. */
+    static boolean isOrphanedLockObject(JsonNode resource) {
+        return isOrphan(resource, Labels.OF_A_LOCK)
+                && name(resource).equals(PodContract.lockObject(label(resource, Labels.INSTANCE)));
+    }
+
+    static boolean isOrphanedService(JsonNode service) {
+        return isOrphanOfASet(service)
+                || (isOrphan(service, Labels.OF_A_LOCK)
+                        && label(service, "app.kubernetes.io/component").equals("holder"));
+    }
+
+    static boolean isOrphanedSlice(JsonNode slice) {
+        return isOrphan(slice, Labels.OF_A_LOCK)
+                && label(slice, "endpointslice.kubernetes.io/managed-by").equals("holdfast.dev");
+    }
+
+    /** The operator never takes a node with a volume back, because its data may be old or a clone. */
+    static boolean isOrphanedNode(JsonNode statefulSet) {
+        return isOrphanOfASet(statefulSet)
+                && statefulSet.at("/spec/volumeClaimTemplates").isEmpty();
+    }
+
+    static boolean isOrphanOfASet(JsonNode resource) {
+        return isOrphan(resource, Labels.OF_A_NODE_SET)
+                && isNamedAfter(label(resource, Labels.INSTANCE), OF_A_SET, name(resource));
+    }
+
+    /** Trimming leaves an empty list of the owners that it drops, and the API server sends no empty list. */
+    private static boolean isOrphan(JsonNode resource, String kind) {
+        return !resource.path("metadata").has("ownerReferences")
+                && label(resource, Labels.NAME).equals(kind);
+    }
+
+    private static String label(JsonNode resource, String key) {
+        return resource.at("/metadata/labels").path(key).asText();
+    }
+
     /** The credentials of a namespace have no owner, because the cluster's node set is in another namespace. */
     static boolean isClusterCredentials(JsonNode secret) {
         return name(secret).equals(PodContract.CLUSTER_CREDENTIALS);

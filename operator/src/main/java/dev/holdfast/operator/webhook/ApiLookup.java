@@ -1,9 +1,11 @@
 package dev.holdfast.operator.webhook;
 
+import dev.holdfast.operator.api.SecretView;
 import dev.holdfast.operator.trimming.ProxyView;
 import io.fabric8.kubernetes.api.model.HasMetadata;
 import io.fabric8.kubernetes.api.model.LimitRange;
 import io.fabric8.kubernetes.api.model.ListOptionsBuilder;
+import io.fabric8.kubernetes.api.model.Secret;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import io.fabric8.kubernetes.client.KubernetesClientException;
 import java.net.HttpURLConnection;
@@ -45,6 +47,10 @@ public final class ApiLookup implements AdmissionHandler.Lookup {
 
     @Override
     public <T extends HasMetadata> Optional<T> find(Class<T> kind, String namespace, String name) {
+        if (kind == Secret.class) {
+            // Users can make it large.
+            return SecretView.CACHED.read(client, namespace, name).map(kind::cast);
+        }
         return Optional.ofNullable(
                 client.resources(kind).inNamespace(namespace).withName(name).get());
     }

@@ -1,9 +1,14 @@
 package dev.holdfast.operator.webhook;
 
+import dev.holdfast.contract.LockFile;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.contract.Start;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.RedisNodeSet;
+import dev.holdfast.operator.api.Json;
+import dev.holdfast.operator.api.Labels;
+import dev.holdfast.operator.api.Orphans;
+import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.operator.webhook.Injection.Deny.Reason;
 import io.fabric8.kubernetes.api.model.Container;
 import io.fabric8.kubernetes.api.model.Pod;
@@ -266,6 +271,33 @@ final class Refusals {
                         "; the " + kind + " tries again within 17 minutes, and at once after kubectl rollout restart")
                 .findFirst()
                 .orElse("");
+    }
+
+    /**
+     * A sidecar keeps the nodes that it started with, so no pod may start with a Secret from a backup. One whose owner is an
+     * earlier lock of this namespace passes, because users apply a lock again together with its pods.
+     */
+    static void checkRewritten(Pod pod, String namespace, String lock, Optional<Secret> configuration) throws Refusal {
+        if (configuration.filter(secret -> isRestored(secret, namespace, lock)).isPresent()) {
+            throw new Refusal(
+                    Reason.RESTORED_LOCK,
+                    "the Secret " + PodContract.lockObject(lock)
+                            + " comes from a backup or an earlier lock, and the operator"
+                            + " has not rewritten it yet; create the pod again when the lock is Ready (kubectl describe dlock "
+                            + lock + " says what it waits for)" + andAgain(pod));
+        }
+    }
+
+    private static boolean isRestored(Secret secret, String namespace, String lock) {
+        boolean isCopy =
+                Json.fieldsOf(SecretStore.value(secret, LockFile.name(lock))).get("namespace")
+                                instanceof String original
+                        && !original.equals(namespace);
+        return secret.getMetadata()
+                        .getLabels()
+                        .entrySet()
+                        .containsAll(Labels.ofLock(lock).entrySet())
+                && (isCopy || Orphans.isOrphan(secret));
     }
 
     /**

@@ -80,6 +80,26 @@ class NodeSetMigrationTest {
     }
 
     @Test
+    void aCopyFromAnotherNamespaceWaitsOnlyIfItHasHadPods() {
+        lock.getMetadata().setNamespace("staging");
+        Optional<String> copy = Optional.of("{\"namespace\":\"production\"," + OLD.substring(1));
+
+        assertThat(check(copy)).isEqualTo(READY);
+        assertThat(check(copy, waitingPod(AFTER))).isInstanceOf(Waiting.class);
+        assertThat(check(copy)).isInstanceOf(Waiting.class);
+        migration = new NodeSetMigration(nanos::get);
+        assertThat(check(copy)).isInstanceOf(Waiting.class);
+    }
+
+    @Test
+    void aRestoredLockWaitsForTheLeasesOfItsOwnNamespace() {
+        lock.getMetadata().setNamespace("production");
+
+        assertThat(check(Optional.of("{\"namespace\":\"production\"," + OLD.substring(1))))
+                .isInstanceOf(Waiting.class);
+    }
+
+    @Test
     void aPodThatComesBackRestartsTheWait() {
         assertThat(check(Optional.of(OLD))).isInstanceOf(Waiting.class);
         nanos.addAndGet(Duration.ofSeconds(127).toNanos());

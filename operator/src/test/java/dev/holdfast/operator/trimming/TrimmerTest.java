@@ -86,6 +86,8 @@ class TrimmerTest {
                             "RedisNodeSet",
                             "s",
                             "\"spec\":{\"maxUnavailable\":1},\"status\":{\"disruptionsAllowed\":1}")),
+            Map.entry("events", """
+                    {"metadata":{"name":"e"},"reason":"FailedCreate","message":"quota","lastTimestamp":"2026-01-01T00:00:00Z"}"""),
             Map.entry("limitranges", """
                     {"metadata":{"name":"l"},"spec":{"limits":[{"type":"Container","min":{"cpu":"1m"},
                      "max":{"memory":"1Gi"},"default":{"cpu":"1"},"maxLimitRequestRatio":{"cpu":"4"}}]}}"""),
@@ -93,7 +95,7 @@ class TrimmerTest {
                     {"metadata":{"name":"r","annotations":{"deployment.kubernetes.io/revision":"2"},
                      "ownerReferences":[{"uid":"3","controller":true}]}}"""),
             Map.entry("persistentvolumeclaims", """
-                    {"metadata":{"name":"c"},"spec":{"volumeName":"v"}}"""));
+                    {"metadata":{"name":"c","labels":{"velero.io/exclude-from-backup":"true"}},"spec":{"volumeName":"v"}}"""));
 
     /** Without its closing brace. */
     private static String metadata(String name, String kind, String owner) {
@@ -273,6 +275,24 @@ class TrimmerTest {
                         .path(UnknownValues.ANNOTATION)
                         .asText())
                 .isEqualTo("a spec of more than 128 KiB");
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+    secrets      | holdfast-a-lock | lock  | ''                                 | {}                            | 1
+    secrets      | mine            | lock  | ''                                 | {}                            | 0
+    secrets      | holdfast-a-lock | lock  | ,"ownerReferences":[{"uid":"1"}]   | {}                            | 0
+    services     | a               | lock  | ''                                 | {}                            | 0
+    statefulsets | holdfast-a-0    | redis | ''                                 | {}                            | 1
+    statefulsets | holdfast-a-0    | redis | ''                                 | {"volumeClaimTemplates":[{}]} | 0
+    """)
+    void onlyOrphansThatTheOperatorMayTakeBackReachACache(
+            String kind, String name, String of, String owners, String spec, int kept) throws IOException {
+        String object = """
+                {"metadata":{"name":"%s","labels":{"app.kubernetes.io/instance":"a","app.kubernetes.io/name":"holdfast-%s"}%s},
+                 "spec":%s}""".formatted(name, of, owners, spec);
+
+        assertThat(listed(kind, object)).hasSize(kept);
     }
 
     @ParameterizedTest

@@ -3,6 +3,8 @@ package dev.holdfast.operator.nodeset.managed;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.api.ManagedResources;
 import dev.holdfast.operator.api.NodeSetNames;
+import dev.holdfast.operator.api.Orphans;
+import io.fabric8.kubernetes.api.model.Secret;
 import io.fabric8.kubernetes.api.model.Service;
 import io.fabric8.kubernetes.api.model.apps.StatefulSet;
 import io.fabric8.kubernetes.api.model.networking.v1.NetworkPolicy;
@@ -20,7 +22,7 @@ public final class NodeObjects {
     private static final String SECURITY_CONTEXT_CONSTRAINTS = "security.openshift.io";
 
     public final ManagedResources<Service, RedisNodeSet> services = new ManagedResources<>(Service.class);
-    public final ManagedResources<StatefulSet, RedisNodeSet> statefulSets = new ManagedResources<>(StatefulSet.class);
+    public final ManagedResources<StatefulSet, RedisNodeSet> statefulSets;
     public final ManagedResources<PodDisruptionBudget, RedisNodeSet> budgets =
             new ManagedResources<>(PodDisruptionBudget.class);
     public final ManagedResources<NetworkPolicy, RedisNodeSet> networkPolicies =
@@ -30,7 +32,14 @@ public final class NodeObjects {
     public final boolean assignsUsers;
 
     public NodeObjects(KubernetesClient client) {
+        this.statefulSets =
+                new ManagedResources<>(StatefulSet.class, (_, _) -> false, new NodeVolumes(client)::checkNotRestored);
         this.assignsUsers = client.hasApiGroup(SECURITY_CONTEXT_CONSTRAINTS, true);
+    }
+
+    /** Whether a Secret was written for this set. One without an owner was restored with the set, unless that has run. */
+    public static boolean isOf(RedisNodeSet set, Secret secret) {
+        return secret.hasOwnerReferenceFor(set) || (Orphans.isOrphan(secret) && NodeBootstrap.isAdmitted(set));
     }
 
     /** The StatefulSets of a set's nodes, in order. */

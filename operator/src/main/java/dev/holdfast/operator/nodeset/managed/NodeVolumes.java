@@ -1,0 +1,81 @@
+package dev.holdfast.operator.nodeset.managed;
+
+import static dev.holdfast.operator.api.Json.object;
+
+import dev.holdfast.crds.RedisNodeSet;
+import dev.holdfast.operator.api.ApplyErrors;
+import dev.holdfast.operator.api.Json;
+import dev.holdfast.operator.api.Labels;
+import dev.holdfast.operator.api.NodeSetNames;
+import io.fabric8.kubernetes.api.model.HasMetadata;
+import io.fabric8.kubernetes.api.model.PersistentVolumeClaim;
+import io.fabric8.kubernetes.api.model.Pod;
+import io.fabric8.kubernetes.api.model.apps.StatefulSet;
+import io.fabric8.kubernetes.client.KubernetesClient;
+import io.fabric8.kubernetes.client.dsl.base.PatchContext;
+import io.fabric8.kubernetes.client.dsl.base.PatchType;
+import java.time.Instant;
+import java.util.Collection;
+import java.util.List;
+import java.util.Optional;
+
+/** Keeps the data of nodes out of backups, and nodes off restored data. Calls block for the API server. Thread-safe. */
+public record NodeVolumes(KubernetesClient client) {
+
+    /**
+     * Labels the pods and the claims themselves, because a claim template is immutable, and a changed pod template restarts
+     * the node. Velero copies the files of a volume when it backs up its pod. A refusal is only logged, because the nodes work
+     * without the label.
+     */
+    public void excludeFromBackups(List<StatefulSet> nodes, Collection<Pod> pods) {
+        PatchContext merge = PatchContext.of(PatchType.JSON_MERGE);
+        String patch = Json.text(object("metadata", object("labels", object(Labels.NO_BACKUP, "true"))));
+        ApplyErrors errors = new ApplyErrors();
+        for (StatefulSet node : nodes) {
+            errors.collect(
+                    "PersistentVolumeClaim",
+                    () -> claimOf(node)
+                            .filter(claim -> !Labels.isExcludedFromBackups(claim))
+                            .ifPresent(claim -> client.resource(claim).patch(merge, patch)));
+        }
+        pods.stream()
+                .filter(pod -> !Labels.isExcludedFromBackups(pod) && !pod.isMarkedForDeletion())
+                .forEach(pod -> errors.collect(
+                        "Pod", () -> client.resource(pod).subresource("status").patch(merge, patch)));
+    }
+
+    /**
+     * A StatefulSet mounts any claim that has the right name. One that a user has prepared lacks the operator's labels.
+     *
+     * @param node does not exist yet, or has no owner
+     * @throws IllegalArgumentException if the node would get the volume of another set
+     */
+    void checkNotRestored(RedisNodeSet set, StatefulSet node) {
+        Optional<PersistentVolumeClaim> restored = claimOf(node)
+                .filter(claim ->
+                        Labels.HOLDFAST.equals(claim.getMetadata().getLabels().get(Labels.MANAGED_BY)))
+                .filter(claim -> !claim.isMarkedForDeletion())
+                .filter(claim ->
+                        !NodeBootstrap.isAdmitted(set) || created(claim).isBefore(created(set)));
+        if (restored.isPresent()) {
+            throw new IllegalArgumentException(
+                    "the PersistentVolumeClaim " + restored.get().getMetadata().getName()
+                            + " comes from a backup or an earlier set, and a Redis node with old data can grant a lock twice; delete"
+                            + " the StatefulSets, pods and claims with the label " + Labels.NODE_SET + '='
+                            + set.getMetadata().getName());
+        }
+    }
+
+    private Optional<PersistentVolumeClaim> claimOf(StatefulSet node) {
+        return node.getSpec().getVolumeClaimTemplates().isEmpty()
+                ? Optional.empty()
+                : Optional.ofNullable(client.persistentVolumeClaims()
+                        .inNamespace(node.getMetadata().getNamespace())
+                        .withName(NodeSetNames.claim(node.getMetadata().getName()))
+                        .get());
+    }
+
+    private static Instant created(HasMetadata object) {
+        return Instant.parse(object.getMetadata().getCreationTimestamp());
+    }
+}
