@@ -27,6 +27,7 @@ import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.redlock.redis.NodeSet.Credentials;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
 import dev.holdfast.redlock.redis.NodeSet.Security;
+import dev.holdfast.redlock.redis.NodeUser;
 import dev.holdfast.redlock.redis.SharedNodes;
 import dev.holdfast.redlock.redis.SharedNodes.Outcome;
 import io.fabric8.kubernetes.api.model.Secret;
@@ -39,6 +40,7 @@ import io.fabric8.kubernetes.client.http.BasicBuilder;
 import io.fabric8.kubernetes.client.http.HttpRequest;
 import io.fabric8.kubernetes.client.http.Interceptor;
 import io.javaoperatorsdk.operator.api.monitoring.Metrics;
+import java.io.IOException;
 import java.net.URI;
 import java.time.Clock;
 import java.time.Duration;
@@ -201,6 +203,25 @@ class NamespaceNodeSetsTest {
                 .withName(labels[0])
                 .get()
                 .getSpec();
+    }
+
+    @Test
+    void aRestoredCopyGetsItsOwnPassword() throws Exception {
+        provide(shop);
+        Credentials original = credentials(shop);
+        Secret copy = Objects.requireNonNull(shop.secret(CREDENTIALS));
+        copy.getMetadata().setNamespace(bank.name());
+        copy.getMetadata().setResourceVersion(null);
+        server.client().resource(copy).create();
+
+        Ready nodes = provide(bank);
+
+        assertThat(credentials(bank).password()).isNotEqualTo(original.password());
+        assertThat(users()).containsOnlyOnce(NodeUser.hash(original.password()));
+        assertThat(credentials(shop)).isEqualTo(original);
+        try (Redlock sidecar = sidecar(bank, nodes)) {
+            acquire(sidecar);
+        }
     }
 
     /** Released versions set the label. Argo CD 2 would prune the Secret for an Application named cluster. */
@@ -604,8 +625,9 @@ class NamespaceNodeSetsTest {
 
     /** Its nodes have no data about old locks, and its longest lease may be shorter. */
     @Test
-    void aNewClusterNodeSetGivesNamespacesNewNodeSets() {
+    void aNewClusterNodeSetGivesNamespacesNewNodeSets() throws IOException {
         Ready before = provide(shop);
+        String oldUsers = users();
 
         server.client().resource(operator.nodeSet("cluster")).delete();
         ClusterNodeSet.apply(
@@ -613,6 +635,11 @@ class NamespaceNodeSetsTest {
                 new EventRecorder(client, Clock.systemUTC()),
                 operator.name(),
                 Map.of("maxLeaseDuration", "1s"));
+        // The new set has its own passwords, so its pods are replaced.
+        await().atMost(SOON).until(() -> !users().equals(oldUsers));
+        for (String node : NODES) {
+            redis.replace(node);
+        }
 
         await().atMost(SOON)
                 .until(() -> !provide(shop).nodes().uid().equals(before.nodes().uid()));

@@ -16,6 +16,7 @@ import dev.holdfast.sidecar.config.SidecarConfig;
 import io.fabric8.kubernetes.api.model.Condition;
 import io.fabric8.kubernetes.api.model.GenericKubernetesResource;
 import io.fabric8.kubernetes.api.model.HasMetadata;
+import io.fabric8.kubernetes.api.model.OwnerReference;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.Secret;
 import io.fabric8.kubernetes.client.utils.Serialization;
@@ -180,9 +181,14 @@ class ReleasedObjectsTest {
                 .withResourceVersion(null)
                 .withCreationTimestamp(null)
                 .build());
-        object.getMetadata()
-                .getOwnerReferences()
-                .forEach(owner -> owner.setUid(uids.getOrDefault(owner.getUid(), owner.getUid())));
+        for (OwnerReference owner : object.getMetadata().getOwnerReferences()) {
+            // Some files are of a set that is not among them. For the set of that name, they would be a restored copy.
+            RedisNodeSet set = owner.getKind().equals(RedisNodeSet.KIND) ? namespace.nodeSet(owner.getName()) : null;
+            owner.setUid(
+                    set == null
+                            ? uids.getOrDefault(owner.getUid(), owner.getUid())
+                            : set.getMetadata().getUid());
+        }
         if (object.getKind().equals("Secret")) {
             object.<Map<String, String>>get("data").replaceAll((_, value) -> replace(value, uids));
         }

@@ -123,7 +123,7 @@ public final class NamespaceNodeSets {
 
         boolean isComplete(String namespace) {
             return user(namespace)
-                    .filter(user -> !user.passwordHashes().isEmpty() && secrets.hasCredentials(set, user))
+                    .filter(user -> !user.passwordHashes().isEmpty() && secrets.hasOwnCredentials(set, user))
                     .isPresent();
         }
 

@@ -1,6 +1,7 @@
 package dev.holdfast.operator.access;
 
 import dev.holdfast.contract.PodContract;
+import dev.holdfast.contract.SidecarFiles;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.api.ApplyErrors;
 import dev.holdfast.operator.api.EventRecorder;
@@ -9,7 +10,9 @@ import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.operator.api.SecretStore.ChangedMeanwhile;
 import dev.holdfast.operator.api.SecretStore.Place;
+import dev.holdfast.operator.nodeset.managed.NodeBootstrap;
 import dev.holdfast.operator.nodeset.managed.NodeCertificates;
+import dev.holdfast.operator.nodeset.managed.NodeObjects;
 import dev.holdfast.operator.nodeset.redis.NodeClient;
 import dev.holdfast.operator.nodeset.redis.NodeFiles;
 import dev.holdfast.operator.nodeset.redis.NodeFiles.Tls;
@@ -95,14 +98,21 @@ final class NodeSetSecrets {
         // The cache may not have a user that another replica has just added, and nodes would remove that user.
         Optional<Secret> record = store.read(names.namespace(), names.nodeFiles());
         Optional<Secret> backup = store.find(names.namespace(), names.backup());
-        Optional<Secret> intact = record.filter(NodeFiles::isIntact)
+        Optional<Secret> own = record.filter(it -> isRecordOf(set, it));
+        Optional<Secret> intact = own.filter(NodeFiles::isIntact)
                 .or(() -> backup.filter(it -> it.hasOwnerReferenceFor(set)
+                        && isRecordOf(set, it)
                         && !latest.containsKey(set.getMetadata().getUid())))
-                .or(() -> record);
+                .or(() -> own);
+        boolean isCopy = record.isPresent()
+                && intact.isEmpty()
+                && !latest.containsKey(set.getMetadata().getUid());
         NodeFiles stored = stored(set, intact);
         NodeFiles wanted = change.apply(stored);
-        List<SidecarPassword> before =
-                wanted.users().stream().map(user -> login(names, user)).toList();
+        List<SidecarPassword> before = wanted.users().stream()
+                .map(user -> login(names, user))
+                .map(login -> isInherited(set, login, isCopy) ? login.withoutPassword() : login)
+                .toList();
         String request = SecretStore.annotation(set, ROTATE);
         Instant now = wallClock.instant();
         List<SidecarPassword> after = before.stream()
@@ -113,7 +123,7 @@ final class NodeSetSecrets {
                 after.stream().map(SidecarPassword::user).toList(),
                 wanted.functions(),
                 NodeSetNames.usesTls(set)
-                        ? Optional.of(NodeCertificates.current(set, store, trusted(set, intact, before), now))
+                        ? Optional.of(NodeCertificates.current(set, store, isCopy, trusted(set, intact, before), now))
                         : Optional.empty());
 
         String uid = set.getMetadata().getUid();
@@ -150,8 +160,8 @@ final class NodeSetSecrets {
         }
         for (int i = 0; i < after.size(); i++) {
             SidecarPassword login = after.get(i);
-            // Do not replace a password in a Secret with one that most nodes refuse.
-            if (!login.password().isEmpty() && (isTold || !login.isNew())) {
+            // Do not replace a password in a Secret with one that most nodes refuse. A new set has no sidecars yet.
+            if (!login.password().isEmpty() && (isTold || !login.isNew() || !NodeBootstrap.isAdmitted(set))) {
                 String where = namespace(login.user())
                         .map(name -> " in namespace " + name)
                         .orElse("");
@@ -160,6 +170,31 @@ final class NodeSetSecrets {
         }
         announce(set, request, before, after);
         return files;
+    }
+
+    /**
+     * False for the record of a deleted set of the same name, or for one that was restored with its set. A copy must not
+     * have the passwords of its original. It also has other nodes, and perhaps longer leases, so it needs other uids.
+     */
+    private static boolean isRecordOf(RedisNodeSet set, Secret record) {
+        // Some tools restore the status of a set, or give its objects the new owner.
+        boolean hasUserOfAnother = NodeFiles.read(Optional.of(record)).users().stream()
+                .anyMatch(user -> namespace(user).isEmpty()
+                        && !user.uid().isEmpty()
+                        && !user.uid().equals(set.getMetadata().getUid()));
+        return NodeObjects.isOf(set, record) && !hasUserOfAnother;
+    }
+
+    /**
+     * Whether the Secret of a user without a password was there before the user, and so may have the password of an
+     * original. Only a set that has lost its record keeps the password that its sidecars have.
+     */
+    private static boolean isInherited(RedisNodeSet set, SidecarPassword login, boolean isCopy) {
+        return login.user().passwordHashes().isEmpty()
+                && (isCopy
+                        || login.secret()
+                                .filter(it -> it.hasOwnerReferenceFor(set))
+                                .isEmpty());
     }
 
     /** All Secrets that the operator created, also those of locks. */
@@ -174,13 +209,7 @@ final class NodeSetSecrets {
 
     /** The users in the record. If the record was deleted or emptied, the last known users. */
     private NodeFiles stored(RedisNodeSet set, Optional<Secret> record) {
-        NodeFiles found = NodeFiles.read(record);
-        // A set that was deleted and created again has other nodes, and perhaps longer leases. It needs other uids.
-        boolean isOfAnother = record.filter(secret -> secret.getMetadata().getOwnerReferences().stream()
-                        .anyMatch(owner ->
-                                !owner.getUid().equals(set.getMetadata().getUid())))
-                .isPresent();
-        NodeFiles read = isOfAnother ? found.with(List.of(), found.functions()) : found;
+        NodeFiles read = NodeFiles.read(record);
         NodeFiles before = latest.getOrDefault(set.getMetadata().getUid(), read);
         boolean isLost =
                 record.isEmpty() || (read.users().isEmpty() && !before.users().isEmpty());
@@ -263,6 +292,14 @@ final class NodeSetSecrets {
         return credentials(NodeSetNames.of(set), user).isPresent();
     }
 
+    /** The same, but false while the Secret is a copy of another namespace's. */
+    boolean hasOwnCredentials(RedisNodeSet set, NodeUser user) {
+        return credentials(NodeSetNames.of(set), user)
+                .map(secret -> SecretStore.value(secret, SidecarFiles.USERNAME))
+                .filter(name -> name.equals(user.name()) || !name.startsWith(NAMESPACE))
+                .isPresent();
+    }
+
     private void write(RedisNodeSet set, SidecarPassword login, NodeFiles files) {
         NodeSetNames names = NodeSetNames.of(set);
         String authorities = files.tls().map(Tls::authorities).orElse("");
@@ -300,7 +337,8 @@ final class NodeSetSecrets {
     private List<String> trusted(RedisNodeSet set, Optional<Secret> record, List<SidecarPassword> logins) {
         // Ignore the Secrets of namespaces that share the nodes, because their users could add a CA there.
         Stream<Secret> told = logins.stream()
-                .filter(login -> namespace(login.user()).isEmpty())
+                .filter(login ->
+                        namespace(login.user()).isEmpty() && !login.password().isEmpty())
                 .flatMap(login -> login.secret().stream());
         return Stream.concat(
                         Optional.ofNullable(latest.get(set.getMetadata().getUid()))

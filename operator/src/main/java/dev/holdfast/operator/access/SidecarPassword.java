@@ -45,6 +45,11 @@ record SidecarPassword(NodeUser user, Optional<Secret> secret, String password, 
                 secret.flatMap(it -> SecretStore.instant(it, SINCE)).orElse(Instant.EPOCH));
     }
 
+    /** Ignores the password in the Secret, so that nodes never accept it. */
+    SidecarPassword withoutPassword() {
+        return new SidecarPassword(user, secret, "", request, since);
+    }
+
     private static String request(Secret secret) {
         return secret.getMetadata().getAnnotations().containsKey(REQUEST)
                 ? SecretStore.annotation(secret, REQUEST)

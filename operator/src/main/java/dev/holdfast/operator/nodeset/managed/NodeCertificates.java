@@ -25,12 +25,14 @@ public final class NodeCertificates {
     /**
      * The present certificates. Renews them in their Secret if they are due.
      *
+     * @param isCopy whether the set's Secrets are known to be those of another set, whose CA it must not have
      * @param trusted each different text of CAs that sidecars may have now, the most reliable first
      */
-    public static Tls current(RedisNodeSet set, SecretStore store, List<String> trusted, Instant now) {
+    public static Tls current(RedisNodeSet set, SecretStore store, boolean isCopy, List<String> trusted, Instant now) {
         NodeSetNames names = NodeSetNames.of(set);
         Optional<Secret> secret = store.find(names.namespace(), names.certificates());
-        Optional<Tls> stored = secret.map(Tls::read);
+        Optional<Tls> stored =
+                secret.filter(it -> !isCopy && NodeObjects.isOf(set, it)).map(Tls::read);
         Map<String, String> texts = CertificateRenewal.current(
                         Purpose.NODES,
                         stored.map(Tls::texts).orElse(Map.of()),
