@@ -75,10 +75,11 @@ rules:
   - apiGroups: [""]
     resources: [pods]
     verbs: [get, list, watch]
-  # To find the volume of a Redis node that shares its machine with another.
+  # To find the volume of a Redis node that shares its machine with another, or one from a backup. patch: for the label that
+  # keeps it out of backups, because claim templates are immutable.
   - apiGroups: [""]
     resources: [persistentvolumeclaims]
-    verbs: [get]
+    verbs: [get, patch]
   # Replaces and moves Redis nodes by eviction, so that the disruption budget applies.
   - apiGroups: [""]
     resources: [pods/eviction]
@@ -92,9 +93,10 @@ rules:
   - apiGroups: [holdfast.dev]
     resources: [podconditions]
     verbs: [report]
+  # list: only an Event says why the StatefulSet of a Redis node gets no pod.
   - apiGroups: [""]
     resources: [events]
-    verbs: [create]
+    verbs: [create, list]
 {{- if .Values.watchNamespaces }}
 {{- /* The cluster's Redis is in the release's namespace. */}}
 {{- range .Values.clusterNodeSet.enabled | ternary (append .Values.watchNamespaces .Release.Namespace) .Values.watchNamespaces }}

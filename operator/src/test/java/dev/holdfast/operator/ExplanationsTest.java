@@ -1,6 +1,8 @@
 package dev.holdfast.operator;
 
+import static dev.holdfast.operator.TestNamespace.SOON;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.crds.RedisNodeSet;
 import io.fabric8.kubernetes.api.model.Condition;
@@ -33,6 +35,42 @@ class ExplanationsTest {
     @AfterEach
     void stop() {
         loops.close();
+    }
+
+    @Test
+    void aQuotaThatRefusesRedisPodsIsNamed() {
+        namespace.createNodeSet("default", "{}");
+        namespace.awaitNodeSet("default", "Ready", "NodesStarting");
+
+        namespace.refusePodOf("holdfast-default-0", "failed quota: cpu: must specify limits.cpu");
+
+        namespace.awaitNodeSet("default", "Ready", "ObjectRefused");
+        assertThat(namespace.nodeSetCondition("default", "Ready").getMessage())
+                .isEqualTo("Pod refused: failed quota: cpu: must specify limits.cpu");
+        namespace.bringUpNodes();
+        namespace.awaitNodeSet("default", "UpToDate", "AllReplaced");
+    }
+
+    @Test
+    void aSidecarWithoutAQuorumThatIsOlderThanItsSecretIsNamed() {
+        namespace.createLock("payments", "{}");
+        namespace.bringUpNodes();
+        namespace.awaitLock("payments", "Ready", "Ready");
+        TestPods pods = namespace.pods();
+        List.of("earlier", "later", "well").forEach(pod -> pods.create(pod, "10.1.1.1", "payments"));
+        pods.runSidecarSince("earlier", "2020-01-01T00:00:00Z");
+        pods.runSidecarSince("well", "2020-01-01T00:00:00Z");
+        pods.runSidecarSince("later", "2120-01-01T00:00:00Z");
+        pods.campaign("well", "payments");
+
+        pods.loseQuorum("later", "payments");
+        pods.loseQuorum("earlier", "payments");
+
+        await().atMost(SOON)
+                .untilAsserted(() -> assertThat(
+                                namespace.lockCondition("payments", "Ready").getMessage())
+                        .contains("; restart these pods")
+                        .endsWith(": earlier"));
     }
 
     @Test

@@ -164,6 +164,28 @@ record TestNamespace(KubernetesClient client, String name) {
                 .orElse("");
     }
 
+    /** Its StatefulSet cannot create the pod, and says so in an Event. */
+    void refusePodOf(String node, String message) {
+        apply("""
+                apiVersion: v1
+                kind: Event
+                metadata: {name: %s.refused}
+                involvedObject: {kind: StatefulSet, namespace: %s, uid: %s}
+                reason: FailedCreate
+                message: "%s"
+                """.formatted(
+                        node,
+                        name,
+                        client.apps()
+                                .statefulSets()
+                                .inNamespace(name)
+                                .withName(node)
+                                .require()
+                                .getMetadata()
+                                .getUid(),
+                        message));
+    }
+
     /** Its pod is starting. */
     void makeUnready(String node) {
         client.apps().statefulSets().inNamespace(name).withName(node).editStatus(set -> {

@@ -243,6 +243,12 @@ record TestPods(KubernetesClient client, String namespace) {
                 "state":{"running":{}}}]}}""".formatted(PodContract.SIDECAR));
     }
 
+    void runSidecarSince(String pod, String time) {
+        patchStatus(pod, PatchType.JSON_MERGE, """
+                {"status":{"initContainerStatuses":[{"name":"%s","image":"sidecar","imageID":"","ready":true,"restartCount":0,\
+                "state":{"running":{"startedAt":"%s"}}}]}}""".formatted(PodContract.SIDECAR, time));
+    }
+
     /** The kubelet has not reported the sidecar yet. */
     void hideSidecar(String pod) {
         patchStatus(pod, PatchType.JSON_MERGE, "{\"status\":{\"initContainerStatuses\":[]}}");

@@ -216,10 +216,11 @@ rules:
   - apiGroups: [""]
     resources: [pods]
     verbs: [get, list, watch]
-  # To find the volume of a Redis node that shares its machine with another.
+  # To find the volume of a Redis node that shares its machine with another, or one from a backup. patch: for the label that
+  # keeps it out of backups, because claim templates are immutable.
   - apiGroups: [""]
     resources: [persistentvolumeclaims]
-    verbs: [get]
+    verbs: [get, patch]
   # Replaces and moves Redis nodes by eviction, so that the disruption budget applies.
   - apiGroups: [""]
     resources: [pods/eviction]
@@ -233,9 +234,10 @@ rules:
   - apiGroups: [holdfast.dev]
     resources: [podconditions]
     verbs: [report]
+  # list: only an Event says why the StatefulSet of a Redis node gets no pod.
   - apiGroups: [""]
     resources: [events]
-    verbs: [create]
+    verbs: [create, list]
 ---
 # Source: holdfast/templates/rbac/sidecar.yaml
 apiVersion: rbac.authorization.k8s.io/v1

@@ -7,6 +7,7 @@ import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockSpec.Mode;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.api.ApplyErrors;
+import dev.holdfast.operator.api.Orphans;
 import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.operator.lock.ShardMigration.Division;
 import dev.holdfast.operator.lock.clusters.AcrossClusters;
@@ -79,6 +80,9 @@ final class LockReconciliation {
     /** What the lock's sidecars read last. */
     private final Optional<String> configuration;
 
+    /** The same, unless it was restored. Rules for a lock's first configuration apply to a restored lock too. */
+    private final Optional<String> published;
+
     /** What other clusters do with the lock. */
     private final Optional<SharedLock> shared;
 
@@ -98,12 +102,13 @@ final class LockReconciliation {
                 .findAny();
         this.configuration =
                 secret.map(it -> SecretStore.value(it, LockFile.name(name))).filter(text -> !text.isEmpty());
+        this.published = secret.filter(Orphans::isOrphan).isPresent() ? Optional.empty() : configuration;
         this.shared = set.flatMap(it -> tools.sharedSets.find(it, name));
     }
 
     /** Returns when to reconcile again; empty to wait for an event. */
     Optional<Duration> run(ResourceCache<RedisNodeSet> knownSets) {
-        Optional<Waiting> notNamed = tools.choice.notNamed(lock, configuration.isEmpty(), knownSets);
+        Optional<Waiting> notNamed = tools.choice.notNamed(lock, published.isEmpty(), knownSets);
         LockHolders earlier = LockHolders.of(name, readPods());
         Division division = chooseNodes(earlier, notNamed);
         LockNodes nodes = division.nodes();
@@ -144,9 +149,9 @@ final class LockReconciliation {
     /** Decides which nodes and which number of shards the sidecars may use now. */
     private Division chooseNodes(LockHolders pods, Optional<Waiting> notNamed) {
         LockNodes nodes = tools.choice.nodes(lock, set, pods, configuration);
-        nodes = SharingRules.checkNamed(nodes, notNamed, configuration);
-        nodes = SharingRules.check(lock, nodes, shared, configuration);
-        nodes = SharingRules.isFirstOn(nodes, configuration) ? tools.choice.beforeFirst(lock, nodes) : nodes;
+        nodes = SharingRules.checkNamed(nodes, notNamed, published);
+        nodes = SharingRules.check(lock, nodes, shared, published);
+        nodes = SharingRules.isFirstOn(nodes, published) ? tools.choice.beforeFirst(lock, nodes) : nodes;
         Division division = tools.shardMigration.check(
                 lock, configuration, secret.flatMap(LockResources::longestLease), nodes, pods);
         division.again().ifPresent(requeues::add);
@@ -210,7 +215,7 @@ final class LockReconciliation {
     /** Returns false if the lock has changed since it was read. */
     private boolean writeStatus(LockNodes nodes, LockHolders holders, AcrossClusters across, ModeStatus mode) {
         LockNodes shown = errors.isEmpty() ? nodes : withRefusals(nodes);
-        boolean isWritten = tools.status.write(lock, shown, holders, across, mode);
+        boolean isWritten = tools.status.write(lock, secret, shown, holders, across, mode);
         if (!isWritten) {
             requeues.add(LockStatus.CACHE_DELAY);
         }

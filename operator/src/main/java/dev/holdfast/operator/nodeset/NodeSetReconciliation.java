@@ -20,6 +20,8 @@ import dev.holdfast.operator.nodeset.managed.NodeObjects;
 import dev.holdfast.operator.nodeset.managed.NodeReplacement;
 import dev.holdfast.operator.nodeset.managed.NodeReplacement.ReplacementPlan;
 import dev.holdfast.operator.nodeset.managed.NodeSetResources;
+import dev.holdfast.operator.nodeset.managed.NodeVolumes;
+import dev.holdfast.operator.nodeset.managed.RefusedPods;
 import dev.holdfast.operator.nodeset.placement.NodeSpread;
 import dev.holdfast.operator.nodeset.placement.NodeSpread.Survey;
 import dev.holdfast.operator.nodeset.placement.SpreadCondition;
@@ -98,6 +100,10 @@ final class NodeSetReconciliation {
         NodeSetStatus status =
                 set.getSpec().external() == null ? reconcileManagedNodes() : reconcileExternalNodes(secrets);
         writeStatus(status);
+        new NodeVolumes(tools.client)
+                .excludeFromBackups(
+                        context.getSecondaryResourcesAsStream(StatefulSet.class).toList(),
+                        context.getSecondaryResources(Pod.class));
         return pollInterval(status);
     }
 
@@ -113,6 +119,7 @@ final class NodeSetReconciliation {
         Survey placement = surveyPlacement();
         applyObjects(files, placement);
         List<StatefulSet> statefulSets = NodeObjects.statefulSetsOf(set, context);
+        new RefusedPods(tools.client).addTo(errors, statefulSets);
         Progress bootstrap = tools.bootstrap.admit(set, files.credentials(), errors);
         // Before the bootstrap, no node votes. So the operator can replace a node that does not start.
         Supplier<List<Node>> inspection = () -> bootstrap.isOver() ? inspectNodes(files, statefulSets) : List.of();

@@ -84,6 +84,7 @@ final class PodInjector {
                 throw Refusals.withUnknownValue(pod, "DistributedLock", name, unknown.get());
             }
             WantedLock lock = WantedLock.of(name, found.get());
+            Optional<Secret> configuration = lookup.find(Secret.class, namespace, PodContract.lockObject(name));
             if (lock.nodeSet().equals(PodContract.CLUSTER_NODE_SET)) {
                 if (!settings.hasClusterRedis()) {
                     throw Refusals.withoutClusterRedis(pod, namespace, lock);
@@ -104,13 +105,11 @@ final class PodInjector {
                     throw Refusals.withUnknownValue(pod, "RedisNodeSet", lock.nodeSet(), unknown.get());
                 }
                 if (!NodeSetNames.clusters(nodeSet.get()).isEmpty()) {
-                    Refusals.checkNotRestored(
-                            found.get(),
-                            nodeSet.get(),
-                            lookup.find(Secret.class, namespace, PodContract.lockObject(name)));
+                    Refusals.checkNotRestored(found.get(), nodeSet.get(), configuration);
                 }
                 WantedCredentials.of(nodeSet.get()).ifPresent(credentials::add);
             }
+            Refusals.checkRewritten(pod, namespace, name, configuration);
             wanted.add(lock);
         }
         String asked = orEmpty(pod.getMetadata().getAnnotations())

@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.RedisNodeSet;
+import dev.holdfast.operator.api.Labels;
+import dev.holdfast.operator.api.SecretStore;
 import io.fabric8.kubernetes.api.model.HasMetadata;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.Secret;
@@ -35,6 +37,22 @@ class LockDependentDecisionsTest {
                         "metadata: {name: %s, ownerReferences: %s}".formatted(secret, owners), Secret.class));
 
         assertThat(injection.reasonName()).isEqualTo(reason);
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+    [{uid: now}]    | team  | opted-in
+    [{uid: before}] | team  | opted-in
+    []              | team  | restored-lock
+    [{uid: now}]    | other | restored-lock
+    """)
+    void podDoesNotStartBeforeARestoredSecretIsRewritten(String owners, String namespace, String reason) {
+        Secret secret = Serialization.unmarshal(
+                "metadata: {name: holdfast-pay-lock, ownerReferences: %s}".formatted(owners), Secret.class);
+        secret.getMetadata().setLabels(Labels.ofLock("pay"));
+        secret.getData().put("pay.json", SecretStore.encode("{\"namespace\":\"" + namespace + "\"}"));
+
+        assertThat(decide("", lock(""), secret).reasonName()).isEqualTo(reason);
     }
 
     @ParameterizedTest

@@ -101,6 +101,13 @@ public final class NodeReplacement implements NodeSpread.Evictor {
     public void showVotes(List<StatefulSet> before, List<Node> seen) {
         for (StatefulSet set : before) {
             String name = set.getMetadata().getName();
+            if (seen.isEmpty()
+                    && isReady(set)
+                    && ReplacementPlan.Member.of(set, ReplacementPlan.Vote.NONE).isOutdated()) {
+                // Before the bootstrap, this is a pod of an earlier set. It has other passwords, and would wait for the
+                // others' votes.
+                showVote(set, false);
+            }
             State needless = isReady(set) ? State.Voting : State.Quarantined;
             seen.stream()
                     .filter(node ->
