@@ -4,10 +4,13 @@ import static dev.holdfast.operator.TestNamespace.SOON;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.contract.CandidateReport;
+import dev.holdfast.contract.ConnectionFailure;
 import dev.holdfast.crds.RedisNodeSet;
 import io.fabric8.kubernetes.api.model.Condition;
 import io.fabric8.kubernetes.api.model.ServiceBuilder;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -105,6 +108,20 @@ class ExplanationsTest {
                                 + " holdfast-default-1, holdfast-default-2 in namespace " + namespace.name());
         assertThat(namespace.lockCondition("payments", "NodeSetReady").getStatus())
                 .isEqualTo("True");
+
+        for (var advice : Map.of(
+                        ConnectionFailure.NO_DNS_RESPONSE, "get no response from DNS",
+                        ConnectionFailure.NO_SUCH_NAME, "do not exist",
+                        ConnectionFailure.PASSWORD_REFUSED, "refuse the sidecars' password",
+                        ConnectionFailure.TIMEOUT, "time out; a NetworkPolicy may block")
+                .entrySet()) {
+            CandidateReport report = advice.getKey().addTo(CandidateReport.noQuorum(0, 3, 2));
+            namespace.pods().loseQuorum("app-1", "payments", report.conditionMessage());
+            await().atMost(SOON)
+                    .until(
+                            () -> namespace.lockCondition("payments", "Ready").getMessage(),
+                            message -> message.contains(advice.getValue()));
+        }
 
         namespace.pods().hold("app-2", "payments", 100);
 

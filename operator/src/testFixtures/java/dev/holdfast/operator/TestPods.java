@@ -220,9 +220,13 @@ record TestPods(KubernetesClient client, String namespace) {
 
     /** Its sidecar has reported this for a long time. */
     void loseQuorum(String pod, String lock) {
+        loseQuorum(pod, lock, "no quorum");
+    }
+
+    void loseQuorum(String pod, String lock, String message) {
         patchStatus(pod, PatchType.STRATEGIC_MERGE, """
                 {"status":{"conditions":[{"type":"holdfast.dev/%s","status":"False","reason":"NoQuorum",
-                  "message":"no quorum","lastTransitionTime":"2026-01-01T00:00:00Z"}]}}""".formatted(lock));
+                  "message":"%s","lastTransitionTime":"2026-01-01T00:00:00Z"}]}}""".formatted(lock, message));
     }
 
     /** The kubelet reports that the sidecar has ended. */

@@ -1,7 +1,5 @@
 package dev.holdfast.operator.lock;
 
-import static java.util.stream.Collectors.joining;
-
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockStatus;
 import dev.holdfast.crds.DistributedLockStatus.Holder;
@@ -23,8 +21,6 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /** Writes the status of a lock of any mode, which shows whether pods can acquire the lock and which pods hold it. */
@@ -41,9 +37,6 @@ final class LockStatus {
 
     private static final DistributedLockStatus NO_STATUS =
             new DistributedLockStatus(List.of(), null, null, null, 0, 0, 0);
-
-    /** The address of a node that the operator runs. */
-    private static final Pattern NODE = Pattern.compile("([^.:]+)\\.([^.:]+)\\.svc:(\\d+)");
 
     private final KubernetesClient client;
     private final EventRecorder events;
@@ -181,7 +174,11 @@ final class LockStatus {
                 conditions.set("Ready", false, "NoQuorum", summary).set("NodeSetReady", false, "NoQuorum", summary);
             case LockNodes.Ready(var told, var _, var summary) -> {
                 if (isCutOff(lockHolders)) {
-                    conditions.set("Ready", false, "NodesUnreachable", unreachable(told.addresses()) + restart);
+                    conditions.set(
+                            "Ready",
+                            false,
+                            "NodesUnreachable",
+                            UnreachableNodes.message(lockHolders, told.addresses()) + restart);
                 } else if (flaw.isPresent()) {
                     conditions.set(
                             "Ready", false, flaw.get().reason(), flaw.get().message());
@@ -198,22 +195,5 @@ final class LockStatus {
                 .withoutQuorumSince()
                 .filter(since -> !since.plus(CUT_OFF).isAfter(wallClock.instant()))
                 .isPresent();
-    }
-
-    private static String unreachable(List<String> addresses) {
-        Matcher first = NODE.matcher(addresses.getFirst());
-        boolean differOnlyByService = first.matches()
-                && addresses.stream().allMatch(NODE.asMatchPredicate())
-                && addresses.stream()
-                        .allMatch(address -> address.endsWith(first.group().substring(first.end(1))));
-        String nodes = differOnlyByService
-                ? "port " + first.group(3) + " of the Services "
-                        + addresses.stream()
-                                .map(address -> address.substring(0, address.indexOf('.')))
-                                .collect(joining(", "))
-                        + " in namespace " + first.group(2)
-                : String.join(", ", addresses);
-        return "the nodes vote, but no sidecar of this lock reaches a quorum of them; a NetworkPolicy may block egress from"
-                + " its pods to the cluster's DNS or to " + nodes;
     }
 }

@@ -1,0 +1,62 @@
+package dev.holdfast.operator.lock;
+
+import static java.util.stream.Collectors.joining;
+
+import dev.holdfast.contract.ConnectionFailure;
+import dev.holdfast.operator.lock.pods.LockHolders;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/** Says why no sidecar of a lock reaches Redis nodes that vote, from what the sidecars have seen. Those up to 0.0.5 do not tell. */
+final class UnreachableNodes {
+
+    /** The address of a node that the operator runs. */
+    private static final Pattern NODE = Pattern.compile("([^.:]+)\\.([^.:]+)\\.svc:(\\d+)");
+
+    private UnreachableNodes() {}
+
+    static String message(LockHolders pods, List<String> addresses) {
+        Optional<ConnectionFailure> seen = ConnectionFailure.mostCommon(pods.living().stream()
+                .flatMap(pod -> LockHolders.condition(pods.lock(), pod).stream())
+                .flatMap(condition -> ConnectionFailure.in(Objects.toString(condition.getMessage(), "")).stream())
+                .toList());
+        String nodes = describe(addresses);
+        return "the nodes vote, but no sidecar of this lock reaches a quorum of them; "
+                + seen.map(failure -> advice(failure, nodes))
+                        .orElse("a NetworkPolicy may block egress from its pods to the cluster's DNS or to " + nodes);
+    }
+
+    private static String advice(ConnectionFailure failure, String nodes) {
+        return switch (failure) {
+            case NO_DNS_RESPONSE ->
+                "the sidecars get no response from DNS; check the cluster's DNS, and that these pods may reach it";
+            case NO_SUCH_NAME ->
+                "DNS tells the sidecars that the names of their Redis nodes do not exist; check the pods' dnsPolicy and dnsConfig,"
+                        + " and restart pods that are older than the node set";
+            case PASSWORD_REFUSED ->
+                "the Redis nodes refuse the sidecars' password; if the kubelet brings no new one within two minutes, restart the pods";
+            case TLS_FAILED -> "TLS fails between the sidecars and the Redis nodes; the log of a sidecar says why";
+            case CONNECTION_REFUSED ->
+                "their connections are refused; a NetworkPolicy or a service mesh may reject those to " + nodes;
+            case TIMEOUT -> "their connections time out; a NetworkPolicy may block egress from its pods to " + nodes;
+        };
+    }
+
+    private static String describe(List<String> addresses) {
+        Matcher first = NODE.matcher(addresses.getFirst());
+        boolean differOnlyByService = first.matches()
+                && addresses.stream().allMatch(NODE.asMatchPredicate())
+                && addresses.stream()
+                        .allMatch(address -> address.endsWith(first.group().substring(first.end(1))));
+        return differOnlyByService
+                ? "port " + first.group(3) + " of the Services "
+                        + addresses.stream()
+                                .map(address -> address.substring(0, address.indexOf('.')))
+                                .collect(joining(", "))
+                        + " in namespace " + first.group(2)
+                : String.join(", ", addresses);
+    }
+}
