@@ -258,6 +258,24 @@ class TwoClustersTest {
         dub.pods.campaign("payments-0", "payments");
     }
 
+    /** No pod of any cluster takes over, so only the nodes show the end. */
+    @Test
+    @Order(7)
+    void claimThatTheSharedNodesContradictIsWithdrawn() {
+        fra.shop.createLock("stale", "{nodeSet: eu, leaseDuration: 2s}");
+        await().atMost(SOON).until(() -> fra.shop.configuration("stale") != null);
+        Election election = fra.campaign("stale-0", "stale");
+        long token = awaitLeading(election);
+        fra.shop.awaitHolder("stale", "stale-0:" + token);
+
+        election.close();
+
+        awaitLock(fra, "stale", "Degraded", "PodNotReporting", ": stale-0;");
+        assertThat(fra.shop.holderOf("stale")).isEmpty();
+        fra.pods.delete("stale-0");
+        fra.deleteLock("stale");
+    }
+
     @Test
     @Order(8)
     void pauseInOneClusterHoldsInBothUntilThatClusterEndsIt() {

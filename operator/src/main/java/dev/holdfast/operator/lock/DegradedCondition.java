@@ -2,7 +2,9 @@ package dev.holdfast.operator.lock;
 
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.operator.api.Conditions;
+import dev.holdfast.operator.api.EventRecorder;
 import dev.holdfast.operator.lock.pods.LockHolders;
+import io.fabric8.kubernetes.api.model.Condition;
 import io.fabric8.kubernetes.api.model.ContainerState;
 import io.fabric8.kubernetes.api.model.ContainerStateWaiting;
 import io.fabric8.kubernetes.api.model.ContainerStatus;
@@ -11,15 +13,21 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
  * The condition {@code Degraded}, which a lock has only while it is true. Holdfast can neither stop the containers of a {@code WhenHeld}
  * pod nor keep them from restarting, so it reports when they do not run exactly while the pod holds the lock. It also
- * reports a holder of any kind that keeps the lock without a worker.
+ * reports a holder of any kind that keeps the lock without a worker, and pods whose reports Redis contradicts.
  */
 record DegradedCondition(String reason, String message) {
     private static final String RUNS_WITHOUT_LOCK = "RunsWithoutLock";
+    private static final String NOT_REPORTING = "PodNotReporting";
+
+    /** The names follow up to the next semicolon. A later leader of the operator and the plugin read them. */
+    private static final String RESTART = "Redis contradicts what these pods report: ";
+
     private static final Set<String> STARTING = Set.of("ContainerCreating", "PodInitializing");
 
     static Optional<DegradedCondition> of(LockHolders pods) {
@@ -29,6 +37,7 @@ record DegradedCondition(String reason, String message) {
                 .filter(pod -> containers(pod).anyMatch(LockHolders::runs)
                         && !pods.pods().contains(pod))
                 .map(pod -> pod.getMetadata().getName())
+                .filter(name -> !pods.silent().contains(name))
                 .sorted()
                 .toList();
         if (!withoutLock.isEmpty()) {
@@ -38,6 +47,48 @@ record DegradedCondition(String reason, String message) {
                             + ShardStatus.some(withoutLock)
                             + "; delete them, unless their application asks its sidecar before it works"));
         }
+        return notReporting(pods).or(() -> holderNotRunning(pods)).or(() -> withoutWorker(pods));
+    }
+
+    /** The only reason that a lock with shards has. */
+    static Optional<DegradedCondition> notReporting(LockHolders pods) {
+        return Optional.of(pods.notReporting())
+                .filter(names -> !names.isEmpty())
+                .map(names -> new DegradedCondition(
+                        NOT_REPORTING,
+                        RESTART + ShardStatus.some(names)
+                                + "; their sidecars cannot update them, for example because their ServiceAccount was"
+                                + " created again; restart these pods"));
+    }
+
+    /** The pods that the lock's status names with the reason {@code PodNotReporting}. */
+    static Set<String> namedAsNotReporting(DistributedLock lock) {
+        return shownAsNotReporting(lock).filter(message -> message.startsWith(RESTART)).stream()
+                .map(message -> message.substring(RESTART.length()).split(";| and ", 2)[0])
+                .flatMap(names -> Stream.of(names.split(", ", -1)))
+                .collect(Collectors.toSet());
+    }
+
+    private static Optional<String> shownAsNotReporting(DistributedLock lock) {
+        return Stream.ofNullable(lock.getStatus())
+                .flatMap(status -> status.conditions().stream())
+                .filter(condition -> NOT_REPORTING.equals(condition.getReason()))
+                .findAny()
+                .map(Condition::getMessage);
+    }
+
+    /**
+     * Records an Event when other pods need a restart.
+     *
+     * @param lock with the status from before the change
+     */
+    void announce(EventRecorder events, DistributedLock lock) {
+        if (reason.equals(NOT_REPORTING) && !shownAsNotReporting(lock).equals(Optional.of(message))) {
+            events.warning(lock, reason, lock.getMetadata().getResourceVersion(), message);
+        }
+    }
+
+    private static Optional<DegradedCondition> holderNotRunning(LockHolders pods) {
         return pods.pods().stream()
                 .flatMap(pod -> containers(pod)
                         .flatMap(container -> failure(container).stream())
@@ -45,8 +96,7 @@ record DegradedCondition(String reason, String message) {
                                 "HolderNotRunning",
                                 "pod " + pod.getMetadata().getName() + " holds the lock, but " + failure
                                         + "; repair or delete the pod")))
-                .findFirst()
-                .or(() -> withoutWorker(pods));
+                .findFirst();
     }
 
     static boolean showsPodsWithoutLock(DistributedLock lock) {

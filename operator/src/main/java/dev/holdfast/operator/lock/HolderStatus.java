@@ -75,12 +75,20 @@ record HolderStatus(
                         holder.pod() + " no longer holds the lock"));
     }
 
+    @Override
+    public void afterWrite(EventRecorder events, Moved moved) {
+        DegradedCondition.of(pods).ifPresent(it -> it.announce(events, lock));
+    }
+
     private static String holds(Holder holder) {
         return holder.pod() + " holds " + (holder.slot() == null ? "" : "slot " + holder.slot() + ' ')
                 + "with fencing token " + holder.fencingToken();
     }
 
     private String whyNotHeld() {
+        if (!pods.notReporting().isEmpty()) {
+            return "no pod reports a lease that is valid; see the condition Degraded";
+        }
         if (across.isPausedElsewhere()) {
             return "no pod holds the lock, because it has spec.suspend in cluster "
                     + String.join(" and ", across.pausing());

@@ -12,6 +12,7 @@ import dev.holdfast.operator.lock.pods.EndedPods;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.nodeset.NodeSetSettings;
 import dev.holdfast.operator.nodeset.clusters.SharedSets;
+import dev.holdfast.operator.nodeset.redis.NodeBars;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import io.javaoperatorsdk.operator.api.config.informer.InformerEventSourceConfiguration;
@@ -30,10 +31,11 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** The changes of pods, machines, node sets and other clusters that start a lock's reconciliation, and their caches. Thread-safe. */
+/** The changes of pods, machines, node sets, Redis and other clusters that start a lock's reconciliation, and their caches. Thread-safe. */
 final class LockEventSources {
 
     final CordonedMachines cordoned;
+    final ClaimCheck claims;
     final EndedPods ended = new EndedPods();
     private final NodeSetSettings nodeSets;
     private final NodeSetChoice choice;
@@ -43,6 +45,7 @@ final class LockEventSources {
     private volatile @Nullable InformerEventSource<Pod, DistributedLock> injectedPods;
 
     private volatile @Nullable InformerEventSource<RedisNodeSet, DistributedLock> knownSets;
+    private volatile @Nullable EventSourceContext<DistributedLock> prepared;
 
     LockEventSources(
             KubernetesClient client,
@@ -50,7 +53,16 @@ final class LockEventSources {
             LongSupplier nanoClock,
             NodeSetSettings nodeSets,
             NodeSetChoice choice,
-            SharedSets sharedSets) {
+            SharedSets sharedSets,
+            NodeBars nodes) {
+        this.claims = new ClaimCheck(
+                nodes,
+                nanoClock,
+                lock -> Objects.requireNonNull(prepared)
+                        .getPrimaryCache()
+                        .get(lock)
+                        .isPresent(),
+                set -> nodeSets().get(set));
         this.cordoned = new CordonedMachines(client, wallClock, nanoClock, this::locksOnMachine);
         this.nodeSets = nodeSets;
         this.choice = choice;
@@ -83,13 +95,14 @@ final class LockEventSources {
                         .build(),
                 context);
         knownSets = sets;
+        prepared = context;
         SimpleInboundEventSource<DistributedLock> otherClusters = new SimpleInboundEventSource<>("other-clusters");
         sharedSets.serve(new LockNotes(
                 namespace -> context.getPrimaryCache().list(namespace, _ -> true),
                 namespace -> pods.list(namespace, _ -> true),
                 otherClusters::propagateEvent));
 
-        return List.of(pods, cordoned, sets, otherClusters);
+        return List.of(pods, cordoned, sets, otherClusters, claims);
     }
 
     /** Call it only after {@link #prepare}. */

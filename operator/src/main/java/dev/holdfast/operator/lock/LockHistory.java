@@ -106,10 +106,13 @@ final class LockHistory {
         });
     }
 
-    /** Removes the turns that ended first. One that began long ago may be the one that has just ended. */
+    /**
+     * Removes the turns that ended first. One that began long ago may be the one that has just ended. A turn stays while it is the
+     * record against its pod's claim; no turn runs in its slot then.
+     */
     private void shorten() {
         List<Turn> ended = turns.stream()
-                .filter(turn -> turn.ended() != null)
+                .filter(turn -> turn.ended() != null && !ends.isContradicted(turn))
                 .sorted(Comparator.comparing(turn -> ends.time(turn.until())))
                 .toList();
         int kept = ends.isSharded() ? DistributedLockStatus.ENDED_SHARD_TURNS : DistributedLockStatus.ENDED_TURNS;

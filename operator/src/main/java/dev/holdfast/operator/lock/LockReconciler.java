@@ -63,7 +63,7 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
      * @param clusterNodes returns a namespace's nodes on the cluster's Redis; may block
      * @param cover prepares a set on the cluster's Redis, by its uid, for the old and the new Secret of a lock; may block
      * @param ownNodeSet creates the set of a namespace that asks for its own nodes
-     * @param bars makes the nodes refuse suspended locks
+     * @param bars makes the nodes refuse suspended locks, and reads who holds
      * @param sharedSets knows what other clusters do with a lock
      */
     public LockReconciler(
@@ -79,7 +79,7 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
         EventRecorder events = new EventRecorder(client, wallClock);
         PodPatches patches = new PodPatches(client, wallClock);
         NodeSetChoice choice = new NodeSetChoice(client, nodeSets, clusterNodes, sharedSets, nanoClock);
-        this.sources = new LockEventSources(client, wallClock, nanoClock, nodeSets, choice, sharedSets);
+        this.sources = new LockEventSources(client, wallClock, nanoClock, nodeSets, choice, sharedSets, bars);
         this.withoutWorker = new MatchingResources<>(sources::hasHolderWithoutWorker);
         this.tools = new LockReconciliation.Tools(
                 wallClock,
@@ -88,6 +88,9 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
                 new ShardMigration(nanoClock),
                 new Suspension(bars, patches, nanoClock),
                 bars,
+                nodeSets,
+                sources.claims,
+                patches,
                 sources.ended,
                 new LockObjects(ownNodeSet, patches, cover, nodeSets.sidecarImage()),
                 new Handover(client, patches, events, sources.cordoned::of, wallClock),
@@ -133,7 +136,8 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
      * one, because only the status says for how long it has had none.
      */
     void showHolders(DistributedLock lock, Context<DistributedLock> context) {
-        LockHolders holders = LockHolders.of(lock.getMetadata().getName(), context.getSecondaryResources(Pod.class));
+        LockHolders holders = ClaimCheck.withoutRecorded(
+                lock, LockHolders.of(lock.getMetadata().getName(), context.getSecondaryResources(Pod.class)));
         ApplyErrors errors = new ApplyErrors();
         tools.objects().withdrawClaims(holders, errors);
         if (!holders.holds().isEmpty()) {

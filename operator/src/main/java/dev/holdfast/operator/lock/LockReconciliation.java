@@ -18,9 +18,11 @@ import dev.holdfast.operator.lock.handover.PreferredCondition;
 import dev.holdfast.operator.lock.handover.Succession;
 import dev.holdfast.operator.lock.pods.EndedPods;
 import dev.holdfast.operator.lock.pods.LockHolders;
+import dev.holdfast.operator.lock.pods.PodPatches;
 import dev.holdfast.operator.lock.pods.ShardClaims;
 import dev.holdfast.operator.nodeset.LockNodes;
 import dev.holdfast.operator.nodeset.LockNodes.Waiting;
+import dev.holdfast.operator.nodeset.NodeSetSettings;
 import dev.holdfast.operator.nodeset.clusters.SharedLock;
 import dev.holdfast.operator.nodeset.clusters.SharedSets;
 import dev.holdfast.operator.nodeset.redis.NodeBars;
@@ -63,6 +65,9 @@ final class LockReconciliation {
             ShardMigration shardMigration,
             Suspension suspension,
             NodeBars bars,
+            NodeSetSettings nodeSets,
+            ClaimCheck claims,
+            PodPatches patches,
             EndedPods ended,
             LockObjects objects,
             Handover handover,
@@ -118,7 +123,8 @@ final class LockReconciliation {
         if (lock.getSpec().mode() == Mode.Shards) {
             // The sidecars move shards by themselves. Such a lock has no Service and no other cluster.
             Division now = pause.filter(Finding::isBarred).isPresent() ? division.whileBarred() : division;
-            LockHolders owners = ShardClaims.of(lock, now.shards(), readPods());
+            LockHolders owners =
+                    checkClaims(ShardClaims.of(lock, now.shards(), readPods()), now.shards(), nodes, knownSets);
             AcrossClusters across = AcrossClusters.of(lock, Optional.empty(), Optional.empty(), owners, notNamed);
             configure(now, owners, across);
             pause.ifPresent(it -> errors.applyOrThrow("Pod", () -> tools.suspension.withdrawExpiredShards(it, owners)));
@@ -127,7 +133,8 @@ final class LockReconciliation {
             boolean isWritten = writeStatus(nodes, owners, across, new ShardStatus(lock, owners, now, shown));
             resume(nodes, owners, isPaused, pause, isWritten);
         } else {
-            LockHolders holders = LockHolders.of(name, readPods()).supersededBy(AcrossClusters.tokenElsewhere(shared));
+            LockHolders reported = LockHolders.of(name, readPods()).supersededBy(AcrossClusters.tokenElsewhere(shared));
+            LockHolders holders = checkClaims(reported, lock.getSpec().holders(), nodes, knownSets);
             AcrossClusters across = AcrossClusters.of(lock, tools.choice.clusterIn(set), shared, holders, notNamed);
             configure(division, holders, across);
             expose(holders, across);
@@ -167,9 +174,18 @@ final class LockReconciliation {
         }
     }
 
+    /** Leaves out the claims that Redis has contradicted. */
+    private LockHolders checkClaims(
+            LockHolders reported, int slots, LockNodes nodes, ResourceCache<RedisNodeSet> knownSets) {
+        Optional<UsedNodes> used = UsedNodes.of(lock, nodes, configuration, reported, knownSets, tools.nodeSets);
+        return tools.claims.check(lock, used, reported, slots);
+    }
+
     private void configure(Division division, LockHolders holders, AcrossClusters across) {
         tools.objects.apply(lock, secret, division, holders, across.isPausedElsewhere(), errors, context);
         tools.objects.withdrawClaims(holders, errors);
+        holders.contradictedInFull()
+                .forEach(pod -> errors.applyOrThrow("Pod", () -> tools.patches.withdrawContradicted(name, pod)));
     }
 
     private void expose(LockHolders holders, AcrossClusters across) {

@@ -54,6 +54,7 @@ record ShardStatus(DistributedLock lock, LockHolders pods, Division division, Su
     public void afterWrite(EventRecorder events, Moved moved) {
         announce(events, "Acquired", " acquired ", moved.acquired());
         announce(events, "Released", " no longer holds ", moved.released());
+        DegradedCondition.notReporting(pods).ifPresent(it -> it.announce(events, lock));
     }
 
     private void announce(EventRecorder events, String reason, String verb, List<Holder> changed) {
@@ -67,6 +68,11 @@ record ShardStatus(DistributedLock lock, LockHolders pods, Division division, Su
 
     @Override
     public void describeHolders(Conditions conditions) {
+        describeOwners(conditions);
+        DegradedCondition.notReporting(pods).ifPresent(it -> it.addTo(conditions));
+    }
+
+    private void describeOwners(Conditions conditions) {
         int count = shards();
         List<Holder> owners = holders();
         List<Integer> free = IntStream.range(0, count)
@@ -79,7 +85,9 @@ record ShardStatus(DistributedLock lock, LockHolders pods, Division division, Su
         }
         String message = "no pod owns " + (owners.isEmpty() ? "any shard" : named(free) + " of " + count);
         int candidates = pods.candidates();
-        if (lock.getSpec().suspends()) {
+        if (!pods.notReporting().isEmpty()) {
+            message += ", as far as the pods report; see the condition Degraded";
+        } else if (lock.getSpec().suspends()) {
             message += ", because the lock has spec.suspend";
         } else if (division.resize().pauses()) {
             message += ", because the number of shards changes";

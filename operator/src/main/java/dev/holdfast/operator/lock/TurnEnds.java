@@ -3,11 +3,13 @@ package dev.holdfast.operator.lock;
 import dev.holdfast.contract.CandidateReport.Cause;
 import dev.holdfast.contract.ConditionReasons;
 import dev.holdfast.contract.PodContract;
+import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockSpec;
 import dev.holdfast.crds.DistributedLockStatus.Holder;
 import dev.holdfast.crds.DistributedLockStatus.Turn;
 import dev.holdfast.operator.lock.handover.HandoverCause;
 import dev.holdfast.operator.lock.pods.LockHolders;
+import dev.holdfast.operator.lock.pods.LockHolders.Hold;
 import dev.holdfast.operator.lock.pods.ShardClaims;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.PodCondition;
@@ -15,8 +17,10 @@ import java.time.DateTimeException;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
+import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Tells from a former holder's pod when and why its turn ended. It says only what the pod shows. */
@@ -38,6 +42,10 @@ record TurnEnds(DistributedLockSpec spec, LockHolders pods, Instant now) {
             new Ending("Unknown", "the operator saw the end late; later turns may be missing");
     private static final Ending MOVED = new Ending("Released", "the pod kept other shards");
 
+    /** Later leaders of the operator look for this message, so that the claim does not come back. */
+    private static final Ending CONTRADICTED =
+            new Ending("Unknown", "Redis showed the end, which the pod did not report");
+
     private record Ending(String word, @Nullable String message) {
 
         Turn of(Turn turn, Instant until) {
@@ -48,6 +56,25 @@ record TurnEnds(DistributedLockSpec spec, LockHolders pods, Instant now) {
 
     boolean isSharded() {
         return spec.mode() == DistributedLockSpec.Mode.Shards;
+    }
+
+    /** Whether the lock's history says that Redis has shown the end of this lease. */
+    static boolean wasContradicted(DistributedLock lock, Hold hold) {
+        return Stream.ofNullable(lock.getStatus())
+                .flatMap(status -> Stream.ofNullable(status.history()))
+                .flatMap(List::stream)
+                .anyMatch(turn -> Objects.equals(CONTRADICTED.message, turn.message()) && isOf(hold, turn));
+    }
+
+    /** Whether Redis has shown the end of a turn that its pod still reports. */
+    boolean isContradicted(Turn turn) {
+        return pods.contradicted().stream().anyMatch(hold -> isOf(hold, turn));
+    }
+
+    private static boolean isOf(Hold hold, Turn turn) {
+        return hold.token() == turn.fencingToken()
+                && hold.slot() == LockHistory.slot(turn.slot())
+                && hold.pod().getMetadata().getName().equals(turn.pod());
     }
 
     /**
@@ -68,6 +95,9 @@ record TurnEnds(DistributedLockSpec spec, LockHolders pods, Instant now) {
         Instant until = end.isBefore(since) ? since : end;
         if (holder.filter(it -> it.uid() == null).isPresent()) {
             return new Ending("Unknown", "the lock's history in that cluster says why").of(turn, until);
+        }
+        if (isContradicted(turn) || pod.filter(pods::isWithdrawn).isPresent()) {
+            return CONTRADICTED.of(turn, until);
         }
         Optional<Ending> requested = pod.flatMap(it -> requested(it, turn));
         if (until.plus(LATE).isBefore(now)) {

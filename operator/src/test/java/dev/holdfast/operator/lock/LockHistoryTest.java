@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Random;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -29,6 +30,7 @@ class LockHistoryTest {
     private Instant now = Instant.parse("2026-12-23T02:00:00Z");
     private List<Turn> history = List.of();
     private List<Holder> known = List.of();
+    private long contradicted = -1;
 
     @ParameterizedTest
     @CsvSource(delimiter = '|', textBlock = """
@@ -179,8 +181,27 @@ class LockHistoryTest {
         times.values().forEach(ofSlot -> assertThat(ofSlot).isSorted());
     }
 
+    @Test
+    void aContradictedTurnStaysForAsLongAsItsPodClaimsIt() {
+        spec = spec("{holders: 2}");
+        hold("stale", 100, 1);
+        fold();
+        contradicted = 100;
+        for (int token = 1; token < 50; token++) {
+            now = now.plusSeconds(10);
+            hold("busy", token, 0);
+            fold();
+        }
+
+        assertThat(history)
+                .filteredOn(turn -> turn.pod().equals("stale"))
+                .extracting(Turn::message)
+                .containsExactly("Redis showed the end, which the pod did not report");
+    }
+
     private List<Turn> fold() {
-        LockHolders present = LockHolders.of("books", List.copyOf(pods.values()));
+        LockHolders present = LockHolders.of("books", List.copyOf(pods.values()))
+                .contradictedBy(hold -> hold.token() == contradicted, Set.of());
         List<Holder> holders = present.holds().stream()
                 .map(hold -> new Holder(
                         hold.pod().getMetadata().getName(),

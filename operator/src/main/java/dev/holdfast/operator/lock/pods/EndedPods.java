@@ -1,13 +1,11 @@
 package dev.holdfast.operator.lock.pods;
 
 import dev.holdfast.contract.CandidateReport.Cause;
-import dev.holdfast.contract.LockFile;
 import io.fabric8.kubernetes.api.model.Pod;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.TreeMap;
 
 /**
  * Remembers the leases of pods that end, until their kubelet reports that no container runs any more. The application cannot work after
@@ -41,7 +39,7 @@ public final class EndedPods {
                         now.getMetadata().getNamespace(),
                         lock,
                         now.getMetadata().getUid());
-                Map<Integer, Long> tokens = tokens(lock, before);
+                Map<Integer, Long> tokens = LockHolders.tokens(lock, before);
                 Optional.ofNullable(known.get(id)).ifPresent(earlier -> earlier.tokens.forEach(tokens::putIfAbsent));
                 if (!tokens.isEmpty()) {
                     known.putLast(id, new LastLeases(now.getMetadata().getName(), tokens, LockHolders.hasStopped(now)));
@@ -51,15 +49,6 @@ public final class EndedPods {
                 }
             }
         }
-    }
-
-    private static Map<Integer, Long> tokens(String lock, Pod pod) {
-        Map<Integer, Long> tokens = new TreeMap<>();
-        LockHolders.hold(lock, pod).ifPresent(hold -> tokens.put(hold.slot(), hold.token()));
-        ShardClaims.report(lock, pod)
-                .ifPresent(report -> report.shards().forEach(owned -> tokens.put(owned.shard(), owned.token())));
-        tokens.keySet().removeIf(slot -> slot >= LockFile.MOST_SHARDS);
-        return tokens;
     }
 
     /** Returns the leases of a lock's pods that have ended, once. They may belong to a deleted lock of the same name. */

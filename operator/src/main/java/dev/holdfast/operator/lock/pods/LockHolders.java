@@ -5,6 +5,7 @@ import static java.util.stream.Collectors.toSet;
 
 import dev.holdfast.contract.ConditionReasons;
 import dev.holdfast.contract.HoldReport;
+import dev.holdfast.contract.LockFile;
 import dev.holdfast.contract.NoWorkerMark;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.contract.SupervisorMark;
@@ -28,6 +29,7 @@ import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -40,8 +42,20 @@ import org.jspecify.annotations.Nullable;
  * @param claims pods whose condition wrongly says that they hold; they are superseded, or their sidecar is gone
  * @param living the lock's pods that have not ended
  * @param all also those that have ended
+ * @param contradicted what pods still report, although Redis has shown its end
+ * @param silent the names of pods that renew a lease on Redis, and do not report it
  */
-public record LockHolders(String lock, List<Hold> holds, List<Pod> claims, List<Pod> living, Collection<Pod> all) {
+public record LockHolders(
+        String lock,
+        List<Hold> holds,
+        List<Pod> claims,
+        List<Pod> living,
+        Collection<Pod> all,
+        List<Hold> contradicted,
+        Set<String> silent) {
+
+    /** The message of a pod's condition after Redis has contradicted it. Later leaders of the operator look for it. */
+    static final String CONTRADICTED = "Redis shows that its lease has ended, and its sidecar has not reported that";
 
     /**
      * How long the operator waits for the next holder after a release. The real wait is one to two seconds, because
@@ -57,6 +71,11 @@ public record LockHolders(String lock, List<Hold> holds, List<Pod> claims, List<
      */
     public record Hold(
             Pod pod, int slot, long token, @Nullable String since) {}
+
+    /** The pods' reports, before a comparison with Redis. */
+    LockHolders(String lock, List<Hold> holds, List<Pod> claims, List<Pod> living, Collection<Pod> all) {
+        this(lock, holds, claims, living, all, List.of(), Set.of());
+    }
 
     public static LockHolders of(String lock, Collection<Pod> pods) {
         Map<Integer, Hold> bySlot = new TreeMap<>();
@@ -86,7 +105,66 @@ public record LockHolders(String lock, List<Hold> holds, List<Pod> claims, List<
                 holds.stream().filter(hold -> hold.token >= token).toList(),
                 Stream.concat(claims.stream(), superseded).toList(),
                 living,
-                all);
+                all,
+                contradicted,
+                silent);
+    }
+
+    /** The same pods, after Redis has shown that some of their leases have ended, and that some pods hold in silence. */
+    public LockHolders contradictedBy(Predicate<Hold> hasEnded, Set<String> silentPods) {
+        return new LockHolders(
+                lock,
+                holds.stream().filter(hasEnded.negate()).toList(),
+                claims,
+                living,
+                all,
+                Stream.concat(contradicted.stream(), holds.stream().filter(hasEnded))
+                        .toList(),
+                Set.copyOf(silentPods));
+    }
+
+    /** The contradicted pods that hold nothing. The condition of a pod that keeps other shards is right. */
+    public List<Pod> contradictedInFull() {
+        return living.stream()
+                .filter(pod -> isAmong(contradicted, pod) && !isAmong(holds, pod))
+                .toList();
+    }
+
+    /** Whether the operator has withdrawn this pod's claim because of Redis, and its sidecar has written nothing since. */
+    public boolean isWithdrawn(Pod pod) {
+        return condition(lock, pod)
+                .filter(it -> CONTRADICTED.equals(it.getMessage()))
+                .isPresent();
+    }
+
+    /** The names of the pods whose last report Redis contradicts, in order. A pod that is being deleted needs no restart. */
+    public List<String> notReporting() {
+        return living.stream()
+                .filter(pod -> pod.getMetadata().getDeletionTimestamp() == null)
+                .filter(pod -> isAmong(contradicted, pod)
+                        || isWithdrawn(pod)
+                        || silent.contains(pod.getMetadata().getName()))
+                .map(pod -> pod.getMetadata().getName())
+                .sorted()
+                .toList();
+    }
+
+    private static boolean isAmong(List<Hold> holds, Pod pod) {
+        return holds.stream()
+                .anyMatch(hold -> hold.pod
+                        .getMetadata()
+                        .getName()
+                        .equals(pod.getMetadata().getName()));
+    }
+
+    /** The fencing tokens that a pod reports, by slot or shard. The map is new, and may be changed. */
+    public static Map<Integer, Long> tokens(String lock, Pod pod) {
+        Map<Integer, Long> tokens = new TreeMap<>();
+        hold(lock, pod).ifPresent(hold -> tokens.put(hold.slot(), hold.token()));
+        ShardClaims.report(lock, pod)
+                .ifPresent(report -> report.shards().forEach(owned -> tokens.put(owned.shard(), owned.token())));
+        tokens.keySet().removeIf(slot -> slot >= LockFile.MOST_SHARDS);
+        return tokens;
     }
 
     /** The pod of this name, even if it has ended. */
@@ -144,7 +222,7 @@ public record LockHolders(String lock, List<Hold> holds, List<Pod> claims, List<
      * holder for that second.
      */
     public boolean isChangingHands(DistributedLock resource, Instant now) {
-        if (!holds.isEmpty() || candidates() == 0) {
+        if (!holds.isEmpty() || !contradicted.isEmpty() || candidates() == 0) {
             return false;
         }
         return Optional.ofNullable(resource.getStatus())
@@ -199,6 +277,11 @@ public record LockHolders(String lock, List<Hold> holds, List<Pod> claims, List<
     /** The pods that the webhook gave another node set for this lock. */
     public Stream<Pod> livingOnAnother(String nodeSet) {
         return living.stream().filter(pod -> isOnAnother(nodeSet, pod));
+    }
+
+    /** Whether the webhook gave the pod this node set for this lock. */
+    public boolean isOn(String nodeSet, Pod pod) {
+        return annotation(pod, PodContract.NODE_SETS_ANNOTATION).anyMatch((lock + '=' + nodeSet)::equals);
     }
 
     /** Reads the annotation in which the webhook recorded the node sets. */

@@ -21,7 +21,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Writes to pods. The operator sets the holder's label, requests hand-overs, and corrects the condition of a pod whose
- * sidecar is gone or superseded.
+ * sidecar is gone, superseded or contradicted by Redis.
  */
 public final class PodPatches {
 
@@ -102,6 +102,15 @@ public final class PodPatches {
      * machine is dead, and Kubernetes notices that only after about a minute.
      */
     public void withdraw(String lock, Pod pod) {
+        withdraw(lock, pod, "the sidecar has ended, or another pod has a later fencing token");
+    }
+
+    /** Like {@link #withdraw}, for a claim that Redis contradicts. The sidecar's next report replaces the message. */
+    public void withdrawContradicted(String lock, Pod pod) {
+        withdraw(lock, pod, LockHolders.CONTRADICTED);
+    }
+
+    private void withdraw(String lock, Pod pod, String message) {
         String now = wallClock.instant().truncatedTo(ChronoUnit.SECONDS).toString();
         var metadata = metadata(pod);
         metadata.put("resourceVersion", pod.getMetadata().getResourceVersion());
@@ -109,11 +118,7 @@ public final class PodPatches {
                 "annotations",
                 object(PodContract.fencingTokenAnnotation(lock), null, PodContract.shardsAnnotation(lock), null));
         List<Object> conditions = new ArrayList<>();
-        conditions.add(unmet(
-                PodContract.conditionType(lock),
-                ConditionReasons.SUPERSEDED,
-                "the sidecar has ended, or another pod has a later fencing token",
-                now));
+        conditions.add(unmet(PodContract.conditionType(lock), ConditionReasons.SUPERSEDED, message, now));
         if (isGated(lock, pod)) {
             conditions.add(unmet("Ready", "ReadinessGatesNotReady", "it does not hold " + lock, now));
         }

@@ -18,7 +18,7 @@ import java.util.Set;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 
-/** Makes the nodes refuse suspended locks, as {@link LockBar} says, and frees the locks of ended pods. Calls block for round trips. Thread-safe. */
+/** Makes the nodes refuse suspended locks, as {@link LockBar} says, frees the locks of ended pods, and reads entries. Calls block for round trips. Thread-safe. */
 public final class NodeBars {
 
     private final NodeClient nodes;
@@ -113,6 +113,11 @@ public final class NodeBars {
                 .orElse(pod);
         NodeSet on = nodes.shared(set, credentials.apply(set), it -> nodesOf(it, told));
         Thread.ofVirtual().name("release-ended").start(() -> EndedLeases.release(on, lock, holder, tokens, true));
+    }
+
+    /** See {@link NodeClient#entries}. */
+    public NodeEntries entries(RedisNodeSet set, Map<String, Map<String, Integer>> slots) {
+        return nodes.entries(set, credentials.apply(set), slots);
     }
 
     /** Lets pods acquire a lock again. Returns whether all nodes have confirmed that. */

@@ -2,7 +2,9 @@ package dev.holdfast.operator.nodeset.redis;
 
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.crds.RedisNodeSetStatus.Node;
+import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.redlock.EarlyAdmission;
+import dev.holdfast.redlock.redis.LockEntries;
 import dev.holdfast.redlock.redis.SharedNodes;
 import java.time.Instant;
 import java.util.List;
@@ -31,6 +33,15 @@ public interface NodeClient {
 
     /** Works on the nodes' users and functions, and on the node sets of namespaces. */
     <T> T shared(RedisNodeSet set, Credentials operator, Function<SharedNodes, T> work);
+
+    /**
+     * Reads the entries of locks. It is not for the thread of a reconciliation.
+     *
+     * @param slots see {@link LockEntries#read}
+     */
+    default NodeEntries entries(RedisNodeSet set, Credentials operator, Map<String, Map<String, Integer>> slots) {
+        return new NodeEntries(shared(set, operator, it -> LockEntries.read(it.set(NodeSetNames.uid(set)), slots)));
+    }
 
     /**
      * Lets nodes that lost their memory vote again after their quarantine. Every sidecar does the same, but a node set
@@ -84,6 +95,12 @@ public interface NodeClient {
         @Override
         public <T> T shared(RedisNodeSet set, Credentials operator, Function<SharedNodes, T> work) {
             return patience.whileOthersGoOn(() -> nodes.shared(set, operator, work));
+        }
+
+        /** The caller has no place among the reconciliations that it could give up. */
+        @Override
+        public NodeEntries entries(RedisNodeSet set, Credentials operator, Map<String, Map<String, Integer>> slots) {
+            return nodes.entries(set, operator, slots);
         }
 
         @Override

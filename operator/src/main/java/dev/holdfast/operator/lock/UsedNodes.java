@@ -1,0 +1,92 @@
+package dev.holdfast.operator.lock;
+
+import dev.holdfast.contract.LockFile;
+import dev.holdfast.contract.PodContract;
+import dev.holdfast.contract.Sharing;
+import dev.holdfast.crds.DistributedLock;
+import dev.holdfast.crds.RedisNodeSet;
+import dev.holdfast.operator.api.Json;
+import dev.holdfast.operator.api.NodeSetNames;
+import dev.holdfast.operator.lock.pods.LockHolders;
+import dev.holdfast.operator.nodeset.LockNodes;
+import dev.holdfast.operator.nodeset.NodeSetSettings;
+import io.javaoperatorsdk.operator.api.reconciler.ResourceCache;
+import io.javaoperatorsdk.operator.processing.event.ResourceID;
+import java.time.Instant;
+import java.util.Optional;
+import java.util.regex.Pattern;
+
+/**
+ * The nodes that the running sidecars of a lock use. While the lock waits to move, its spec asks for others, which know nothing of
+ * its leases.
+ *
+ * @param uid of the set itself, or of a logical set on its nodes
+ * @param cluster the name of this cluster, if it shares the set with others
+ */
+record UsedNodes(ResourceID set, String uid, Optional<String> cluster) {
+
+    /** Users can edit a configuration, and the locks of all namespaces are read on one connection. */
+    private static final Pattern UID = Pattern.compile("[A-Za-z0-9._-]{1,253}");
+
+    /**
+     * Empty if the nodes are gone or unknown.
+     *
+     * @param configuration what the lock's sidecars read last
+     */
+    static Optional<UsedNodes> of(
+            DistributedLock lock,
+            LockNodes nodes,
+            Optional<String> configuration,
+            LockHolders pods,
+            ResourceCache<RedisNodeSet> sets,
+            NodeSetSettings settings) {
+        String namespace = lock.getMetadata().getNamespace();
+        if (nodes instanceof LockNodes.Ready ready) {
+            return Optional.of(told(namespace, ready.nodes(), settings));
+        }
+        if (configuration.isEmpty()) {
+            return sets.list(namespace, set -> isNamedByAll(set, pods))
+                    .findAny()
+                    .map(set -> new UsedNodes(
+                            ResourceID.fromResource(set),
+                            NodeSetNames.uid(set),
+                            Optional.of(settings.clusterName()).filter(NodeSetNames.clusters(set)::contains)));
+        }
+        return configuration
+                .flatMap(UsedNodes::nodesIn)
+                .filter(old -> UID.matcher(old.uid()).matches())
+                .flatMap(old -> Optional.of(told(namespace, old, settings))
+                        .filter(used -> sets.get(used.set)
+                                .filter(set -> NodeSetNames.addresses(set).equals(old.addresses()))
+                                .isPresent()));
+    }
+
+    private static UsedNodes told(String namespace, LockFile.Nodes nodes, NodeSetSettings settings) {
+        boolean isOnCluster = nodes.name().equals(PodContract.CLUSTER_NODE_SET);
+        return new UsedNodes(
+                new ResourceID(nodes.name(), isOnCluster ? settings.operatorNamespace() : namespace),
+                nodes.uid(),
+                nodes.sharing().map(Sharing::cluster));
+    }
+
+    private static Optional<LockFile.Nodes> nodesIn(String configuration) {
+        try {
+            return Optional.of(LockFile.ofJson(Json.fieldsOf(configuration)).nodeSet());
+        } catch (IllegalArgumentException _) {
+            return Optional.empty();
+        }
+    }
+
+    /** Whether the webhook gave this very set to all pods. Their configuration was deleted with an earlier lock. */
+    private static boolean isNamedByAll(RedisNodeSet set, LockHolders pods) {
+        String name = set.getMetadata().getName();
+        return pods.living().stream().anyMatch(pod -> pods.isOn(name, pod))
+                && !pods.runsSidecarOfAnother(
+                        name, Instant.parse(set.getMetadata().getCreationTimestamp()));
+    }
+
+    /** The name on the nodes of a pod of this cluster. */
+    String holder(String pod) {
+        return cluster.map(name -> Sharing.holder(pod, name)).orElse(pod);
+    }
+}

@@ -1,0 +1,218 @@
+package dev.holdfast.operator;
+
+import static dev.holdfast.operator.TestNamespace.SOON;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import dev.holdfast.contract.PodContract;
+import dev.holdfast.contract.ShardReport;
+import dev.holdfast.contract.ShardReport.OwnedShard;
+import dev.holdfast.crds.DistributedLock;
+import dev.holdfast.crds.DistributedLockStatus.Holder;
+import dev.holdfast.redlock.Acquisition.Acquired;
+import dev.holdfast.redlock.Lease;
+import dev.holdfast.redlock.Lock;
+import dev.holdfast.redlock.Redlock;
+import dev.holdfast.redlock.redis.ExternalServers;
+import dev.holdfast.redlock.redis.NodeSet;
+import io.fabric8.kubernetes.api.model.Event;
+import io.fabric8.kubernetes.api.model.Secret;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.ExtendWith;
+
+/** Engines hold locks on real nodes, and this test writes the reports of their pods, or fails to, like a sidecar without a token. */
+@Tag("slice-2")
+@Timeout(180)
+@ExtendWith(RealApiServer.class)
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@SuppressWarnings("NullAway.Init") // The tests share one installation.
+class StaleClaimsTest {
+
+    private static final Duration LEASE = Duration.ofSeconds(3);
+
+    private final List<Redlock> engines = new ArrayList<>();
+    private SharedInstallation cluster;
+    private ExternalServers external;
+    private Tenant team;
+    private TestNamespace shop;
+    private TestPods pods;
+
+    @BeforeAll
+    void start(ApiServer server) throws Exception {
+        cluster = new SharedInstallation(server, "{}");
+        external = new ExternalServers(1, LEASE);
+        cluster.install();
+        team = cluster.a;
+        shop = team.administered;
+        pods = shop.pods();
+        team.own.apply("apiVersion: v1\nkind: ServiceAccount\nmetadata: {name: default}");
+        shop.createNodeSet(
+                "old",
+                "{maxLeaseDuration: 3s, external: {endpoints: ['%s']}}"
+                        .formatted(external.set().nodes().getFirst()));
+    }
+
+    @AfterAll
+    void stop() throws Exception {
+        engines.forEach(Redlock::close);
+        cluster.close();
+        external.close();
+    }
+
+    @Test
+    void staleClaimsStayWithdrawnUntilTheirPodsReportAgain() throws Exception {
+        team.createReadyLock(
+                "web", "{leaseDuration: 3s, exposure: {readinessGate: Holder, service: {ports: [{port: 80}]}}}");
+        team.createReadyLock("jobs", "{leaseDuration: 3s, mode: Shards, shards: 2}");
+        run("web-1", "web", "10.1.1.1");
+        run("web-2", "web", "10.1.1.2");
+        run("jobs-1", "jobs", "10.1.1.3");
+        Lock web = Lock.named("web", LEASE);
+        Lease first = acquire(engine(team.nodes("web"), "web-1"), web);
+        pods.acquire("web-1", "web", first.fencingToken());
+        pods.campaign("web-2", "web");
+        Redlock owner = engine(team.nodes("jobs"), "jobs-1");
+        Lease kept = acquire(owner, Lock.named("jobs", LEASE).shard(0));
+        Lease lost = acquire(owner, Lock.named("jobs", LEASE).shard(1));
+        reportShards("jobs-1", "jobs", kept, lost);
+        await().atMost(SOON).until(() -> shop.endpoints("web"), List.of("10.1.1.1")::equals);
+        await().atMost(SOON).until(() -> tokens("jobs").size() == 2);
+
+        assertThat(first.release().get()).isTrue();
+        assertThat(lost.release().get()).isTrue();
+        Lease second = acquire(engine(team.nodes("web"), "web-2"), web);
+
+        awaitNamed("jobs", "jobs-1");
+        awaitNamed("web", "web-1, web-2");
+        Runnable areWithdrawn = () -> {
+            assertThat(shop.holderOf("web")).isEmpty();
+            assertThat(shop.endpoints("web")).isEmpty();
+            assertThat(pods.labelled("web")).isEmpty();
+            assertThat(pods.condition("web-1", "web").getStatus()).isEqualTo("False");
+            assertThat(pods.conditionOfType("web-1", "Ready").getStatus()).isEqualTo("False");
+            assertThat(tokens("jobs")).containsExactly(kept.fencingToken());
+            assertThat(pods.condition("jobs-1", "jobs").getStatus()).isEqualTo("True");
+        };
+        areWithdrawn.run();
+        await().atMost(SOON)
+                .untilAsserted(() -> assertThat(shop.list(Event.class))
+                        .filteredOn(event -> event.getReason().equals("PodNotReporting"))
+                        .extracting(event -> event.getType() + ": " + event.getMessage())
+                        .contains("Warning: " + degraded("web").orElseThrow())
+                        .contains("Warning: " + degraded("jobs").orElseThrow()));
+
+        // A new version would show that the next leader had let a claim come back, however briefly.
+        List<String> versions = versions("web", "jobs");
+        cluster.stopOperator();
+        cluster.startOperator();
+        await().during(LEASE.multipliedBy(2)).atMost(SOON).until(() -> versions("web", "jobs"), versions::equals);
+        areWithdrawn.run();
+
+        pods.campaign("web-1", "web");
+        pods.acquire("web-2", "web", second.fencingToken());
+        reportShards("jobs-1", "jobs", kept);
+
+        await().atMost(SOON).until(() -> shop.endpoints("web"), List.of("10.1.1.2")::equals);
+        await().atMost(SOON)
+                .until(() -> degraded("web").isEmpty() && degraded("jobs").isEmpty());
+    }
+
+    @Test
+    void lockThatWaitsToMoveIsCheckedOnTheExternalNodesThatItsPodsUse() throws Exception {
+        List<String> locks = List.of("with-file", "without-file");
+        List<Lease> leases = new ArrayList<>();
+        NodeSet old = new NodeSet(
+                "old",
+                shop.nodeSet("old").getMetadata().getUid(),
+                external.set().nodes(),
+                LEASE,
+                false,
+                NodeSet.Security.none());
+        for (String lock : locks) {
+            shop.createLock(lock, "{nodeSet: old, leaseDuration: 3s}");
+            await().atMost(SOON).until(() -> shop.configuration(lock) != null);
+            run(lock + "-1", lock, "10.1.2." + (leases.size() + 1));
+            leases.add(acquire(engine(old, lock + "-1"), Lock.named(lock, LEASE)));
+            pods.acquire(lock + "-1", lock, leases.getLast().fencingToken());
+            team.delete(DistributedLock.class, lock);
+        }
+        team.delete(Secret.class, PodContract.lockObject("without-file"));
+        for (String lock : locks) {
+            shop.createLockOnCluster(lock, "{leaseDuration: 3s}");
+            shop.awaitLock(lock, "NodeSetReady", "NodeSetReplaced");
+            shop.awaitLock(lock, "Held", "Held");
+        }
+
+        for (Lease lease : leases) {
+            assertThat(lease.release().get()).isTrue();
+        }
+
+        for (String lock : locks) {
+            awaitNamed(lock, lock + "-1");
+            assertThat(shop.holderOf(lock)).isEmpty();
+        }
+    }
+
+    private void run(String pod, String lock, String address) {
+        team.run(pod, lock, address);
+        pods.runSidecar(pod);
+    }
+
+    private Redlock engine(NodeSet nodes, String pod) {
+        engines.add(nodes.open(pod));
+        return engines.getLast();
+    }
+
+    private static Lease acquire(Redlock engine, Lock lock) throws InterruptedException {
+        return ((Acquired) engine.acquire(lock, SOON)).lease();
+    }
+
+    /** The leases are those of the first shards. */
+    private void reportShards(String pod, String lock, Lease... leases) {
+        List<OwnedShard> owned = new ArrayList<>();
+        for (Lease lease : leases) {
+            owned.add(new OwnedShard(owned.size(), lease.fencingToken(), Instant.now()));
+        }
+        ShardReport report = new ShardReport(2, owned);
+        pods.annotate(pod, PodContract.shardsAnnotation(lock), report.annotation());
+        pods.report(pod, lock, "Held", report.message(lock));
+    }
+
+    private List<Long> tokens(String lock) {
+        return Objects.requireNonNull(shop.status(lock).orElseThrow().holders()).stream()
+                .map(Holder::fencingToken)
+                .toList();
+    }
+
+    private List<String> versions(String... locks) {
+        return Stream.of(locks)
+                .map(lock -> shop.lock(lock).getMetadata().getResourceVersion())
+                .toList();
+    }
+
+    private Optional<String> degraded(String lock) {
+        return shop.status(lock).orElseThrow().conditions().stream()
+                .filter(it -> it.getType().equals("Degraded") && it.getReason().equals("PodNotReporting"))
+                .map(it -> it.getMessage())
+                .findAny();
+    }
+
+    private void awaitNamed(String lock, String names) {
+        await().atMost(SOON)
+                .untilAsserted(() -> assertThat(degraded(lock).orElse(""))
+                        .contains(": " + names + ";")
+                        .endsWith("restart these pods"));
+    }
+}

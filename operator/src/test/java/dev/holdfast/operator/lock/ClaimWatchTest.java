@@ -1,0 +1,228 @@
+package dev.holdfast.operator.lock;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.holdfast.operator.lock.pods.LockHolders;
+import dev.holdfast.operator.nodeset.redis.NodeEntries;
+import dev.holdfast.operator.nodeset.redis.NodeEntries.StoredLease;
+import io.fabric8.kubernetes.api.model.Pod;
+import io.fabric8.kubernetes.api.model.PodBuilder;
+import io.javaoperatorsdk.operator.processing.event.ResourceID;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** When a contradiction counts, with a fake clock. {@code LockEntriesTest} has which entries are one. */
+class ClaimWatchTest {
+
+    private static final Duration TICK = Duration.ofMillis(250);
+
+    private final Map<String, Pod> pods = new HashMap<>();
+    private final Set<Long> endedTokens = new HashSet<>();
+    private ClaimWatch watch = watch(Optional.empty(), Set.of());
+    private Duration lease = Duration.ofSeconds(10);
+    private String holder = "";
+    private boolean renews = true;
+    private boolean hasQuorum = true;
+    private long now = -Duration.ofSeconds(7).toNanos();
+    private int readings;
+
+    private final NodeEntries.OfLock nodes = new NodeEntries.OfLock() {
+        @Override
+        public boolean hasEnded(int slot, String pod, long token) {
+            return endedTokens.contains(token);
+        }
+
+        @Override
+        public Optional<StoredLease> lease(int slot) {
+            return Optional.of(new StoredLease(holder, renews ? now : 1)).filter(_ -> slot == 0);
+        }
+    };
+
+    @ParameterizedTest
+    @ValueSource(ints = {2, 3, 10, 600})
+    void staleClaimIsWithdrawnWithinTwoLeasesWheneverItEnds(int seconds) {
+        lease = Duration.ofSeconds(seconds);
+        for (int token = 1; token <= 8; token++) {
+            hold("a", token, 0);
+            assertThat(pass(lease.multipliedBy(token).dividedBy(8)).holds()).hasSize(1);
+            endedTokens.add((long) token);
+
+            LockHolders later = pass(lease.multipliedBy(2));
+
+            assertThat(later.holds()).isEmpty();
+            assertThat(later.notReporting()).containsExactly("a");
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {1, 10})
+    void reportsThatAreTwoSecondsLateRaiseNoAlarm(int seconds) {
+        lease = Duration.ofSeconds(seconds);
+        hold("a", 1, 0);
+        report("b", "Campaigning", "follows pod a");
+        for (int token = 1; token < 40; token++) {
+            String old = token % 2 == 1 ? "a" : "b";
+            endedTokens.add((long) token);
+            holder = token % 2 == 1 ? "b" : "a";
+
+            assertThat(pass(Duration.ofSeconds(2)).notReporting()).isEmpty();
+
+            report(old, "Campaigning", "follows");
+            hold(holder, token + 1, 0);
+        }
+    }
+
+    @Test
+    void contradictionThatTheSecondReadingDoesNotShowIsForgotten() {
+        hold("a", 100, 0);
+        for (int round = 0; round < 3; round++) {
+            endedTokens.add(100L);
+            assertThat(pass(Duration.ofSeconds(6)).holds()).hasSize(1);
+            endedTokens.clear();
+            assertThat(pass(Duration.ofSeconds(6)).holds()).hasSize(1);
+        }
+    }
+
+    @Test
+    void readingSaysNothingOfAClaimThatCameAfterItsBeginning() {
+        endedTokens.add(100L);
+        report("a", "Campaigning", "no pod holds it");
+        compare();
+        ClaimWatch.Reports before = watch.beginReading(now);
+        hold("a", 100, 0);
+        compare();
+        watch.endReading(before, nodes, now);
+
+        now += lease.toNanos();
+        watch.endReading(watch.beginReading(now), nodes, now);
+
+        assertThat(compare().holds()).hasSize(1);
+    }
+
+    @Test
+    void withoutAQuorumNothingChangesAndReadingsKeepTheirPace() {
+        hold("a", 100, 0);
+        endedTokens.add(100L);
+        pass(Duration.ofSeconds(1));
+        hasQuorum = false;
+        readings = 0;
+
+        assertThat(pass(Duration.ofMinutes(1)).holds()).hasSize(1);
+        assertThat(readings).isBetween(12, 13);
+
+        hasQuorum = true;
+        assertThat(pass(lease).holds()).isEmpty();
+        hasQuorum = false;
+        assertThat(pass(Duration.ofMinutes(1)).holds()).isEmpty();
+    }
+
+    @Test
+    void onlyTheContradictedSlotIsWithdrawnAndAFreshClaimEndsThat() {
+        hold("a", 100, 0);
+        hold("b", 90, 1);
+        endedTokens.add(90L);
+
+        assertThat(pass(lease.multipliedBy(2)).holds())
+                .extracting(LockHolders.Hold::token)
+                .containsExactly(100L);
+
+        hold("b", 110, 1);
+        assertThat(compare().holds()).hasSize(2);
+        assertThat(compare().notReporting()).isEmpty();
+    }
+
+    @Test
+    void podThatRenewsInSilenceIsNamedButIsNoHolder() {
+        watch = watch(Optional.of("fra"), Set.of());
+        report("b", "Campaigning", "follows pod a");
+        holder = "b.dub";
+        assertThat(pass(Duration.ofMinutes(1)).notReporting()).isEmpty();
+
+        holder = "b.fra";
+        LockHolders later = pass(lease.multipliedBy(2));
+
+        assertThat(later.notReporting()).containsExactly("b");
+        assertThat(later.holds()).isEmpty();
+        hold("b", 200, 0);
+        assertThat(compare().notReporting()).isEmpty();
+    }
+
+    @Test
+    void holderThatHasCrashedOrHandsOverIsNotSilent() {
+        holder = "a";
+        report("a", "NotHeld", "unhealthy: hands over");
+        assertThat(pass(Duration.ofMinutes(1)).notReporting()).isEmpty();
+
+        report("a", "Superseded", "the sidecar has ended");
+        renews = false;
+        assertThat(pass(Duration.ofMinutes(1)).notReporting()).isEmpty();
+    }
+
+    @Test
+    void newLeaderNamesTheSamePodsUntilTheNodesShowOtherwise() {
+        watch = watch(Optional.empty(), Set.of("b", "deleted"));
+        report("b", "Campaigning", "follows pod a");
+        holder = "b";
+
+        assertThat(compare().notReporting()).containsExactly("b");
+        assertThat(pass(Duration.ofSeconds(1)).notReporting()).containsExactly("b");
+
+        holder = "";
+        assertThat(pass(lease).notReporting()).isEmpty();
+    }
+
+    private static ClaimWatch watch(Optional<String> cluster, Set<String> silent) {
+        return new ClaimWatch(new UsedNodes(new ResourceID("nodes", "shop"), "uid", cluster), silent);
+    }
+
+    /** Like the operator, it compares again only when the watch says that something has changed. */
+    private LockHolders pass(Duration time) {
+        LockHolders shown = compare();
+        for (long tick = 0; tick < time.dividedBy(TICK); tick++) {
+            now += TICK.toNanos();
+            if (watch.isDue(now)) {
+                readings++;
+                ClaimWatch.Reports before = watch.beginReading(now);
+                if (hasQuorum && watch.endReading(before, nodes, now)) {
+                    shown = compare();
+                }
+            }
+        }
+        return shown;
+    }
+
+    private LockHolders compare() {
+        return watch.compare(LockHolders.of("books", List.copyOf(pods.values())), lease, 2);
+    }
+
+    private void hold(String pod, long token, int slot) {
+        report(pod, "Held", "holds books in slot " + slot + " with fencing token " + token);
+    }
+
+    private void report(String pod, String reason, String message) {
+        pods.put(
+                pod,
+                new PodBuilder()
+                        .withNewMetadata()
+                        .withName(pod)
+                        .withUid(pod)
+                        .endMetadata()
+                        .withNewStatus()
+                        .addNewCondition()
+                        .withType("holdfast.dev/books")
+                        .withStatus(reason.equals("Held") ? "True" : "False")
+                        .withReason(reason)
+                        .withMessage(message)
+                        .endCondition()
+                        .endStatus()
+                        .build());
+    }
+}
