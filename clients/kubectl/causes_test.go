@@ -118,6 +118,7 @@ var causes = map[string]cause{
 	"NotHeld":                                                   fromExample(true, "the health check fails", "does not answer GET"),
 	"ShardsWithoutOwner":                                        fromExample(true, "pods want no more shards", "have no owner"),
 	"HolderWithoutWorker":                                       fromExample(true, "no pod has a worker", "no other pod takes over; read its log, then delete the pod"),
+	"PodNotReporting":                                           fromExample(true, contradicted, "restart these pods"),
 	"Superseded":                                                fromExample(true, "superseded", "another pod has taken the lock"),
 	"Suspended":                                                 fromExample(false, paused, "paused for"),
 	"cannot reach the API server":                               fromExample(true, "a sidecar does not report", "does not report"),

@@ -27,7 +27,7 @@ func TestHandOverFailsUnlessTheNamedPodHolds(t *testing.T) {
 	f := newMock(t, healthy).on("patch*", object{})
 	f.expect("hand-over pay pay-b --timeout 1s", 1, `
 pay-a hands pay over to pay-b. It keeps the lock until its last promise to the application ends.
-error: after 1s: pay-a still holds pay
+error: after 1s: pay-a still reports that it holds pay
 The hand-over may still happen. See kubectl holdfast status shop/pay
 `)
 	f.on("list pods*", items(pods...), moved(pods, "pay-c")).expect("hand-over pay pay-b", 1, `
@@ -35,6 +35,22 @@ pay-a hands pay over to pay-b. It keeps the lock until its last promise to the a
 pay-c holds pay with token 1798800000000009, after 0 s.
 error: pay-b did not acquire the lock in time; run the command again, or see kubectl holdfast why pod/pay-b -n shop
 `)
+}
+
+const contradicted = "Redis contradicts two pods"
+
+func TestHandOverBetweenPodsThatCannotReportSaysWhichToRestart(t *testing.T) {
+	const remedy = "Redis contradicts what these pods report: pay-a, pay-b; their sidecars cannot update them, for example because their ServiceAccount was created again; restart these pods\n"
+	before, pods := example(t, healthy)
+	after, withdrawn := example(t, contradicted)
+	// The operator may not be allowed to correct the pod either.
+	for _, later := range [][]object{withdrawn, pods} {
+		f := newMock(t, healthy).on("patch*", object{}).on("list pods*", items(pods...), items(pods...), items(later...)).on(rereadLock, before, after)
+		f.expect("hand-over pay pay-b", 1, `
+pay-a hands pay over to pay-b. It keeps the lock until its last promise to the application ends.
+error: the term of pay-a is over, but no pod reports that it has acquired pay. `+remedy)
+	}
+	newMock(t, contradicted).expect("hand-over pay", 1, "\nerror: no pod reports that it holds pay. "+remedy)
 }
 
 func TestHandOverOfOneSlot(t *testing.T) {

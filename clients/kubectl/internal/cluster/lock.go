@@ -1,6 +1,10 @@
 package cluster
 
-import "time"
+import (
+	"slices"
+	"strings"
+	"time"
+)
 
 // Lock has the fields of a DistributedLock that the plugin reads.
 type Lock struct {
@@ -97,6 +101,19 @@ func (l Lock) TurnOf(pod string) (Turn, bool) {
 func (l Lock) IsPaused() bool {
 	proof := l.Condition("Suspended")
 	return l.Spec.Suspend && proof.Status == "True" && proof.ObservedGeneration >= l.Metadata.Generation
+}
+
+// PodNotReporting is the reason of the condition Degraded while Redis contradicts what pods report.
+const PodNotReporting = "PodNotReporting"
+
+// Contradicts reports whether the operator has found that Redis contradicts this pod's last report. Its message names
+// only the first few pods, as in "...: a, b and 3 more; ...".
+func (l Lock) Contradicts(pod string) bool {
+	degraded := l.Condition("Degraded")
+	_, names, _ := strings.Cut(degraded.Message, ": ")
+	names, _, _ = strings.Cut(names, ";")
+	names, _, _ = strings.Cut(names, " and ")
+	return degraded.Reason == PodNotReporting && slices.Contains(strings.Split(names, ", "), pod)
 }
 
 // IsMutex reports whether applications acquire keys of the lock.

@@ -94,7 +94,8 @@ func (a assessed) assessment() Assessment {
 		return a.anotherNumber()
 	case ready.Status != "True":
 		return a.notReady(ready, isNew)
-	case degraded.Reason == "RunsWithoutLock" || degraded.Reason == "HolderWithoutWorker" && a.PodsUnknown:
+	case degraded.Reason == "RunsWithoutLock" || degraded.Reason == cluster.PodNotReporting ||
+		degraded.Reason == "HolderWithoutWorker" && a.PodsUnknown:
 		return Assessment{Group: NeedsYou, Why: degraded.Message, Next: a.describe()}
 	case a.Lock.IsShards():
 		return a.shards()

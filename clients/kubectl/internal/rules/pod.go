@@ -140,6 +140,8 @@ func (j judged) reported() Verdict {
 	report, logs := j.pod.Report(j.lock.Metadata.Name), j.logs(cluster.Sidecar)
 	cause, text := report.Cause()
 	switch {
+	case j.lock.Contradicts(j.pod.Metadata.Name):
+		return cannot("Redis contradicts its last report; restart the pod", j.kubectl("delete pod "+j.pod.Metadata.Name))
 	case report.Type == "" && j.now.Sub(j.pod.SidecarStatus().State.Running.StartedAt) < timeToReport:
 		return Verdict{State: Starts, Why: "its sidecar has not reported yet"}
 	case report.Type == "":

@@ -114,6 +114,8 @@ func (c *handOver) run(ctx context.Context, typed, wanted string) error {
 		return c.moveToCluster(ctx, api, s, lock, out)
 	case len(holders) == 0 && isElsewhere:
 		return heldElsewhere(lock, elsewhere)
+	case len(holders) == 0 && lock.Condition("Degraded").Reason == cluster.PodNotReporting:
+		return fmt.Errorf("no pod reports that it holds %s. %s", name, text.Line(lock.Condition("Degraded").Message))
 	case len(holders) == 0 && lock.IsBlind():
 		return fmt.Errorf("no pod of this cluster holds %s; see kubectl holdfast status %v", name, lock)
 	case len(holders) == 0:
@@ -152,7 +154,9 @@ func (c *handOver) run(ctx context.Context, typed, wanted string) error {
 		taker, err = newHolder(api, lock, holder, holders, next)
 		return err
 	})
-	if err != nil {
+	if errors.As(err, &final{}) {
+		return err
+	} else if err != nil {
 		return fmt.Errorf("%w\nThe hand-over may still happen. See kubectl holdfast status %v", err, lock)
 	}
 	text.Linef(out, "%s holds %s with token %s, after %s.", text.Line(taker.pod), name, taker.token, rules.Ago(began, c.Clock.Now()))
@@ -213,13 +217,26 @@ func newHolder(api cluster.API, lock cluster.Lock, holder cluster.Pod, before []
 		}
 	}
 	if isAmong(now, holder) {
-		return tenure{}, fmt.Errorf("%s still holds %s", holder.Metadata.Name, name)
+		return tenure{}, cmp.Or(unreported(api, lock, holder, holder.Metadata.Name),
+			fmt.Errorf("%s still reports that it holds %s", holder.Metadata.Name, name))
 	}
 	if now = slices.DeleteFunc(now, func(pod cluster.Pod) bool { return isAmong(before, pod) }); len(now) == 0 {
-		return tenure{}, fmt.Errorf("%s has released %s, but no pod has acquired it", holder.Metadata.Name, name)
+		return tenure{}, cmp.Or(unreported(api, lock, holder, holder.Metadata.Name, successor),
+			fmt.Errorf("%s has released %s, but no pod reports that it has acquired it", holder.Metadata.Name, name))
 	}
 	taker := now[max(0, slices.Index(names(now), successor))]
 	return tenure{taker.Metadata.Name, taker.Token(name)}, nil
+}
+
+// unreported ends the wait if Redis contradicts one of these pods. A sidecar that cannot patch its pod hands over and
+// acquires all the same, and only the operator sees that.
+func unreported(api cluster.API, lock cluster.Lock, holder cluster.Pod, pods ...string) error {
+	now, err := api.RereadLock(lock)
+	if err != nil || !slices.ContainsFunc(pods, now.Contradicts) {
+		return nil
+	}
+	return final{fmt.Errorf("the term of %s is over, but no pod reports that it has acquired %s. %s",
+		holder.Metadata.Name, lock.Metadata.Name, text.Line(now.Condition("Degraded").Message))}
 }
 
 func removeRequest(out io.Writer, api cluster.API, holder cluster.Pod, lock string) {

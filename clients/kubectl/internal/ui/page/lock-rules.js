@@ -79,7 +79,8 @@ function notReady({ lock, nodeSet, podsUnknown, now }) {
   if (!type) return { group: "needs-you", why: "the operator has not seen it", next: plugin(lock, "check") };
   if (reason === "ShardCountChanging" && lock.spec.shards !== shardCount(lock)) return anotherNumber(lock);
   const degraded = condition(lock, "Degraded");
-  if (status === "True" && (degraded.reason === "RunsWithoutLock" || (degraded.reason === "HolderWithoutWorker" && podsUnknown)))
+  const comesFirst = degraded.reason === "RunsWithoutLock" || degraded.reason === "PodNotReporting";
+  if (status === "True" && (comesFirst || (degraded.reason === "HolderWithoutWorker" && podsUnknown)))
     return { group: "needs-you", why: degraded.message, next: describe(lock) };
   if (status === "True") return undefined;
   const isAboutNodes = ["NoQuorum", "NodeSetStarting", "ClusterNameMissing", "ClusterNameTaken"].includes(reason);

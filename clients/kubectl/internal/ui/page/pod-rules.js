@@ -61,6 +61,7 @@ function find(judged) {
   return (
     leftOut(judged) ??
     withoutSidecar(judged) ??
+    contradicted(judged) ??
     (isMutex(lock) ? unlessStuck(pod, { state: "ready", why: "acquires keys on demand" }) : reported(judged))
   );
 }
@@ -98,6 +99,17 @@ function withoutSidecar(judged) {
   const ended = status.state?.terminated;
   if (ended) return cannot({ why: `its sidecar has ended with code ${ended.exitCode ?? 0}`, next: logs(pod, SIDECAR) });
   return status.state?.running ? undefined : notYet(judged, "its sidecar has not started", describe(pod));
+}
+
+/** The operator names such pods as in "...: a, b and 3 more; ...". @param {Judged} judged @returns {Finding | undefined} */
+function contradicted({ lock, pod }) {
+  const { reason, message = "" } = condition(lock, "Degraded");
+  const names = /: (.*?)(?:;| and |$)/.exec(message)?.[1]?.split(", ") ?? [];
+  if (reason !== "PodNotReporting" || !names.includes(pod.metadata.name)) return undefined;
+  return cannot({
+    why: "Redis contradicts its last report; restart the pod",
+    next: kubectl(pod, `delete pod ${pod.metadata.name}`),
+  });
 }
 
 /** Reads the condition that a running sidecar has written. @param {Judged} judged @returns {Finding} */
