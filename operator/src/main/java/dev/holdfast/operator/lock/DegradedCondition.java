@@ -63,27 +63,29 @@ record DegradedCondition(String reason, String message) {
 
     /** The pods that the lock's status names with the reason {@code PodNotReporting}. */
     static Set<String> namedAsNotReporting(DistributedLock lock) {
-        return shownAsNotReporting(lock).filter(message -> message.startsWith(RESTART)).stream()
-                .map(message -> message.substring(RESTART.length()).split(";| and ", 2)[0])
-                .flatMap(names -> Stream.of(names.split(", ", -1)))
-                .collect(Collectors.toSet());
-    }
-
-    private static Optional<String> shownAsNotReporting(DistributedLock lock) {
         return Stream.ofNullable(lock.getStatus())
                 .flatMap(status -> status.conditions().stream())
                 .filter(condition -> NOT_REPORTING.equals(condition.getReason()))
-                .findAny()
-                .map(Condition::getMessage);
+                .map(Condition::getMessage)
+                .flatMap(DegradedCondition::names)
+                .collect(Collectors.toSet());
+    }
+
+    private static Stream<String> names(String message) {
+        return message.startsWith(RESTART)
+                ? Stream.of(message.substring(RESTART.length())
+                        .split(";| and ", 2)[0]
+                        .split(", ", -1))
+                : Stream.empty();
     }
 
     /**
-     * Records an Event when other pods need a restart.
+     * Records an Event when another pod needs a restart.
      *
      * @param lock with the status from before the change
      */
     void announce(EventRecorder events, DistributedLock lock) {
-        if (reason.equals(NOT_REPORTING) && !shownAsNotReporting(lock).equals(Optional.of(message))) {
+        if (!names(message).allMatch(namedAsNotReporting(lock)::contains)) {
             events.warning(lock, reason, lock.getMetadata().getResourceVersion(), message);
         }
     }
