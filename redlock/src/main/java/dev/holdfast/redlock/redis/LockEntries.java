@@ -17,6 +17,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import redis.clients.jedis.Protocol.Command;
+import redis.clients.jedis.exceptions.JedisConnectionException;
 
 /**
  * The entries of many locks on the nodes that vote, at about one moment. Strictly for use by the operator, which compares them with what
@@ -65,12 +66,25 @@ public final class LockEntries {
 
     private static Map<String, Map<String, String>> read(
             NodeSet set, int node, NodeConnection connection, Map<String, Map<String, Integer>> slots) {
+        try {
+            return read(set, node, connection, slots, false);
+        } catch (JedisConnectionException e) {
+            if (set.external() || slots.keySet().equals(Set.of(set.uid()))) {
+                throw e;
+            }
+            // A tenant can write values that are too large for a reply, and that must not hide the locks of the others.
+            connection.abort();
+            return NodeCalls.on(set, node, (_, another) -> read(set, node, another, slots, true));
+        }
+    }
+
+    private static Map<String, Map<String, String>> read(
+            NodeSet set, int node, NodeConnection connection, Map<String, Map<String, Integer>> slots, boolean isWary) {
         Handshake handshake = new Handshake(set, node);
         handshake.check(connection);
         List<String> uids = List.copyOf(slots.keySet());
-        boolean hasTenants = !set.external() && !uids.equals(List.of(set.uid()));
         List<String> markers = values(
-                connection, uids.stream().map(uid -> new NodeKeys(uid).marker()).toList(), hasTenants);
+                connection, uids.stream().map(uid -> new NodeKeys(uid).marker()).toList(), isWary);
 
         Map<String, Map<String, String>> bySet = new HashMap<>();
         Map<String, String> entries = new HashMap<>();
@@ -86,7 +100,7 @@ public final class LockEntries {
                 });
             }
         }
-        List<String> texts = values(connection, keys, hasTenants);
+        List<String> texts = values(connection, keys, isWary);
         for (int i = 0; i < keys.size(); i++) {
             entries.put(keys.get(i), texts.get(i));
         }
@@ -96,14 +110,14 @@ public final class LockEntries {
     /**
      * Returns an empty text for a key without a usable value.
      *
-     * @param hasTenants a tenant can write a value that is too large for a reply, and that must not end the reading of the others
+     * @param isWary reads only the start of each value, which costs Redis several times as much
      */
-    private static List<String> values(NodeConnection connection, List<String> keys, boolean hasTenants) {
+    private static List<String> values(NodeConnection connection, List<String> keys, boolean isWary) {
         List<String> values = new ArrayList<>(keys.size());
         for (int from = 0; from < keys.size(); from += BATCH) {
             List<String> some = keys.subList(from, Math.min(from + BATCH, keys.size()));
             List<?> replies;
-            if (hasTenants) {
+            if (isWary) {
                 some.forEach(key -> connection.write(command(Command.GETRANGE, key, "0", Integer.toString(LONGEST))));
                 replies = connection.getMany(some.size());
             } else {
