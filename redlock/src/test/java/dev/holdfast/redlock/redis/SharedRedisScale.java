@@ -4,6 +4,7 @@ import static dev.holdfast.redlock.Asking.ask;
 import static dev.holdfast.redlock.redis.RedlockOnRedisTest.acquired;
 import static dev.holdfast.redlock.redis.SharedRedis.OPERATOR;
 import static dev.holdfast.redlock.redis.SharedRedis.user;
+import static java.util.stream.Collectors.toMap;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.redlock.Acquisition;
@@ -18,8 +19,10 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.DoubleStream;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
@@ -33,10 +36,11 @@ class SharedRedisScale {
 
     private static final int NAMESPACES = Integer.getInteger("scale.namespaces", 500);
     private static final boolean WAITING = Boolean.getBoolean("scale.waiting");
-    private static final int LOCKS_EACH = 10;
+    private static final int LOCKS_EACH = Integer.getInteger("scale.locks", 10);
     private static final Duration LEASE = Duration.ofSeconds(10);
     private static final Duration PATIENCE = Duration.ofSeconds(30);
     private static final Duration MEASURED = Duration.ofSeconds(60);
+    private static final int PAIRS = 8;
 
     static Stream<Path> servers() {
         return SharedRedis.withFunctions();
@@ -45,6 +49,69 @@ class SharedRedisScale {
     @ParameterizedTest
     @MethodSource("servers")
     void locksOfManyNamespaces(Path executable) throws Exception {
+        whileLocksAreHeld(executable, (redis, _) -> {
+            double[] before = cpuSeconds(redis);
+            Thread.sleep(MEASURED.toMillis());
+            double[] after = cpuSeconds(redis);
+            for (int node = 0; node < 3; node++) {
+                System.out.printf(
+                        "node %d: %.1f %% of a core%n",
+                        node, 100 * (after[node] - before[node]) / MEASURED.toSeconds());
+            }
+            print("a minute later", redis);
+        });
+    }
+
+    /**
+     * Reads all entries as the operator does, twice in a lease. Leases with and without that take turns, because the load of the machine
+     * drifts.
+     */
+    @Test
+    void checkOfClaims() throws Exception {
+        whileLocksAreHeld(servers().findFirst().orElseThrow(), (redis, names) -> {
+            Map<String, Integer> locks =
+                    IntStream.range(0, LOCKS_EACH).boxed().collect(toMap(i -> "lock-" + i, _ -> 1));
+            Map<String, Map<String, Integer>> slots = names.stream().collect(toMap(name -> name, _ -> locks));
+            Runnable reading = () -> {
+                LockEntries entries = LockEntries.read(admin(redis), slots);
+                assertThat(names.stream()
+                                .filter(name -> entries.lease(name, "lock-0", 0).isEmpty())
+                                .count())
+                        .as("namespaces whose lease the reading has missed")
+                        .isZero();
+            };
+            cpuSecondsInALease(redis, () -> {}); // The acquisitions are over after this.
+            double with = 0;
+            double without = 0;
+            for (int pair = 0; pair < PAIRS; pair++) {
+                without += cpuSecondsInALease(redis, () -> {});
+                with += cpuSecondsInALease(redis, reading);
+                System.out.printf("after %d pairs: %.3f s without, %.3f s with%n", pair + 1, without, with);
+            }
+            double percent = 100.0 / 3 / PAIRS / LEASE.toSeconds();
+            System.out.printf(
+                    "each node: %.2f %% of a core without the check of claims, %.2f %% with it: %.3f times as much%n",
+                    without * percent, with * percent, with / without);
+            assertThat(with / without).isLessThan(1.1);
+        });
+    }
+
+    /** Of all three nodes together. */
+    private static double cpuSecondsInALease(SharedRedis redis, Runnable eachHalfLease) throws Exception {
+        double before = DoubleStream.of(cpuSeconds(redis)).sum();
+        for (int half = 0; half < 2; half++) {
+            long end = System.nanoTime() + LEASE.toNanos() / 2;
+            eachHalfLease.run();
+            Thread.sleep(Duration.ofNanos(end - System.nanoTime()));
+        }
+        return DoubleStream.of(cpuSeconds(redis)).sum() - before;
+    }
+
+    private interface Measurement {
+        void run(SharedRedis redis, List<String> namespaces) throws Exception;
+    }
+
+    private static void whileLocksAreHeld(Path executable, Measurement measurement) throws Exception {
         List<String> names =
                 IntStream.range(0, NAMESPACES).mapToObj(i -> "team-" + i).toList();
         List<NodeUser> users = new ArrayList<>(List.of(OPERATOR));
@@ -71,15 +138,7 @@ class SharedRedisScale {
                 }
             }
             print("%,d locks, %,d pods".formatted(NAMESPACES * LOCKS_EACH, clients.size()), redis);
-            double[] before = cpuSeconds(redis);
-            Thread.sleep(MEASURED.toMillis());
-            double[] after = cpuSeconds(redis);
-            for (int node = 0; node < 3; node++) {
-                System.out.printf(
-                        "node %d: %.1f %% of a core%n",
-                        node, 100 * (after[node] - before[node]) / MEASURED.toSeconds());
-            }
-            print("a minute later", redis);
+            measurement.run(redis, names);
         } finally {
             clients.forEach(Redlock::close);
         }
