@@ -3,6 +3,8 @@ package dev.holdfast.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.fabric8.kubernetes.client.dsl.base.PatchContext;
+import io.fabric8.kubernetes.client.dsl.base.PatchType;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.HashSet;
@@ -181,6 +183,40 @@ class NodeSetLossesE2eTest {
 
     @Test
     @Order(6)
+    void newPodsLeadAndTheStatusStaysTrueWhileDnsIsFrozen() {
+        long before = payments.holder().token();
+        shell.signalDns("STOP");
+        try {
+            kube.client()
+                    .pods()
+                    .inNamespace(kube.namespace())
+                    .withLabel("holdfast.dev/inject", "true")
+                    .delete();
+            // Any annotation of Holdfast makes the operator connect to the nodes again.
+            kube.client()
+                    .genericKubernetesResources("holdfast.dev/v1alpha1", "RedisNodeSet")
+                    .inNamespace(kube.namespace())
+                    .withName("default")
+                    .patch(
+                            PatchContext.of(PatchType.JSON_MERGE),
+                            "{\"metadata\":{\"annotations\":{\"holdfast.dev/test\":\"dns\"}}}");
+
+            await("a new holder")
+                    .atMost(PATIENCE)
+                    .until(() ->
+                            payments.lock().at("/status/holder/fencingToken").asLong() > before);
+            await("all nodes still vote")
+                    .during(OUTAGE)
+                    .atMost(OUTAGE.multipliedBy(2))
+                    .until(() -> payments.nodeSet().at("/status/voting").asInt() == 3);
+        } finally {
+            shell.signalDns("CONT");
+        }
+        payments.awaitHolderAfter(before, PATIENCE);
+    }
+
+    @Test
+    @Order(7)
     void namespaceCanBeDeleted() {
         FencedStore.Writes writes =
                 store.awaitToken(Payments.NAME, payments.holder().token());

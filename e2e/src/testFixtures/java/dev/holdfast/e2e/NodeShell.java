@@ -122,6 +122,18 @@ record NodeShell(Kube kube, Map<String, String> pods) {
         freezeApiServer(outage);
     }
 
+    /** Sends a signal, such as STOP, to CoreDNS on all machines. */
+    void signalDns(String signal) {
+        String script =
+                "for pid in $(grep -slx coredns /proc/[0-9]*/comm | cut -d/ -f3); do kill -%s $pid && echo $pid; done; true";
+        if (machines().stream()
+                .filter(each -> !run(each, script.formatted(signal)).isBlank())
+                .toList()
+                .isEmpty()) {
+            throw new IllegalStateException("CoreDNS got no signal on any machine of the cluster");
+        }
+    }
+
     /** Sends a signal, such as KILL, to every process of a container. Some of them may have already ended. */
     void signal(String signal, Pod pod, String container) {
         run(

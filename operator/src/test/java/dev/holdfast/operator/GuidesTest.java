@@ -55,6 +55,8 @@ class GuidesTest {
             "False",
             "Normal",
             "Warning",
+            // the ClusterIP of a headless Service
+            "None",
             // kinds and settings of workloads
             "ReplicaSet",
             "Recreate",

@@ -2,7 +2,6 @@ package dev.holdfast.operator.nodeset.redis;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.crds.RedisNodeSetStatus.Node;
 import dev.holdfast.crds.RedisNodeSetStatus.State;
@@ -40,6 +39,7 @@ public final class RedisNodeClient implements NodeClient, AutoCloseable {
     private static final int LONGEST_REASON = 400;
 
     private final Function<String, Endpoint> endpoints;
+    private final ClusterIpResolver resolver = new ClusterIpResolver();
     /** One for each node set. */
     private final Map<Reached, SharedQuarantine> watched = new HashMap<>();
 
@@ -162,8 +162,7 @@ public final class RedisNodeClient implements NodeClient, AutoCloseable {
                 NodeSetNames.uid(set),
                 NodeSetNames.addresses(set).stream()
                         .map(endpoints)
-                        .map(node ->
-                                set.getSpec().external() == null ? node.withFallback(PodContract::fallbackHost) : node)
+                        .map(node -> resolver.addTo(node, set))
                         .toList(),
                 set.getSpec().maxLeaseDuration(),
                 NodeSetNames.isDurable(set),
