@@ -168,10 +168,10 @@ final class LeaderElection implements AutoCloseable {
                         started.standBy(standIn.mayLeaderBeLost());
                     }
                 })) {
+            standby.start();
             started.fillCaches();
             election = elector(won, lost).start();
             standIn.start();
-            standby.start();
             hasReadLocks = true;
             while (!lost.get() && !closed && !started.isOutdated()) {
                 if (won.get() && !leading) {

@@ -55,9 +55,9 @@ final class LeaderPulse {
         return isMissed;
     }
 
-    /** Whether another replica has the Lease, and is missed or has not been seen to renew it yet. */
+    /** Whether the leader is missed, or no other replica has been seen to renew the Lease yet. */
     boolean mayBeLost() {
-        return followsAnother && (isMissed || !hasSeenRenewal);
+        return isMissed || !hasSeenRenewal;
     }
 
     /** Whether this replica leads, and its loops need no help. */

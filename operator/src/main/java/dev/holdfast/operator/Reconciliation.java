@@ -221,27 +221,31 @@ final class Reconciliation implements AutoCloseable {
         return new HolderSweep(locks, lockReconciler);
     }
 
-    /** Call it again and again after {@link #fillCaches}, while this replica does not lead. Blocks for round trips. */
+    /** Call it again and again while this replica does not lead. It needs no caches, and blocks for round trips. */
     void standBy(boolean mayLeaderBeLost) {
-        clusterRedis()
-                .filter(_ -> mayLeaderBeLost)
+        RedisNodeSet cluster = mayLeaderBeLost && settings.clusterNodeSet().isPresent()
+                ? client.resources(RedisNodeSet.class)
+                        .inNamespace(settings.operatorNamespace())
+                        .withName(PodContract.CLUSTER_NODE_SET)
+                        .get()
+                : null;
+        Optional.ofNullable(cluster)
+                .filter(Reconciliation::hasAdmittedNodes)
                 .ifPresentOrElse(setReconciler::watchAsStandby, setReconciler::pauseWatch);
     }
 
-    /** By its status. Call it after {@link #fillCaches}. */
+    /** Whether the status of the cluster's Redis says so. Call it after {@link #fillCaches}. */
     boolean lacksQuorum() {
-        return clusterRedis()
-                .map(RedisNodeSet::getStatus)
-                .filter(status -> status.voting() < status.quorum())
-                .isPresent();
-    }
-
-    /** Empty unless the operator runs its nodes, and has admitted them. */
-    private Optional<RedisNodeSet> clusterRedis() {
         return nodeSets.getEventSourceManager()
                 .getControllerEventSource()
                 .get(new ResourceID(PodContract.CLUSTER_NODE_SET, settings.operatorNamespace()))
-                .filter(set -> set.getSpec().external() == null && NodeBootstrap.isAdmitted(set));
+                .filter(Reconciliation::hasAdmittedNodes)
+                .filter(set -> set.getStatus().voting() < set.getStatus().quorum())
+                .isPresent();
+    }
+
+    private static boolean hasAdmittedNodes(RedisNodeSet set) {
+        return set.getSpec().external() == null && NodeBootstrap.isAdmitted(set);
     }
 
     /** Only the leader does this. */

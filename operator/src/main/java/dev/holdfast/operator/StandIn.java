@@ -28,7 +28,7 @@ final class StandIn implements AutoCloseable {
     private final Supplier<HolderSweep> sweeps;
     private final Thread thread = Thread.ofVirtual().name("stand-in").unstarted(this::run);
     private volatile boolean closed;
-    private volatile boolean mayLeaderBeLost;
+    private volatile boolean mayLeaderBeLost = true;
     /** Null while a leader does the work. */
     private @Nullable HolderSweep sweep;
 
@@ -49,7 +49,7 @@ final class StandIn implements AutoCloseable {
         thread.start();
     }
 
-    /** As of the last reading of the Lease. */
+    /** As of the last reading of the Lease; true before the first. */
     boolean mayLeaderBeLost() {
         return mayLeaderBeLost;
     }

@@ -395,14 +395,13 @@ class QuarantineBoundsTest {
             redis.replace("holdfast-cluster-" + slot);
         }
         Reconciliation standby = newReplica();
-        standby.fillCaches();
         standby.standBy(true);
         await().during(ofSeconds(5)).atMost(SOON).until(() -> {
             standby.standBy(true);
             return quarantines.isEmpty();
         });
 
-        standby.reconcile();
+        standby.start();
 
         await().atMost(SOON)
                 .until(() -> SecretStore.value(requireNonNull(operator.secret(NODES)), BOUNDS)

@@ -118,7 +118,7 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
         return sources;
     }
 
-    /** See {@link StandbyWatch}. Call it again and again, when the caches are filled. Blocks for round trips. */
+    /** See {@link StandbyWatch}. Call it again and again. Blocks for round trips. */
     public void watchAsStandby(RedisNodeSet cluster) {
         NodeSetNames names = NodeSetNames.of(cluster);
         Objects.requireNonNull(store)
