@@ -17,12 +17,12 @@ record BenchmarkOptions(
         Path home) {
     /** These rows look at one part in detail, and have reports of their own. */
     private static final Set<String> ON_REQUEST =
-            Set.of("clients", "busy", "tuning", "pod", "failover", "restarts", "contention", "elections");
+            Set.of("clients", "busy", "tuning", "pod", "failover", "restarts", "outages", "contention", "elections");
 
     static final String USAGE = """
             usage: benchmarks/run [--quick] [--only ROW]... [--contestant NAME]... [--redis-server PATH] [--report FILE]
               ROW    pair, callers, http, clients, busy, hand-over, waiters, renewals, take-over, application-dies, footprint,
-                     tuning, operator, pod, failover, contention or elections
+                     tuning, operator, pod, failover, restarts, outages, contention or elections
               NAME   as in the report, or the start of it""";
 
     static BenchmarkOptions parse(List<String> arguments) {

@@ -51,6 +51,7 @@ final class Contestants {
                 new PodCost(this),
                 Failover.ofLeaders(cluster),
                 Failover.ofBadDays(cluster),
+                Failover.ofOutages(cluster),
                 new CpuContention(cluster),
                 new ManyElections(cluster));
     }

@@ -20,13 +20,13 @@ enum Disruption {
     FREEZE("the application freezes"),
     TWO_REDIS_PODS("two Redis pods deleted, 20 s apart"),
     ALL_REDIS_PODS("all Redis pods deleted"),
-    NO_DNS("a rollout while DNS is frozen"),
-    ALL_PODS("all pods deleted"),
     TWO_REBOOTS("two machines reboot"),
+    REBOOT_AND_LOSS("one reboots, then another is lost"),
     THREE_REBOOTS("all three reboot"),
+    ALL_PODS("all pods of the cluster deleted"),
+    NO_DNS("the application's pods deleted while DNS is frozen"),
     REDIS_AND_TWO_REBOOTS("all Redis pods deleted, then two machines reboot"),
-    REDIS_AND_THREE_REBOOTS("all Redis pods deleted, then all three reboot"),
-    REBOOT_AND_LOSS("one reboots, then another is lost");
+    REDIS_AND_THREE_REBOOTS("all Redis pods deleted, then all three reboot");
 
     private static final Duration OUTAGE = Duration.ofMinutes(1);
     private static final Duration APART = Duration.ofSeconds(20);
@@ -36,6 +36,9 @@ enum Disruption {
 
     /** By then, deleted Redis pods vote again for a lease of ten seconds. */
     private static final Duration AFTER_SHORT_QUARANTINE = Duration.ofSeconds(25);
+
+    /** A majority gets one short quarantine in a minute, and the next event needs the rest of that minute. */
+    private static final Duration BETWEEN_SHORT_QUARANTINES = Duration.ofSeconds(45);
 
     /** After this time, the status of the node set shows a fault, even if that has hit the operator too. */
     private static final Duration STATUS_DELAY = Duration.ofSeconds(30);
@@ -91,7 +94,7 @@ enum Disruption {
                 var dns = process(cluster, "coredns ").pid();
                 Executables.shell(cluster.home, "kill -STOP " + dns);
                 try {
-                    rollOut(all);
+                    cluster.kubectl("").run("delete", "pod", "--all-namespaces", "--selector=app=worker");
                     for (var pods : all) {
                         pods.awaitLeader();
                     }
@@ -100,9 +103,9 @@ enum Disruption {
                 }
             }
             case ALL_PODS -> {
-                system.run("delete", "pod", "--all", "--all-namespaces", "--wait=false");
+                cluster.kubectl("").run("delete", "pod", "--all", "--all-namespaces", "--wait=false");
                 Thread.sleep(LEASE);
-                return withStatusDelay(() -> {});
+                return () -> Thread.sleep(BETWEEN_SHORT_QUARANTINES);
             }
             case TWO_REBOOTS, THREE_REBOOTS, REDIS_AND_TWO_REBOOTS, REDIS_AND_THREE_REBOOTS -> {
                 if (this == REDIS_AND_TWO_REBOOTS || this == REDIS_AND_THREE_REBOOTS) {
@@ -114,6 +117,7 @@ enum Disruption {
                         "cd ../e2e/cluster && for step in lose start; do for each in %s; do ./machine $step $each || exit; done; done"
                                 .formatted(machines));
                 Thread.sleep(LEASE);
+                return () -> Thread.sleep(BETWEEN_SHORT_QUARANTINES);
             }
             case REBOOT_AND_LOSS -> {
                 cluster.machine("lose", standby);

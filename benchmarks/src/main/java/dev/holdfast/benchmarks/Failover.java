@@ -46,8 +46,21 @@ record Failover(
                 EnumSet.range(Disruption.FREEZE, Disruption.REBOOT_AND_LOSS),
                 true,
                 "Holdfast is a new installation, and its pods have the README's two locks. In the last column, the Mutex lock has no `maxLeaseDuration`, so its namespace keeps the whole quarantine."
-                        + " The machines that reboot or are lost each have a Redis node, and two of them have a candidate. The third has the control plane and DNS. Reboots after a deletion follow it by 25 s. In the last event, the standbys' machine reboots, and the leaders' machine is lost 20 s later."
+                        + " The machines that reboot or are lost each have a candidate and a Redis node. In the last event, the standbys' machine reboots, and the leaders' machine is lost 20 s later."
                         + " The next event waits until all Redis nodes vote again.");
+    }
+
+    static Failover ofOutages(BenchmarkCluster cluster) {
+        var disruptions = EnumSet.range(Disruption.THREE_REBOOTS, Disruption.REDIS_AND_THREE_REBOOTS);
+        disruptions.add(Disruption.TWO_REBOOTS);
+        return new Failover(
+                cluster,
+                "outages",
+                Elector.ALL,
+                disruptions,
+                false,
+                "Holdfast is a new installation with all defaults. Each machine has a Redis node. The two that reboot have the candidates, and the third has the control plane and DNS."
+                        + " In the last two events, the reboot comes 25 s after the deletion. A majority of the Redis nodes gets only one short quarantine in `maxLeaseDuration`, so these cost the whole minute.");
     }
 
     @Override
