@@ -30,6 +30,8 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Objects that come back from a backup, without their owners. */
 @ExtendWith(RealApiServer.class)
@@ -109,9 +111,10 @@ class RestoreTest {
                 .doesNotContain(value(original, "tls", "ca.crt"));
     }
 
-    /** They also lack the label for backups, as after an upgrade. */
-    @Test
-    void objectsThatOnlyLostTheirOwnerKeepTheirContent() {
+    /** Without the label for backups, they are as after an upgrade. With it, nothing but the owner is left to write. */
+    @ParameterizedTest
+    @ValueSource(strings = {"null", "\"true\""})
+    void objectsThatOnlyLostTheirOwnerKeepTheirContent(String label) {
         try (Loops _ = Loops.start(server, namespace)) {
             holdPayments(namespace);
         }
@@ -121,8 +124,8 @@ class RestoreTest {
                         .resource(object)
                         .patch(
                                 PatchContext.of(PatchType.JSON_MERGE),
-                                "{\"metadata\":{\"ownerReferences\":null,\"labels\":{\"" + Labels.NO_BACKUP
-                                        + "\":null}}}"));
+                                "{\"metadata\":{\"ownerReferences\":null,\"labels\":{\"" + Labels.NO_BACKUP + "\":"
+                                        + label + "}}}"));
 
         try (Loops _ = Loops.start(server, namespace)) {
             awaitOwnersAndLabels();

@@ -148,6 +148,11 @@ public final class ManagedResources<R extends HasMetadata, P extends HasMetadata
         if (found instanceof Secret) {
             if (Orphans.isOrphan(found)) {
                 whole.addOwnerReference(owner); // The SDK keeps the owners that a Secret has.
+                // It writes nothing if the rest matches. Other data must change in one step with the owner, which
+                // admits pods.
+                if (((Secret) found).getData().equals(((Secret) wanted).getData())) {
+                    whole = context.getClient().resource(whole).update();
+                }
             }
         } else if (!found.hasOwnerReferenceFor(owner)) {
             prepareTakeBack(found, wanted, context);
