@@ -12,8 +12,10 @@ import io.fabric8.kubernetes.client.extended.leaderelection.LeaderCallbacks;
 import io.fabric8.kubernetes.client.extended.leaderelection.LeaderElectionConfigBuilder;
 import io.fabric8.kubernetes.client.extended.leaderelection.LeaderElector;
 import io.fabric8.kubernetes.client.extended.leaderelection.resourcelock.LeaseLock;
+import java.net.HttpURLConnection;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 import java.util.concurrent.Semaphore;
@@ -21,6 +23,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -52,6 +55,11 @@ final class LeaderElection implements AutoCloseable {
     /** The elector notices the end of its lease only between two requests, so a request that hangs must fail soon. */
     private static final Duration REQUEST = Duration.ofSeconds(4);
 
+    /** Only a new pod helps, because the kubelet gives a restarted container the same token. */
+    private static final String UNAUTHORIZED =
+            "the API server refuses this pod's token, for example because the operator's ServiceAccount was created again;"
+                    + " run kubectl rollout restart for the Deployment holdfast-operator";
+
     private static final int TIMED_OUT = 408;
     private static final int TOO_MANY_REQUESTS = 429;
 
@@ -66,6 +74,7 @@ final class LeaderElection implements AutoCloseable {
     private volatile boolean closed;
     private volatile boolean hasReadLocks;
     private volatile boolean leading;
+    private volatile boolean isUnauthorized;
     private volatile BooleanSupplier lacksQuorum = () -> false;
 
     /**
@@ -108,7 +117,7 @@ final class LeaderElection implements AutoCloseable {
 
     private boolean isReachable() {
         try {
-            lease().get();
+            readLease();
             return true;
         } catch (KubernetesClientException e) {
             int code = e.getCode();
@@ -120,6 +129,25 @@ final class LeaderElection implements AutoCloseable {
                     .log("the API server cannot be reached yet");
             return false;
         }
+    }
+
+    private @Nullable Lease readLease() {
+        try {
+            Lease lease = lease().get();
+            isUnauthorized = false;
+            return lease;
+        } catch (KubernetesClientException e) {
+            if (e.getCode() == HttpURLConnection.HTTP_UNAUTHORIZED && !isUnauthorized) {
+                isUnauthorized = true;
+                log.error(UNAUTHORIZED);
+            }
+            throw e;
+        }
+    }
+
+    /** Why the API server refuses all requests of this replica; empty unless it does. */
+    Optional<String> refusal() {
+        return isUnauthorized ? Optional.of(UNAUTHORIZED) : Optional.empty();
     }
 
     boolean isLeading() {
@@ -147,7 +175,9 @@ final class LeaderElection implements AutoCloseable {
                 log.atError()
                         .setCause(e)
                         .log(
-                                "cannot reconcile; the operator tries again. Check that the whole chart is installed, with CRDs and roles");
+                                refusal()
+                                        .orElse(
+                                                "cannot reconcile; the operator tries again. Check that the whole chart is installed, with CRDs and roles"));
             }
             news.drainPermits(); // The election that has just ended leaves one, which would end the pause.
             if (!closed) {
@@ -162,7 +192,7 @@ final class LeaderElection implements AutoCloseable {
         AtomicBoolean lost = new AtomicBoolean();
         Future<?> election = CompletableFuture.completedFuture(null);
         try (Reconciliation started = loops.apply(client);
-                StandIn standIn = new StandIn(() -> lease().get(), identity, started::newSweep);
+                StandIn standIn = new StandIn(this::readLease, identity, started::newSweep);
                 Poller standby = new Poller("standby-watch", STANDBY_POLL, () -> {
                     if (!won.get()) {
                         started.standBy(standIn.mayLeaderBeLost());

@@ -135,6 +135,7 @@ final class OperatorApp implements AutoCloseable {
             obstacles.add("this replica is shutting down");
         }
         certificate.obstacle().ifPresent(obstacles::add);
+        leadership.refusal().ifPresent(obstacles::add);
         // Shows a wrong installation. Later, a replica without loops stays ready, because the webhook needs none.
         if (!leadership.hasReadLocks()) {
             obstacles.add("the operator has not read the locks yet");

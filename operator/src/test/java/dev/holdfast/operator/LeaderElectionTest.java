@@ -110,6 +110,24 @@ class LeaderElectionTest {
         assertThat(starts).hasValueLessThan(4);
     }
 
+    @Test
+    void aReplicaWhoseTokenHasBecomeInvalidIsNotReadyAndSaysWhatToDo() throws Exception {
+        answer = 503;
+        try (OperatorApp replica = replica()) {
+            replica.start();
+
+            answer = 401;
+            await().atMost(Duration.ofSeconds(30))
+                    .until(() -> replica.obstacles()
+                            .toString()
+                            .contains("ServiceAccount was created again; run kubectl rollout restart"));
+
+            answer = 404;
+            await().atMost(Duration.ofSeconds(30))
+                    .until(() -> !replica.obstacles().toString().contains("token"));
+        }
+    }
+
     @ParameterizedTest
     @ValueSource(ints = {401, 403})
     void aRefusalEndsTheStart(int code) {
