@@ -53,6 +53,10 @@ error: the term of pay-a is over, but no pod reports that it has acquired pay. `
 	newMock(t, contradicted).expect("hand-over pay", 1, "\nerror: no pod reports that it holds pay. "+remedy)
 }
 
+func TestStatusDoesNotSayNobodyWhilePodsCannotReport(t *testing.T) {
+	newMock(t, contradicted).expectParts("status dlock/pay -n shop", 0, "pay: no pod reports that it holds it")
+}
+
 func TestHandOverOfOneSlot(t *testing.T) {
 	_, pods := example(t, "all slots are held")
 	f := newMock(t, "all slots are held").on("patch*", object{})

@@ -61,6 +61,8 @@ func headline(s *survey.Survey, lock cluster.Lock) string {
 		return shardsHeadline(lock)
 	case lock.IsBlind():
 		return "no pod of this cluster holds it"
+	case isHolderUnknown(lock):
+		return "no pod reports that it holds it"
 	case since == "":
 		return "nobody holds it"
 	case len(lock.Holders()) > 1 || len(lock.Holders()) == 1 && lock.Spec.Holders > 1:

@@ -185,7 +185,7 @@ func heldBy(s *survey.Survey, lock cluster.Lock) (by, since string) {
 		return "(keys)", ""
 	case lock.IsShards() && len(holders) == 0:
 		return spread(lock), ""
-	case lock.IsBlind():
+	case lock.IsBlind() || isHolderUnknown(lock):
 		return "unknown", ""
 	case len(holders) == 0 && held.Type == "":
 		return "nobody", ""
@@ -199,4 +199,9 @@ func heldBy(s *survey.Survey, lock cluster.Lock) (by, since string) {
 		return spread(lock), rules.Ago(newest.Since, s.Now)
 	}
 	return fmt.Sprintf("%d of %d slots", len(holders), lock.Spec.Holders), rules.Ago(newest.Since, s.Now)
+}
+
+// isHolderUnknown reports whether a pod that cannot report may hold the lock.
+func isHolderUnknown(lock cluster.Lock) bool {
+	return len(lock.Holders()) == 0 && lock.Condition("Degraded").Reason == cluster.PodNotReporting
 }

@@ -70,7 +70,7 @@ function heldBy({ lock }) {
     return pods > 0 ? `${owned} on ${count(pods, "pod")}` : owned;
   }
   if (isBlind(lock) && !isPaused(lock)) return "unknown";
-  if (holders(lock).length === 0) return "nobody";
+  if (holders(lock).length === 0) return condition(lock, "Degraded").reason === "PodNotReporting" ? "unknown" : "nobody";
   return slots > 1 ? `${holders(lock).length} of ${slots} slots` : holders(lock)[0].pod;
 }
 
