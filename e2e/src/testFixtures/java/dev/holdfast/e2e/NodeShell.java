@@ -125,9 +125,10 @@ record NodeShell(Kube kube, Map<String, String> pods) {
     /** Sends a signal, such as STOP, to CoreDNS on all machines. */
     void signalDns(String signal) {
         String script =
-                "for pid in $(grep -slx coredns /proc/[0-9]*/comm | cut -d/ -f3); do kill -%s $pid && echo $pid; done; true";
+                "for pid in $(grep -slx coredns /proc/[0-9]*/comm | cut -d/ -f3); do kill -%s $pid && echo $pid; done; true"
+                        .formatted(signal);
         if (machines().stream()
-                .filter(each -> !run(each, script.formatted(signal)).isBlank())
+                .filter(each -> !run(each, script).isBlank())
                 .toList()
                 .isEmpty()) {
             throw new IllegalStateException("CoreDNS got no signal on any machine of the cluster");

@@ -42,7 +42,9 @@ class ComingNodeSetTest {
                 if (kind == DistributedLock.class) {
                     return Optional.of(kind.cast(lock));
                 }
-                return looks.incrementAndGet() > 1 ? Optional.of(kind.cast(set)) : Optional.empty();
+                return kind == RedisNodeSet.class && looks.incrementAndGet() > 1
+                        ? Optional.of(kind.cast(set))
+                        : Optional.empty();
             }
         };
 
