@@ -67,6 +67,16 @@ class NodeSetsTest {
         assertThat(nodesInFile().addresses()).isEqualTo(addresses);
     }
 
+    private String clusterIp(int slot) {
+        return server.client()
+                .services()
+                .inNamespace(namespace.name())
+                .withName("holdfast-default-" + slot + "-ip")
+                .require()
+                .getSpec()
+                .getClusterIP();
+    }
+
     private LockFile.Nodes nodesInFile() {
         return LockFile.ofJson(Json.fieldsOf(Objects.requireNonNull(namespace.configuration("payments"))))
                 .nodeSet();
@@ -132,14 +142,17 @@ class NodeSetsTest {
         assertThat(loops.nodes.recordedBefore).containsExactly("Bootstrapping");
         namespace.awaitNodeSet("default", "Bootstrapped", "Fresh");
         assertThat(Serialization.<Object>unmarshal(namespace.configuration("payments"), Object.class))
-                .isEqualTo(Serialization.<Object>unmarshal("""
+                .isEqualTo(Serialization.<Object>unmarshal(
+                        """
                         {"lock": "payments", "namespace": "%1$s", "mode": "Leader", "holders": 3, "leaseDuration": "5s",
                          "lockDelay": "0s", "maxHold": "1h",
                          "appHealth": {"path": "/healthz", "port": 8080, "period": "2s", "failureThreshold": 3},
                          "nodeSet": {"name": "default", "uid": "%2$s", "maxLeaseDuration": "1m", "durable": false,
                            "tls": false, "functions": false, "nodes": ["holdfast-default-0.%1$s.svc:6379",
-                             "holdfast-default-1.%1$s.svc:6379", "holdfast-default-2.%1$s.svc:6379"]}}
-                        """.formatted(namespace.name(), uid), Object.class));
+                             "holdfast-default-1.%1$s.svc:6379", "holdfast-default-2.%1$s.svc:6379"],
+                           "clusterIPs": {"holdfast-default-0.%1$s.svc": "%3$s", "holdfast-default-1.%1$s.svc": "%4$s",
+                             "holdfast-default-2.%1$s.svc": "%5$s"}}}
+                        """.formatted(namespace.name(), uid, clusterIp(0), clusterIp(1), clusterIp(2)), Object.class));
         assertThat(readLikeASidecar(mounted, "payments").appHealth())
                 .hasValue(new AppHealth("/healthz", 8080, Duration.ofSeconds(2), 3));
         namespace.awaitLock("payments", "Ready", "Ready");
