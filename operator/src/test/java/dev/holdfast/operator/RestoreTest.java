@@ -88,6 +88,9 @@ class RestoreTest {
             await().atMost(SOON)
                     .until(() -> !value(namespace, "credentials", "password")
                             .equals(value(original, "credentials", "password")));
+            await().atMost(SOON)
+                    .until(() -> namespace.list(StatefulSet.class).stream()
+                            .allMatch(node -> node.hasOwnerReferenceFor(namespace.nodeSet("default"))));
             namespace.bringUpNodes();
             namespace.awaitLock("payments", "Ready", "Ready");
             namespace.createLock("payments", "{exposure: {service: {ports: [{port: 81}]}}}");
