@@ -145,12 +145,12 @@ public final class ManagedResources<R extends HasMetadata, P extends HasMetadata
         R whole = found instanceof Secret secret
                 ? resourceType().cast(SecretView.forUpdate(context.getClient(), secret))
                 : found;
-        if (found instanceof Secret) {
+        if (found instanceof Secret present) {
             if (Orphans.isOrphan(found)) {
                 whole.addOwnerReference(owner); // The SDK keeps the owners that a Secret has.
                 // It writes nothing if the rest matches. Other data must change in one step with the owner, which
                 // admits pods.
-                if (((Secret) found).getData().equals(((Secret) wanted).getData())) {
+                if (present.getData().equals(((Secret) wanted).getData())) {
                     whole = context.getClient().resource(whole).update();
                 }
             }
