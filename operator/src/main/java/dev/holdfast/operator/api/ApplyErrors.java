@@ -17,7 +17,6 @@ public final class ApplyErrors {
     /** A lock can have many pods, and the same policy may refuse each of them. */
     private static final int MOST = 5;
 
-    private static final int CONFLICT = 409;
     /**
      * The API server did not answer (-1), or was too busy. Code 500 is not among them, because it also means that
      * another webhook fails, and that may last.
@@ -80,7 +79,9 @@ public final class ApplyErrors {
 
     private void refused(String kind, KubernetesClientException e) {
         String said = e.getStatus() == null ? e.getMessage() : e.getStatus().getMessage();
-        String message = kind + " refused: " + (e.getCode() == CONFLICT ? TAKEN : "") + said;
+        // The same code 409 comes if one of the operator's own objects has changed since it was cached.
+        boolean isTaken = e.getStatus() != null && "AlreadyExists".equals(e.getStatus().getReason());
+        String message = kind + " refused: " + (isTaken ? TAKEN : "") + said;
         log.atWarn()
                 .addKeyValue("kind", kind)
                 .addKeyValue("status", e.getCode())

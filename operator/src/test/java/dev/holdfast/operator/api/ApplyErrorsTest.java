@@ -3,9 +3,11 @@ package dev.holdfast.operator.api;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.fabric8.kubernetes.api.model.StatusBuilder;
 import io.fabric8.kubernetes.client.KubernetesClientException;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class ApplyErrorsTest {
@@ -38,6 +40,17 @@ class ApplyErrorsTest {
         });
 
         assertThat(errors.text()).startsWith("Secret refused: ");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"AlreadyExists, true", "Conflict, false"})
+    void onlyAForeignObjectShouldBeDeleted(String reason, boolean isForeign) {
+        errors.collect("Service", () -> {
+            throw new KubernetesClientException(
+                    new StatusBuilder().withCode(409).withReason(reason).withMessage("no").build());
+        });
+
+        assertThat(errors.text().contains("delete it")).isEqualTo(isForeign);
     }
 
     /** Code 500 also means that an admission webhook of the cluster does not answer. */
