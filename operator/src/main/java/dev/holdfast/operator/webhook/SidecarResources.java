@@ -191,9 +191,11 @@ final class SidecarResources {
         List<String> warnings = new ArrayList<>();
         for (ComputeResource resource : ComputeResource.values()) {
             long room = new PodBudget(pod.getSpec(), resource).room();
-            long wanted = Math.min(
+            long usual = Math.min(
                     resource.requestIn(configured).orElse(0L),
                     resource.limitIn(chosen).orElse(ComputeResource.ENDLESS));
+            // A LimitRange may demand more, and then the API server refuses the pod.
+            long wanted = Math.max(usual, resource.requestIn(chosen).orElse(0L));
             if (room < wanted && Setting.of(pod, resource.requestAnnotation).isEmpty()) {
                 warnings.add("spec.resources leaves the Holdfast sidecar " + resource.format(room) + " of the "
                         + resource.format(wanted) + " of " + resource.key

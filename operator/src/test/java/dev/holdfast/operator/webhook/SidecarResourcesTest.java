@@ -163,6 +163,18 @@ class SidecarResourcesTest {
     }
 
     @Test
+    void warningNamesWhatALimitRangeDemands() throws Refusal {
+        Pod pod = TestPod.of("", "resources: {requests: {cpu: 100m}}", "resources: {requests: {cpu: 150m}}")
+                .model();
+        List<LimitRange> ranges = List.of(range("min: {cpu: 100m}"));
+
+        assertThat(SidecarResources.warnings(pod, OF_CHART, SidecarResources.of(pod, OF_CHART, ranges), ranges))
+                .singleElement()
+                .asString()
+                .contains("50m of the 100m of cpu");
+    }
+
+    @Test
     void sidecarWithoutResourcesMayBeGuaranteedByALimitRange() {
         ResourceRequirements none = new ResourceRequirements();
         Pod pod = TestPod.of("", "resources: {requests: {cpu: 1, memory: 1Gi}, limits: {cpu: 1, memory: 1Gi}}", "")
