@@ -6,6 +6,7 @@ import java.security.Security;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.BooleanSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -60,7 +61,7 @@ public final class OperatorMain {
         replica.leave();
         try {
             Thread.sleep(LINGER);
-            awaitQuorum(replica);
+            awaitQuorum(replica::awaitsQuorum, LONGEST_WAIT_FOR_QUORUM);
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
         }
@@ -69,12 +70,12 @@ public final class OperatorMain {
     }
 
     /** If the Redis pods were deleted too, their quarantine would begin only when the next leader has started. */
-    private static void awaitQuorum(OperatorApp replica) throws InterruptedException {
-        if (replica.awaitsQuorum()) {
+    static void awaitQuorum(BooleanSupplier isMissing, Duration longest) throws InterruptedException {
+        if (isMissing.getAsBoolean()) {
             log.info("this replica ends when the cluster's Redis has a quorum again, or in some seconds");
         }
         long began = System.nanoTime();
-        while (replica.awaitsQuorum() && System.nanoTime() - began < LONGEST_WAIT_FOR_QUORUM.toNanos()) {
+        while (isMissing.getAsBoolean() && System.nanoTime() - began < longest.toNanos()) {
             Thread.sleep(POLL);
         }
     }

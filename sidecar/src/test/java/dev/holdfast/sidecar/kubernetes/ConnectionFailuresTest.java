@@ -14,6 +14,9 @@ import dev.holdfast.redlock.redis.NodeSet.Credentials;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
 import dev.holdfast.redlock.redis.NodeSet.Security;
 import dev.holdfast.redlock.redis.RedisProcess;
+import dev.holdfast.redlock.redis.TestCertificates;
+import io.vertx.core.Vertx;
+import java.nio.file.Files;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -39,8 +42,32 @@ class ConnectionFailuresTest {
         }
     }
 
+    @Test
+    void serverWithoutTlsIsAFailureOfTls() throws Exception {
+        byte[] authority = Files.readAllBytes(TestCertificates.make().certificate());
+        Vertx vertx = Vertx.vertx();
+        try {
+            int port = vertx.createNetServer()
+                    .connectHandler(socket -> socket.handler(_ -> socket.write("-ERR Protocol error\r\n")))
+                    .listen(0, "127.0.0.1")
+                    .await()
+                    .actualPort();
+
+            awaitFailure(
+                    new Endpoint("127.0.0.1", port),
+                    new Security(Optional::empty, Optional.of(() -> authority)),
+                    "TLS failed");
+        } finally {
+            vertx.close().await();
+        }
+    }
+
     private static void awaitFailure(Endpoint node, String failure) {
-        Security login = new Security(() -> Optional.of(new Credentials("default", "wrong")), Optional.empty());
+        awaitFailure(
+                node, new Security(() -> Optional.of(new Credentials("default", "wrong")), Optional.empty()), failure);
+    }
+
+    private static void awaitFailure(Endpoint node, Security login, String failure) {
         Duration lease = Duration.ofSeconds(1);
         try (Redlock redlock = NodeSet.managed("set", "uid", List.of(node), lease, false, login)
                         .open("pod");
