@@ -298,8 +298,9 @@ public final class SidecarMain {
         HealthServer health = guarded(healthServer()).onEnding(end::onHook).serveHere(api);
         // The API comes first, because the first server adopts the early socket.
         Future<?> listening = api.listen(config.port(), config.forContainers()).compose(_ -> {
+            sockets.beginToAccept();
             sockets.offerHealthSocket();
-            return health.listen(config.healthAddress(), config.healthPort());
+            return health.listen(config.healthAddress(), config.healthPort()).onSuccess(_ -> sockets.beginToAccept());
         });
         try {
             listening.toCompletionStage().toCompletableFuture().get(10, TimeUnit.SECONDS);

@@ -30,6 +30,7 @@ public final class EarlySocket implements Transport {
 
     private final AtomicReference<@Nullable ServerSocketChannel> forNextServer;
     private final Optional<ServerSocketChannel> health;
+    private volatile @Nullable Adopted lastAdopted;
 
     private EarlySocket(Optional<ServerSocketChannel> api, Optional<ServerSocketChannel> health) {
         this.forNextServer = new AtomicReference<>(api.orElse(null));
@@ -42,6 +43,17 @@ public final class EarlySocket implements Transport {
      */
     public static EarlySocket open(InetSocketAddress api, Optional<InetSocketAddress> health) {
         return new EarlySocket(listen(api), health.flatMap(EarlySocket::listen));
+    }
+
+    /**
+     * Call it each time that a server has begun to listen. By itself, Netty would accept before Vert.x can serve, and
+     * Vert.x would reset the calls that have waited.
+     */
+    public void beginToAccept() {
+        Adopted adopted = lastAdopted;
+        if (adopted != null) {
+            adopted.config().setAutoRead(true);
+        }
     }
 
     /** The next server must ask for the health port. Call it once, when the API listens. */
@@ -92,7 +104,12 @@ public final class EarlySocket implements Transport {
             ChannelFactory<? extends ServerChannel> later = usual.serverChannelFactory(domainSocket);
             return () -> {
                 ServerSocketChannel socket = forNextServer.getAndSet(null);
-                return socket == null ? later.newChannel() : new Adopted(socket);
+                if (socket == null) {
+                    return later.newChannel();
+                }
+                Adopted adopted = new Adopted(socket);
+                lastAdopted = adopted;
+                return adopted;
             };
         }
 
@@ -132,6 +149,7 @@ public final class EarlySocket implements Transport {
 
         Adopted(ServerSocketChannel socket) {
             super(socket);
+            config().setAutoRead(false);
         }
 
         /** The socket is bound already. */
