@@ -177,9 +177,18 @@ final class TrainingRun implements AutoCloseable {
             events.skipNBytes(1);
             String token = String.valueOf(new JsonObject(send(asWorker(port, path))).getLong("fencingToken"));
             send(asWorker(port, path).header("Holdfast-Tokens", token));
+            pollInBatch(port, token);
             send(asWorker(port, path + "/resign")
                     .POST(BodyPublishers.ofString("{\"fencingToken\":" + token + ",\"standDown\":\"1ms\"}")));
             get(port, path + "?until=held&timeout=20s");
+        }
+    }
+
+    private void pollInBatch(int port, String token) throws IOException, InterruptedException {
+        try (InputStream _ = stream(port, "/v1/processes/training/events")) {
+            post(port, "/v1/processes/training/polls", """
+                    {"polls":[{"lock":"payments","worker":"training","fencingToken":%s},
+                      {"lock":"payments","worker":"standby"},{"lock":"payments","worker":"standby","ended":true}]}""".formatted(token));
         }
     }
 

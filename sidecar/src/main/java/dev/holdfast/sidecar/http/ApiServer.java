@@ -113,6 +113,7 @@ public final class ApiServer {
         this.routes =
                 new Routes(vertx, connections, request -> hosts.refusal(request).or(() -> guard.apply(request)));
         new LeaderRoutes(locks).addTo(routes);
+        new ProcessRoutes(locks).addTo(routes);
         this.locks = locks;
         this.here = new HereRoutes(locks);
         here.addTo(routes);

@@ -30,7 +30,7 @@ final class Call {
     /** In bytes. This is many times what any call needs. */
     static final int LARGEST_BODY = 4096;
 
-    /** In bytes. This fits the longest list of keys, even if each character is escaped. */
+    /** In bytes. This fits the longest list of keys, even if each character is escaped, and the polls of all locks of a pod. */
     static final int LARGEST_BODY_WITH_KEYS = 32 * 1024;
 
     /** JSON, and the defaults of clients that do not set a type, such as curl. */

@@ -1,6 +1,7 @@
 package dev.holdfast.sidecar.http;
 
 import dev.holdfast.connections.NettyChannels;
+import dev.holdfast.sidecar.workers.Workers.Close;
 import io.netty.channel.ChannelDuplexHandler;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelPromise;
@@ -30,14 +31,14 @@ final class HangUpWatch extends ChannelDuplexHandler {
         return watch;
     }
 
-    /** Whether the caller's side has closed the connection, before this side did. */
-    boolean hasCallerHungUp() {
-        return !isClosedHere && (isReset || channel.isInputShutdown());
+    /** How the connection has ended. A process that exits in order sends something after its request. */
+    Close ending() {
+        return !hasCallerHungUp() ? Close.BY_SIDECAR : hasMoreInput ? Close.BY_EXIT : Close.BY_WORKER;
     }
 
-    /** Whether the caller has sent anything after its request. */
-    boolean hasMoreInput() {
-        return hasMoreInput;
+    /** Whether the caller's side has closed the connection, before this side did. */
+    private boolean hasCallerHungUp() {
+        return !isClosedHere && (isReset || channel.isInputShutdown());
     }
 
     @Override

@@ -78,6 +78,22 @@ final class Input {
         throw new IllegalArgumentException(name + " must be a list of texts, such as [\"a\",\"b\"]");
     }
 
+    /**
+     * A list of objects that the call needs.
+     *
+     * @param known all fields that each object may have
+     */
+    List<Input> objects(String name, String... known) {
+        if (values.getValue(name) instanceof JsonArray list && list.stream().allMatch(JsonObject.class::isInstance)) {
+            List<String> fields = List.of(known);
+            return list.stream()
+                    .map(each -> new Input((JsonObject) each, "field", fields))
+                    .toList();
+        }
+        throw new IllegalArgumentException(
+                name + " must be a list of objects with the fields " + String.join(", ", known));
+    }
+
     /** Also {@code 7.0}, as languages without integers write it, and {@code "7"}, as protobuf and shell scripts do. */
     Optional<Long> number(String name) {
         Object value = values.getValue(name);

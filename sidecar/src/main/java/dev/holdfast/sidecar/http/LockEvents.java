@@ -61,10 +61,15 @@ final class LockEvents {
 
     /** Runs the action after each event, until the call is over. */
     void listen(Call call, Runnable action) {
+        call.atEnd(listenUntilStopped(call, action));
+    }
+
+    /** Like {@link #listen}, for a call that may outlast its interest. Run the result to stop. */
+    Runnable listenUntilStopped(Call call, Runnable action) {
         Listener listener = new Listener(call, action);
         listeners.add(listener);
         onRequest();
-        call.atEnd(() -> listeners.remove(listener));
+        return () -> listeners.remove(listener);
     }
 
     /** Answers a call as soon as the condition is met, or after the timeout. */

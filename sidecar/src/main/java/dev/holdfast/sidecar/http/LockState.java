@@ -40,17 +40,8 @@ final class LockState {
         boolean isShared = election.cluster().isPresent();
         switch (leadership) {
             case Leadership.Leading leading -> {
-                json.put("state", "Leading")
-                        .put("held", true)
-                        .put("fencingToken", leading.fencingToken())
-                        .put("validForMs", leading.validFor().toMillis())
-                        .put("holder", named(election.holder(), isShared).put("since", text(leading.since())));
-                if (election.holders() > 1 || leading.slot() > 0) {
-                    json.put("slot", leading.slot());
-                }
-                if (leading.handingOver()) {
-                    json.put("handingOver", true);
-                }
+                addTerm(json.put("state", "Leading").put("held", true), election, leading);
+                json.put("holder", named(election.holder(), isShared).put("since", text(leading.since())));
             }
             case Leadership.Starting _ -> notHeld(json, "Starting", null);
             case Leadership.Stopping _ -> notHeld(json, "Stopping", null);
@@ -58,6 +49,18 @@ final class LockState {
             case Leadership.NoQuorum(var holder) -> notHeld(json, "NoQuorum", holder(holder, isShared));
         }
         return json.put("quorum", quorum(election.nodes(), election.quorum()));
+    }
+
+    /** Adds what a leader needs for its work. */
+    static void addTerm(JsonObject json, Election election, Leadership.Leading leading) {
+        json.put("fencingToken", leading.fencingToken())
+                .put("validForMs", leading.validFor().toMillis());
+        if (election.holders() > 1 || leading.slot() > 0) {
+            json.put("slot", leading.slot());
+        }
+        if (leading.handingOver()) {
+            json.put("handingOver", true);
+        }
     }
 
     /** The state of a lock of mode Mutex. Applications hold only its keys, never the lock itself. */

@@ -14,6 +14,7 @@ import dev.holdfast.sidecar.workers.Workers;
 import io.vertx.core.Context;
 import io.vertx.core.json.JsonObject;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -30,7 +31,7 @@ import org.jspecify.annotations.Nullable;
 final class LockWorkers implements WorkerHost {
 
     /** Only an open connection can show that a frozen worker has been killed. */
-    private static final Duration NO_TIMEOUT = Duration.ofDays(3650);
+    static final Duration NO_TIMEOUT = Duration.ofDays(3650);
 
     /** After a resignation, other pods go first for this long. This pod's other workers may be about to end as well. */
     private static final Duration HEAD_START = Duration.ofMillis(500);
@@ -49,7 +50,13 @@ final class LockWorkers implements WorkerHost {
     private final Election first;
     private final long origin;
     private final Workers workers;
-    private final Set<EventStream> streams = new HashSet<>();
+
+    /** The dedicated connections, with the ids of their workers. */
+    private final Map<EventStream, String> streams = new HashMap<>();
+
+    /** One for each worker with a {@link ProcessStream}. */
+    private final Set<Runnable> wakers = new HashSet<>();
+
     private long wakeUps;
     private int standbyChecks;
     private long timer = -1;
@@ -204,14 +211,39 @@ final class LockWorkers implements WorkerHost {
         }
         EventStream stream = new EventStream(call, new WakeUps(), NO_TIMEOUT);
         HangUpWatch watch = HangUpWatch.of(call);
-        streams.add(stream);
+        streams.put(stream, worker);
         workers.onConnected(worker);
         call.atEnd(() -> {
             streams.remove(stream);
-            Workers.Close byWorker = watch.hasMoreInput() ? Workers.Close.BY_EXIT : Workers.Close.BY_WORKER;
-            workers.onDisconnected(worker, watch.hasCallerHungUp() ? byWorker : Workers.Close.BY_SIDECAR);
+            workers.onDisconnected(worker, watch.ending());
         });
         stream.start();
+    }
+
+    /**
+     * Notes that a worker uses the connection of its process.
+     *
+     * @param wake must not call this object
+     * @return what to call when the worker no longer uses it
+     */
+    Consumer<Workers.Close> connect(String worker, Runnable wake) {
+        wakers.add(wake);
+        workers.onConnected(worker);
+        return close -> {
+            wakers.remove(wake);
+            workers.onDisconnected(worker, close);
+        };
+    }
+
+    /** The worker cannot close that connection itself, because it would say that its work has ended. */
+    void endDedicatedConnection(String worker) {
+        if (streams.containsValue(worker)) {
+            Map.copyOf(streams).forEach((stream, its) -> {
+                if (its.equals(worker)) {
+                    stream.finish();
+                }
+            });
+        }
     }
 
     @Override
@@ -250,8 +282,9 @@ final class LockWorkers implements WorkerHost {
     @Override
     public void wakeWorkers() {
         wakeUps++;
+        wakers.forEach(Runnable::run);
         if (!streams.isEmpty()) {
-            later(() -> List.copyOf(streams).forEach(EventStream::poke));
+            later(() -> List.copyOf(streams.keySet()).forEach(EventStream::poke));
         }
     }
 

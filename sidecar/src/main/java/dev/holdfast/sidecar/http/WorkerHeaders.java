@@ -33,12 +33,18 @@ record WorkerHeaders(String id, Set<Long> tokens) {
     }
 
     static WorkerHeaders parse(String id, String tokens) {
-        if (!ID.matcher(id).matches()) {
-            throw new IllegalArgumentException(
-                    WORKER + " is invalid; send a random id of 1 to 64 letters, digits, hyphens and underscores");
-        }
+        checkId(WORKER, id);
         Stream<String> each = tokens.isBlank() ? Stream.empty() : Stream.of(tokens.split(",", MOST_TOKENS));
         return new WorkerHeaders(id, each.map(WorkerHeaders::token).collect(Collectors.toUnmodifiableSet()));
+    }
+
+    /** Returns the id, or throws an {@link IllegalArgumentException} that begins with the name. */
+    static String checkId(String name, String id) {
+        if (!ID.matcher(id).matches()) {
+            throw new IllegalArgumentException(
+                    name + " is invalid; send a random id of 1 to 64 letters, digits, hyphens and underscores");
+        }
+        return id;
     }
 
     private static long token(String text) {

@@ -56,6 +56,17 @@ tags:
       | is the second of its pod to do so within ten minutes | The term ends with its validity, and other pods go first. That does not apply with `WhenHeld`, or after the line break of a worker that has had the term for a second. |
       | is the last of its pod to end or fall silent | The pod hands over when the term has ended and another pod waits. It gives up its shards in any case. Shards that a request without an id brings back go to the other pods again, if there are any. |
       | still names its token during a hand-over | Its validity is extended for up to 30 seconds. Within those, the hand-over also waits for the lease of a silent worker. That does not apply to a pause, `maxHold`, a failed `appHealth`, the pod's end and `holdfast-run`. |
+  - name: processes
+    description: |
+      A process with workers for several Leader locks can send their polls in one request, and use one connection for their events. That costs
+      the sidecar far less CPU. The process has a random id, and one worker for each lock. All rules for workers still apply to each one, and
+      each resigns by itself.
+
+      1. Open `/events` of the process instead of those of the locks, and open it again if the sidecar closes it.
+      2. Collect the polls that are due for a few milliseconds, and keep one request under way at a time. Never poll for a worker that has not asked.
+      3. When a worker ends after its work, send `ended` for it. Close the connection only after the work of all workers has stopped.
+
+      A sidecar up to 0.0.5 responds with 404. Each worker then uses the calls of its lock.
   - name: keys
     description: Keys of locks of mode Mutex. Each has one holder at a time.
   - name: leases
@@ -324,6 +335,70 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/NotJson"}
         "429": {$ref: "#/components/responses/TooManyWaiting"}
+  /v1/processes/{process}/events:
+    parameters:
+      - $ref: "#/components/parameters/Process"
+    get:
+      operationId: watchProcess
+      tags: [processes]
+      summary: One connection for the workers of a process
+      description: |
+        Each event is `poll`. Its data names the locks whose workers must poll, as in `{"locks":["payments"]}`. The first event names none, which means all.
+
+        A worker uses this connection from its next poll on. If that worker has a dedicated connection, the sidecar ends it. A close by the process, and a line break
+        before it, count for each worker as they would on its dedicated connection. This stream has no timeout, gives no validity, and does not count as polling.
+      responses:
+        "200":
+          description: The stream.
+          content:
+            text/event-stream:
+              schema: {type: string}
+        "400": {$ref: "#/components/responses/Mistake"}
+        "403": {$ref: "#/components/responses/ForeignHost"}
+        "429": {$ref: "#/components/responses/TooManyWaiting"}
+  /v1/processes/{process}/polls:
+    parameters:
+      - $ref: "#/components/parameters/Process"
+    post:
+      operationId: pollLocks
+      tags: [processes]
+      summary: The polls of several workers
+      description: The polls run in their order. A standby is told to poll again together with another worker of its process, if one is due earlier.
+      requestBody:
+        required: true
+        description: At most 32768 bytes.
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [polls]
+              properties:
+                polls:
+                  type: array
+                  description: |
+                    Each has a `lock`, and the id of its `worker`. `fencingToken` names the term under which that worker still works or is stopping.
+                    With `"ended":true`, it is no poll, but says that the worker has ended after all its work.
+                  items:
+                    type: object
+                    additionalProperties: false
+                    required: [lock, worker]
+                    properties:
+                      lock: {type: string}
+                      worker: {type: string, pattern: "^[A-Za-z0-9_-]{1,64}$"}
+                      fencingToken: {type: integer}
+                      ended: {type: boolean}
+            example: {polls: [{lock: payments, worker: a1}]}
+      responses:
+        "200":
+          description: One response for each poll, in the same order.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Polls"}
+        "400": {$ref: "#/components/responses/Mistake"}
+        "403": {$ref: "#/components/responses/ForeignHost"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/NotJson"}
   /v1/locks/{lock}/keys/{key}:
     parameters:
       - $ref: "#/components/parameters/MutexLock"
@@ -841,6 +916,13 @@ components:
       description: The `leaseId` that `acquire` returned. Any caller that knows it can renew and release the key.
       schema: {type: string}
       example: x2Pq9c8mRkOaD5tT0v_E4g
+    Process:
+      name: process
+      in: path
+      required: true
+      description: The id of a process, which is random. 1 to 64 letters, digits, hyphens and underscores.
+      schema: {type: string, pattern: "^[A-Za-z0-9_-]{1,64}$"}
+      example: p1
     Worker:
       name: Holdfast-Worker
       in: header
@@ -996,6 +1078,30 @@ components:
           type: integer
           minimum: 0
           description: Only in the response to a worker's poll. When to poll again, at most 3400. For a holder that is just after the next renewal.
+    Polls:
+      type: object
+      additionalProperties: false
+      required: [polls]
+      properties:
+        polls:
+          type: array
+          description: null stands for `ended`, and for a poll that did not run. Repeat such a poll with `GET /v1/locks/{lock}`, which gives the reason.
+          items:
+            oneOf:
+              - $ref: "#/components/schemas/Poll"
+              - type: "null"
+    Poll:
+      type: object
+      description: The fields of LockState that a worker needs. Only a worker that leads gets `fencingToken` and `validForMs`.
+      additionalProperties: false
+      required: [mode, pollAfterMs]
+      properties:
+        mode: {type: string, enum: [Leader]}
+        pollAfterMs: {type: integer, minimum: 0}
+        fencingToken: {type: integer, minimum: 1}
+        validForMs: {type: integer, minimum: 0}
+        handingOver: {type: boolean}
+        slot: {$ref: "#/components/schemas/Slot"}
     ShardState:
       type: object
       description: The state of a lock of mode [Shards](shards.md).

@@ -33,6 +33,7 @@ class OpenApiTest {
     private static final String LOCK = "/v1/locks/{lock}";
     private static final String KEY = LOCK + "/keys/{key}";
     private static final String LEASE = "/v1/leases/{leaseId}";
+    private static final String PROCESS = "/v1/processes/{process}";
     private static final String DAPR = "/v1.0-alpha1/";
     private static final String NO_LEASE = "AAAAAAAAAAAAAAAAAAAAAA";
 
@@ -101,6 +102,7 @@ class OpenApiTest {
         sendForms();
         askAsAForeignHost();
         workers();
+        processes();
         stream();
         resign(202, pods.portOfA, "payments", "{\"standDown\":\"20s\"}");
         long token = new JsonObject(pods.get(pods.portOfA, "/v1/locks/payments").body()).getLong("fencingToken");
@@ -270,6 +272,23 @@ class OpenApiTest {
         answered.add(call + " " + status);
     }
 
+    private void processes() throws Exception {
+        String polls = "/v1/processes/p/polls";
+        post(200, PROCESS + "/polls", polls, """
+                {"polls":[{"lock":"teams","worker":"a"},{"lock":"teams","worker":"b"},{"lock":"unknown","worker":"a"}]}""");
+        post(400, PROCESS + "/polls", polls, "{}");
+        post(413, PROCESS + "/polls", polls, "x".repeat(33_000));
+        check("POST " + PROCESS + "/polls", 415, pods.post(pods.portOfA, polls, "text/plain", "x"));
+        get(400, PROCESS + "/events", "/v1/processes/a.b/events", pods.portOfA);
+        try (EventReader reader = pods.events(portWithoutLocks, "/v1/processes/p/events")) {
+            check(
+                    "GET " + PROCESS + "/events",
+                    reader.response().statusCode(),
+                    reader.response().headers().firstValue("content-type").orElseThrow(),
+                    "");
+        }
+    }
+
     /** Opens the maximum number of streams, and one more. */
     private void stream() throws Exception {
         List<EventReader> readers = new ArrayList<>();
@@ -289,6 +308,7 @@ class OpenApiTest {
         get(429, LOCK, "/v1/locks/payments?until=held", pods.portOfA);
         get(429, LOCK + "/events", "/v1/locks/payments/events", pods.portOfA);
         get(429, "/sse", "/sse", pods.portOfA);
+        get(429, PROCESS + "/events", "/v1/processes/p/events", pods.portOfA);
         // A holder does not wait for the nodes.
         get(200, LOCK + "/here", "/v1/locks/payments/here", pods.portOfA);
         hold(429, "");
@@ -335,8 +355,10 @@ class OpenApiTest {
     /** Uses a socket, because Java's HTTP client cannot send another Host header. */
     private void askAsAForeignHost() throws Exception {
         for (String call : api.calls()) {
-            String line =
-                    call.replace("{lock}", "payments").replace("{key}", "x").replace("{leaseId}", NO_LEASE);
+            String line = call.replace("{lock}", "payments")
+                    .replace("{process}", "p")
+                    .replace("{key}", "x")
+                    .replace("{leaseId}", NO_LEASE);
             try (Socket socket = new Socket(InetAddress.getLoopbackAddress(), pods.portOfA)) {
                 socket.getOutputStream()
                         .write((line + " HTTP/1.1\r\nHost: evil.example\r\nConnection: close\r\n\r\n")

@@ -1,0 +1,92 @@
+package dev.holdfast.sidecar.http;
+
+import dev.holdfast.redlock.election.Leadership;
+import dev.holdfast.sidecar.workers.Workers;
+import io.vertx.core.json.JsonArray;
+import io.vertx.core.json.JsonObject;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One stream and one request for the workers of all Leader locks of a process. A request costs a young sidecar many times
+ * as much as a poll in it. Each worker still sends its own poll, so none lives on through another. Use it on the event loop only.
+ */
+final class ProcessRoutes {
+
+    private final Locks locks;
+
+    /** By the id of the process. */
+    private final Map<String, ProcessStream> streams = new HashMap<>();
+
+    ProcessRoutes(Locks locks) {
+        this.locks = locks;
+    }
+
+    void addTo(Routes routes) {
+        routes.get("/v1/processes/:process/events", this::events)
+                .post("/v1/processes/:process/polls", Call.LARGEST_BODY_WITH_KEYS, this::polls);
+    }
+
+    private static String process(Call call) {
+        Input.ofQuery(call);
+        return WorkerHeaders.checkId("the id of the process", call.parameter("process"));
+    }
+
+    private void events(Call call) {
+        String process = process(call);
+        if (call.mayWait()) {
+            ProcessStream stream = new ProcessStream(call);
+            streams.put(process, stream);
+            call.atEnd(() -> streams.remove(process, stream));
+            stream.start();
+        }
+    }
+
+    private void polls(Call call) {
+        ProcessStream stream = streams.get(process(call));
+        List<@Nullable JsonObject> responses = new ArrayList<>();
+        for (BatchedPoll poll : BatchedPoll.allOf(call)) {
+            LeaderLock lock = locks.leaders().get(poll.lock());
+            if (poll.hasEnded() && stream != null) {
+                stream.remove(poll.lock(), poll.worker());
+            }
+            // The client repeats a poll without a response alone, and so learns the reason.
+            if (poll.hasEnded() || lock == null || !lock.workers().state().admits(poll.worker())) {
+                responses.add(null);
+            } else {
+                responses.add(respond(lock, poll, stream));
+            }
+        }
+        if (stream != null) {
+            stream.schedule()
+                    .align(
+                            System.nanoTime() / 1_000_000,
+                            responses.stream().filter(Objects::nonNull).toList());
+        }
+        call.answer(200, new JsonObject().put("polls", new JsonArray(responses)));
+    }
+
+    /** Has only what a worker needs, because the whole state of a lock would cost more than the poll. */
+    private static JsonObject respond(LeaderLock lock, BatchedPoll poll, @Nullable ProcessStream stream) {
+        if (stream != null) {
+            stream.add(lock, poll.worker());
+        }
+        lock.events().onRequest();
+        Workers.Response polled = lock.workers()
+                .state()
+                .poll(new Workers.Poll(
+                        poll.worker(), poll.tokens(), poll.tokens().isEmpty(), false));
+        JsonObject json = new JsonObject()
+                .put("mode", "Leader")
+                .put("pollAfterMs", polled.pollAfter().toMillis());
+        if (!polled.validity().isEmpty()
+                && LockWorkers.view(lock.election(), polled.validity()) instanceof Leadership.Leading leading) {
+            LockState.addTerm(json, lock.election(), leading);
+        }
+        return json;
+    }
+}
