@@ -23,10 +23,10 @@ func (c *Client) Lead(ctx context.Context, lock string, work func(context.Contex
 		return err
 	}
 	defer w.end()
-	w.connect(ctx)
+	w.join()
 	for {
 		// Only an older sidecar waits with its response.
-		r, err := w.poll(ctx, "Leader", w.get("?until=held&timeout=30s"), 30*time.Second+requestTimeout)
+		r, err := w.poll(ctx, "Leader", 30*time.Second+requestTimeout, "?until=held&timeout=30s")
 		if err != nil {
 			return err
 		}
@@ -85,7 +85,7 @@ func (w *worker) keepPolling(ctx context.Context, t *term) {
 		if sleep(ctx, delay, w.changes); ctx.Err() != nil || (t.check() != nil && w.pollAfter() == 0) {
 			return
 		}
-		r, err := w.client.sendWithin(ctx, requestTimeout, w.get("", t))
+		r, err := w.send(ctx, requestTimeout, "", t)
 		if errors.Is(err, ErrUnavailable) {
 			delay = min(retryDelay, t.interval(pollsPerLease, 0))
 			continue

@@ -37,7 +37,9 @@ func (s Shard) OwnsID(id int64) bool { return floorMod(id, s.of) == s.slot }
 // JoinShards returns when the other pods know this one. Call it before the application reports Ready, so that a rollout
 // moves each shard only once. Then call [Client.RunShards] at once. It returns the cause of ctx, or [ErrRefused].
 func (c *Client) JoinShards(ctx context.Context, lock string) error {
-	_, err := c.state(ctx, lock, "Shards", request{method: http.MethodGet, path: lockPath(lock)}, requestTimeout)
+	_, err := state(ctx, lock, "Shards", func() (response, error) {
+		return c.sendWithin(ctx, requestTimeout, request{method: http.MethodGet, path: lockPath(lock)})
+	})
 	return err
 }
 
@@ -58,12 +60,11 @@ func (c *Client) RunShards(ctx context.Context, lock string, work func(context.C
 	if err := c.JoinShards(ctx, lock); err != nil {
 		return err
 	}
-	w.connect(ctx)
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	run := shardRun{w, work, map[int]*shardTask{}}
 	for ctx.Err() == nil {
-		if r, err := w.poll(ctx, "Shards", run.nextPoll(""), requestTimeout); err != nil {
+		if r, err := w.poll(ctx, "Shards", requestTimeout, "", run.terms()...); err != nil {
 			cancel(err)
 		} else {
 			run.update(ctx, r)
@@ -96,12 +97,11 @@ func (s *shardRun) running() (tasks []*shardTask) {
 	return tasks
 }
 
-func (s *shardRun) nextPoll(query string) request {
-	var terms []*term
+func (s *shardRun) terms() (terms []*term) {
 	for _, each := range s.running() {
 		terms = append(terms, each.shard.term)
 	}
-	return s.get(query, terms...)
+	return terms
 }
 
 func (s *shardRun) interval() time.Duration {
@@ -172,7 +172,7 @@ func (s *shardRun) drain(ended context.Context) {
 		}
 	}
 	for ; len(s.running()) > 0; sleep(context.Background(), retryDelay, s.changes) {
-		send(s.nextPoll("?more=false"))
+		send(s.get("?more=false", s.terms()...))
 	}
 	send(s.resignation(map[string]any{}))
 	for len(s.running()) > 0 {

@@ -1,6 +1,7 @@
 package holdfast
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"encoding/json"
@@ -48,18 +49,19 @@ const noSlot = -1
 
 type response struct {
 	grant
-	LeaseID       string           `json:"leaseId"`
-	FencingTokens map[string]int64 `json:"fencingTokens"`
-	Mode          string           `json:"mode"`
-	PollAfterMs   int64            `json:"pollAfterMs"`
-	Of            int              `json:"of"`
-	Shards        []grant          `json:"shards"`
-	Leaving       []grant          `json:"leaving"`
-	KeptForMs     int64            `json:"keptForMs"`
-	RetryAfterMs  int64            `json:"retryAfterMs"`
-	Holder        json.RawMessage  `json:"holder"`
-	Detail        string           `json:"detail"`
-	Code          string           `json:"code"`
+	LeaseID       string             `json:"leaseId"`
+	FencingTokens map[string]int64   `json:"fencingTokens"`
+	Mode          string             `json:"mode"`
+	PollAfterMs   int64              `json:"pollAfterMs"`
+	Of            int                `json:"of"`
+	Shards        []grant            `json:"shards"`
+	Leaving       []grant            `json:"leaving"`
+	KeptForMs     int64              `json:"keptForMs"`
+	RetryAfterMs  int64              `json:"retryAfterMs"`
+	Holder        json.RawMessage    `json:"holder"`
+	Detail        string             `json:"detail"`
+	Code          string             `json:"code"`
+	Polls         []*json.RawMessage `json:"polls"`
 
 	status int // 0 without a response
 	sentAt time.Duration
@@ -132,9 +134,9 @@ func (c *Client) sendWithin(ctx context.Context, timeout time.Duration, r reques
 }
 
 // state reads a lock of this mode, and retries until the sidecar responds or ctx ends.
-func (c *Client) state(ctx context.Context, lock, mode string, poll request, timeout time.Duration) (response, error) {
+func state(ctx context.Context, lock, mode string, send func() (response, error)) (response, error) {
 	for loggedAt := time.Now(); ctx.Err() == nil; sleep(ctx, retryDelay, nil) {
-		r, err := c.sendWithin(ctx, timeout, poll)
+		r, err := send()
 		if r.status == http.StatusBadRequest || (err == nil && r.Mode != mode) {
 			return r, fmt.Errorf("%w: %s must be a DistributedLock with mode: %s", ErrRefused, lock, mode)
 		}
@@ -147,6 +149,25 @@ func (c *Client) state(ctx context.Context, lock, mode string, poll request, tim
 		}
 	}
 	return response{}, context.Cause(ctx)
+}
+
+// follow opens a stream whenever it is wanted, until ctx ends. It passes on the data of each event, and none at the end of
+// a stream. It never closes a stream that the sidecar keeps open, unless ctx ends.
+func (c *Client) follow(ctx context.Context, events request, isWanted func() bool, onEvent func(data string)) {
+	for ; ctx.Err() == nil; sleep(ctx, time.Second, nil) {
+		if !isWanted() {
+			continue
+		}
+		if stream, err := c.open(ctx, events); err == nil {
+			for lines := bufio.NewScanner(stream.Body); lines.Scan(); {
+				if data, isData := strings.CutPrefix(lines.Text(), "data:"); isData {
+					onEvent(data)
+				}
+			}
+			stream.Body.Close()
+			onEvent("")
+		}
+	}
 }
 
 func sleep(ctx context.Context, duration time.Duration, early wakeup) {

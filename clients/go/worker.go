@@ -1,7 +1,6 @@
 package holdfast
 
 import (
-	"bufio"
 	"context"
 	"fmt"
 	"log/slog"
@@ -40,8 +39,9 @@ type worker struct {
 	client      *Client
 	lock, id    string
 	changes     wakeup
-	pollAfterMs atomic.Int64 // of the last response; 0 if the sidecar ignores ids
-	disconnect  context.CancelFunc
+	pollAfterMs atomic.Int64       // of the last response; 0 if the sidecar ignores ids
+	disconnect  context.CancelFunc // nil without a dedicated connection
+	process     *process           // nil for shards
 }
 
 // newWorker returns a worker that the caller must end.
@@ -51,33 +51,45 @@ func (c *Client) newWorker(lock string) (*worker, error) {
 	if !self.running.TryLock() {
 		return nil, fmt.Errorf("%w: this process already runs work for %s; do both in the same call", ErrNested, lock)
 	}
-	id := fmt.Sprintf("%016x%016x", rand.Uint64(), rand.Uint64())
-	return &worker{candidate: self, client: c, lock: lock, id: id, changes: make(wakeup, 1), disconnect: func() {}}, nil
+	return &worker{candidate: self, client: c, lock: lock, id: newID(), changes: make(wakeup, 1)}, nil
+}
+
+func newID() string {
+	return fmt.Sprintf("%016x%016x", rand.Uint64(), rand.Uint64())
 }
 
 // connect keeps the dedicated connection open, and wakes the worker after each event. It outlasts ctx, because the
-// sidecar takes its end as proof that the work has ended.
+// sidecar takes its end as proof that the work has ended. If the process's connection replaces it, the sidecar ends it.
 func (w *worker) connect(ctx context.Context) {
-	ctx, w.disconnect = context.WithCancel(context.WithoutCancel(ctx))
-	go func() {
-		for ; ctx.Err() == nil; sleep(ctx, time.Second, nil) {
-			if stream, err := w.client.open(ctx, w.get("/events")); err == nil {
-				for lines := bufio.NewScanner(stream.Body); lines.Scan(); {
-					if strings.HasPrefix(lines.Text(), "event:") {
-						w.changes.wake()
-					}
-				}
-				stream.Body.Close()
-				w.changes.wake()
-			}
-		}
-	}()
+	if w.disconnect == nil {
+		ctx, w.disconnect = context.WithCancel(context.WithoutCancel(ctx))
+		isWanted := func() bool { return !w.process.isShared() }
+		go w.client.follow(ctx, w.get("/events"), isWanted, func(string) { w.changes.wake() })
+	}
 }
 
 // end must come after all work.
 func (w *worker) end() {
-	w.disconnect()
+	if w.disconnect != nil {
+		w.disconnect()
+	}
+	if w.process != nil {
+		w.process.leave(w)
+	}
 	w.running.Unlock()
+}
+
+// send polls once, together with the other workers of the process if it can.
+func (w *worker) send(ctx context.Context, timeout time.Duration, query string, running ...*term) (response, error) {
+	if w.process.isShared() {
+		if r, err := w.process.poll(ctx, w, running); err != nil {
+			return response{}, err
+		} else if r != nil {
+			return *r, nil
+		}
+	}
+	w.connect(ctx)
+	return w.client.sendWithin(ctx, timeout, w.get(query, running...))
 }
 
 // get names the terms under which work still runs, so that a hand-over waits for that work.
@@ -101,12 +113,13 @@ func (w *worker) resignation(body map[string]any) request {
 
 // poll retries until the sidecar responds. A term that arrives after the next poll is due has used up much of its
 // validity, so new work would lose it at once. Unless work runs, one more poll replaces that response.
-func (w *worker) poll(ctx context.Context, mode string, poll request, timeout time.Duration) (response, error) {
-	r, err := w.client.state(ctx, w.lock, mode, poll, timeout)
+func (w *worker) poll(ctx context.Context, mode string, timeout time.Duration, query string, running ...*term) (response, error) {
+	send := func() (response, error) { return w.send(ctx, timeout, query, running...) }
+	r, err := state(ctx, w.lock, mode, send)
 	isLate := r.PollAfterMs > 0 && (clock.Now()-r.sentAt).Milliseconds() > r.PollAfterMs
 	hasTerm := r.FencingToken != 0 || len(r.Shards) > 0
-	if err == nil && isLate && hasTerm && poll.header.Get("Holdfast-Tokens") == "" {
-		r, err = w.client.state(ctx, w.lock, mode, poll, timeout)
+	if err == nil && isLate && hasTerm && len(running) == 0 {
+		r, err = state(ctx, w.lock, mode, send)
 	}
 	if err == nil {
 		w.onPoll(r)

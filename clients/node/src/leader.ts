@@ -9,7 +9,7 @@ const AT_ONCE_MS = 1000;
 
 export async function lead<T>(worker: Worker, work: Work<Lease, T>, signal?: AbortSignal): Promise<T> {
   const { sidecar, lock } = worker;
-  worker.connect();
+  worker.joinProcess();
   for (;;) {
     const response = await worker.poll("Leader", signal);
     if (!response.fencingToken) {
@@ -46,7 +46,7 @@ async function keepPolling(worker: Worker, term: Term, signal: AbortSignal): Pro
   for (let delayMs = term.intervalMs(POLLS_PER_LEASE, worker.pollAfterMs); !signal.aborted; ) {
     await worker.sleeper.sleep(delayMs, signal);
     if (signal.aborted || (term.lost() && worker.pollAfterMs === 0)) return;
-    const response = await worker.sidecar.send(worker.get("", [term]));
+    const response = await worker.send([term], signal);
     if (mayRetry(response)) {
       delayMs = Math.min(RETRY_MS, term.intervalMs(POLLS_PER_LEASE));
       continue;

@@ -24,7 +24,6 @@ export class ShardRun {
     const { worker } = this;
     // This checks the mode first, because a poll with an id would take the term of a Leader lock.
     await worker.sidecar.state(worker.lock, "Shards", signal);
-    worker.connect();
     try {
       for (;;) {
         this.#update(await worker.poll("Shards", signal, [...this.#running.values()]));

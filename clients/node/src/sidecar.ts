@@ -10,7 +10,7 @@ export const PING_MS = 5000;
 // All clients share their connections, so that a client for each call leaks none. Unlike fetch, this uses no proxy.
 const agent = new Agent({ keepAlive: true });
 
-/** The dedicated connections of all workers. One listener serves them, because Node warns of more than ten. */
+/** The connections of all workers. One listener serves them, because Node warns of more than ten. */
 const streams = new Set<ClientRequest>();
 
 /** Otherwise the sidecar takes the end of a process that is recycled for a crash. Only this write is still possible now. */
@@ -50,6 +50,7 @@ export interface Response extends Grant {
   of?: number;
   shards?: ShardGrant[];
   leaving?: ShardGrant[];
+  polls?: (Grant | null)[];
 }
 
 export function lockPath(lock: string): string {
@@ -120,10 +121,10 @@ export class Sidecar {
   }
 
   /** Reads a lock of this mode, and retries until the sidecar responds or the signal aborts. */
-  async state(lock: string, mode: "Leader" | "Shards", signal?: AbortSignal, poll?: Request, waitMs = 0): Promise<Response> {
+  async state(lock: string, mode: "Leader" | "Shards", signal?: AbortSignal, poll?: () => Promise<Response>): Promise<Response> {
     for (let loggedAt = now(); ; await new Sleeper().sleep(RETRY_MS, signal)) {
       signal?.throwIfAborted();
-      const response = await this.send(poll ?? ["GET", lockPath(lock)], waitMs + TIMEOUT_MS, signal);
+      const response = await (poll?.() ?? this.send(["GET", lockPath(lock)], TIMEOUT_MS, signal));
       if (response.mode === mode) return response;
       if ([200, 400].includes(response.status)) throw new HoldfastError(`${lock} must be a DistributedLock with mode: ${mode}`);
       if (!mayRetry(response)) throw errorOf(response);
@@ -134,23 +135,26 @@ export class Sidecar {
     }
   }
 
-  /** Calls back after each event of a stream and at its end, until the signal aborts. It ignores the data, which may be old. */
-  async watch(events: Request, onChange: () => void, signal: AbortSignal): Promise<void> {
-    const onData = (data: string): void => {
-      if (/[^:\n]/.test(data)) onChange(); // An empty comment only keeps the stream alive.
-    };
-    while (!signal.aborted) {
+  /** Opens a stream whenever it is wanted, until the signal aborts. Passes on the data of each event, and none at the end of a stream. */
+  async watch(events: Request, isWanted: () => boolean, onEvent: (data: string) => void, signal: AbortSignal): Promise<void> {
+    for (; !signal.aborted; await new Sleeper().sleep(1000, signal)) {
+      if (!isWanted()) continue;
+      let rest = "";
+      const onData = (text: string): void => {
+        const lines = (rest + text).split("\n");
+        rest = lines.pop() ?? "";
+        for (const line of lines) if (line.startsWith("data:")) onEvent(line);
+      };
       const connection = this.#open(events, signal);
       if (streams.add(connection).size === 1) process.on("exit", announceExit);
       await new Promise((resolve) => {
         connection
-          .on("response", (stream) => stream.setEncoding("utf8").on("data", onData).on("close", onChange))
+          .on("response", (stream) => stream.setEncoding("utf8").on("data", onData).on("close", () => onEvent("")))
           .on("error", resolve)
           .on("close", resolve);
       });
       streams.delete(connection);
       if (streams.size === 0) process.off("exit", announceExit);
-      await new Sleeper().sleep(1000, signal);
     }
   }
 }

@@ -1,7 +1,8 @@
 import { randomUUID } from "node:crypto";
 import { now } from "./clock.js";
 import { NestedError } from "./errors.js";
-import { lockPath, type Request, type Response, type Sidecar } from "./sidecar.js";
+import { Process } from "./process.js";
+import { lockPath, type Request, type Response, type Sidecar, TIMEOUT_MS } from "./sidecar.js";
 import { Sleeper } from "./sleeper.js";
 import type { Term } from "./term.js";
 
@@ -24,6 +25,9 @@ export class Worker {
   pollAfterMs = 0;
   readonly #id = randomUUID();
   readonly #end = new AbortController();
+  #isConnected = false;
+  /** Only a worker of `lead` has one. */
+  #process: Process | undefined;
 
   private constructor(
     readonly sidecar: Sidecar,
@@ -41,13 +45,34 @@ export class Worker {
       return await run(worker);
     } finally {
       worker.#end.abort();
+      worker.#process?.leave(lock, worker.#id);
       candidate.isRunning = false;
     }
   }
 
-  /** Keeps the dedicated connection open until all work has ended, because the sidecar takes its end as proof of that. */
-  connect(): void {
-    void this.sidecar.watch(this.get("/events"), () => this.sleeper.wake(), this.#end.signal);
+  joinProcess(): void {
+    this.#process = Process.join(this.sidecar, this.lock, this.sleeper);
+  }
+
+  /**
+   * Keeps the dedicated connection open until all work has ended, because the sidecar takes its end as proof of that.
+   * If the process's connection replaces it, the sidecar ends it.
+   */
+  #connect(): void {
+    if (this.#isConnected) return;
+    this.#isConnected = true;
+    void this.sidecar.watch(this.get("/events"), () => !this.#process?.isShared, () => this.sleeper.wake(), this.#end.signal);
+  }
+
+  /** Polls once, together with the other workers of the process if it can. Never rejects. */
+  async send(running: Term[], signal?: AbortSignal, query = "", waitMs = 0): Promise<Response> {
+    if (this.#process?.isShared) {
+      const response = await this.#process.poll({ lock: this.lock, worker: this.#id, fencingToken: running[0]?.token }, signal);
+      if (response) return response;
+      if (signal?.aborted) return { status: 0, sentAt: now() };
+    }
+    this.#connect();
+    return await this.sidecar.send(this.get(query, running), waitMs + TIMEOUT_MS, signal);
   }
 
   /** Allows each token once. Its resignation may still be on its way, and would release the lock under new work. */
@@ -75,7 +100,7 @@ export class Worker {
   async poll(mode: "Leader" | "Shards", signal: AbortSignal | undefined, running: Term[] = []): Promise<Response> {
     // Only an older sidecar waits with its response.
     const [suffix, waitMs] = mode === "Leader" ? ["?until=held&timeout=30s", 30_000] : ["", 0];
-    const send = (): Promise<Response> => this.sidecar.state(this.lock, mode, signal, this.get(suffix, running), waitMs);
+    const send = (): Promise<Response> => this.sidecar.state(this.lock, mode, signal, () => this.send(running, signal, suffix, waitMs));
     const first = await send();
     const isLate = now() - first.sentAt > (first.pollAfterMs ?? Infinity);
     const hasTerm = Boolean(first.fencingToken || first.shards?.length);

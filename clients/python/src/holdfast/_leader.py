@@ -14,7 +14,7 @@ _AT_ONCE = 1.0
 @contextlib.contextmanager
 def campaign(sidecar: Sidecar, lock: str) -> Iterator[Worker]:
     with new_worker(sidecar, lock) as worker:
-        worker.connect()
+        worker.join_process()
         yield worker
 
 
@@ -77,7 +77,7 @@ async def _keep_polling(worker: Worker, term: Term, changed: Event, first_poll: 
         await pause(delay, changed)
         if not term.is_renewed or not worker.is_running() or not (worker.poll_after or term.is_held()):
             return
-        response = await worker.sidecar.send(worker.get(running=[term]))
+        response = await worker.send([term])
         if response.may_retry():
             delay = min(RETRY_DELAY, term.interval(POLLS_PER_LEASE))
             continue

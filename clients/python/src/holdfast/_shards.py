@@ -37,7 +37,6 @@ class ShardRun:
         # This checks the mode first, because a poll with an id would take the term of a Leader lock.
         await self._sidecar.state(self._lock, "Shards")
         worker = self._worker
-        worker.connect()
         try:
             while True:
                 self._update(await worker.poll("Shards", running=self._running.copy().values()))

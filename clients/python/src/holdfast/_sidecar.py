@@ -8,7 +8,7 @@ import os
 import re
 import socket
 import weakref
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from typing import Any, NamedTuple
 from urllib.parse import quote
 
@@ -19,7 +19,7 @@ from ._runtime import ConnectionFailure, Tasks, Threads, on_socket, pause
 TIMEOUT = 10.0
 RETRY_DELAY = 0.1
 PING_TIMEOUT = 5.0
-_POLL = 0.25  # How soon a blocked thread notices that it should stop.
+POLL = 0.25  # How soon a blocked thread notices that it should stop.
 _HEAD = re.compile(rb"HTTP/1\.[01] (\d{3})(?:.*\r\n)+?\r\n")
 _LENGTH = re.compile(rb"(?i)\ncontent-length: *(\d+)")
 
@@ -134,7 +134,7 @@ class Sidecar:
         try:
             sock = await self.open(request, min(timeout, TIMEOUT))
             while not (parsed := parse(data)):
-                if part := await self.runtime.receive(sock, _POLL):
+                if part := await self.runtime.receive(sock, POLL):
                     data += part
                     continue
                 if part is not None:
@@ -161,12 +161,12 @@ class Sidecar:
     async def _is_alive(self) -> bool:
         return (await self.send(Request("GET", "/v1.0/healthz/outbound"), PING_TIMEOUT)).status > 0
 
-    async def state(self, lock: str, mode: str, poll: Request | None = None, wait: float = 0) -> Response:
+    async def state(self, lock: str, mode: str, poll: Callable[[], Awaitable[Response]] | None = None) -> Response:
         """Reads a lock of this mode, and retries until the sidecar responds."""
         logged_at = now()
         while True:
             self.require_open()
-            response = await self.send(poll or Request("GET", lock_path(lock)), wait + TIMEOUT, waits=True)
+            response = await (poll() if poll else self.send(Request("GET", lock_path(lock)), waits=True))
             if response.body.get("mode") == mode:
                 return response
             if response.status in (200, 400):

@@ -2,21 +2,19 @@
 
 import atexit
 import contextlib
+import functools
 import os
-import socket
 import sys
 import threading
 from collections.abc import Collection, Iterable, Iterator
 
 from ._clock import now
 from ._errors import HoldfastError, NestedError
-from ._fork import Origin, after_fork
-from ._runtime import ConnectionFailure, on_socket
+from ._fork import after_fork
+from ._process import Process
 from ._sidecar import TIMEOUT, Json, Request, Response, Sidecar, lock_path, log
+from ._stream import Stream
 from ._term import Term
-
-# A chunk with a comment, which only keeps a stream alive.
-_COMMENT = b"3\r\n:\n\n\r\n"
 
 
 class _Candidate:
@@ -57,12 +55,13 @@ class Worker:
         self.sidecar = sidecar
         self.lock = lock
         self.changed = sidecar.runtime.event()
-        self.origin = Origin()
         self.poll_after = 0.0  # In seconds, from the last response. It is 0 if the sidecar ignores ids.
         self._candidate = candidate
         self._id = os.urandom(16).hex()
-        self._stream: socket.socket | None = None
-        self._has_ended = False
+        self._process: Process | None = None  # Only a worker of a Leader lock has one.
+        # If the connection of the process replaces this dedicated one, the sidecar ends it.
+        self._stream = Stream(sidecar, self.get("/events"), lambda: not self._is_shared(), lambda _: self.wake())
+        self.origin = self._stream.origin
 
     def may_start(self, shard: int, term: Term) -> bool:
         """Allows each token once. Its resignation may be on its way, and would release the lock under new work."""
@@ -79,21 +78,35 @@ class Worker:
     def resignation(self, body: Json | None = None) -> Request:
         return self.get("/resign")._replace(method="POST", body=body)
 
+    async def send(
+        self, running: Collection[Term], query: str = "", wait: float = 0, *, waits: bool = False
+    ) -> Response:
+        """Polls once, together with the other workers of the process if it can. One that waits ends with the client."""
+        if self.origin.is_inherited():  # Under the same id, both processes would get the term.
+            raise HoldfastError(f"a fork has copied the call for {self.lock}; call it after the fork, or use os._exit")
+        if self._process and self._process.is_shared():
+            body: Json = {"lock": self.lock, "worker": self._id}
+            for term in running:  # A leader has one term at most.
+                body["fencingToken"] = term.token
+            if response := await self._process.poll(body, self.sidecar.require_open if waits else lambda: None):
+                return response
+        self._stream.start()
+        return await self.sidecar.send(self.get(query, running), wait + TIMEOUT, waits=waits)
+
     async def poll(self, mode: str, suffix: str = "", running: Collection[Term] = (), wait: float = 0) -> Response:
         """Retries until the sidecar responds.
 
         A term that arrives after the next poll is due has used up much of its validity, so new work would lose it at
         once. Unless work runs, one more poll replaces that response.
         """
-        if self.origin.is_inherited():  # Under the same id, both processes would get the term.
-            raise HoldfastError(f"a fork has copied the call for {self.lock}; call it after the fork, or use os._exit")
-        response = await self.sidecar.state(self.lock, mode, self.get(suffix, running), wait)
+        send = functools.partial(self.send, running, suffix, wait, waits=True)
+        response = await self.sidecar.state(self.lock, mode, send)
         if self._candidate.runs_in_parent and not response.body.get("pollAfterMs"):
             raise NestedError(f"the parent of this process runs work for {self.lock}; upgrade the sidecar")
         self.on_poll(response)
         has_term = response.body.get("fencingToken") or response.body.get("shards")
         if has_term and not running and 0 < self.poll_after < now() - response.sent_at:
-            response = await self.sidecar.state(self.lock, mode, self.get(suffix), wait)
+            response = await self.sidecar.state(self.lock, mode, send)
             self.on_poll(response)
         return response
 
@@ -114,50 +127,29 @@ class Worker:
     def wake(self) -> None:
         self.changed.set()
 
-    def connect(self) -> None:
-        """Keeps the dedicated connection open, and sets ``changed`` after each event."""
-        self.sidecar.runtime.start(self._follow)
+    def join_process(self) -> None:
+        while True:
+            self._process = Process.of(self.sidecar)
+            if self._process.join(self.lock, self.wake):
+                return
+            self._process.leave(self.lock, self._id)
+
+    def _is_shared(self) -> bool:
+        return bool(self._process and self._process.is_shared())
 
     def is_running(self) -> bool:
-        return not self._has_ended and not self.origin.is_inherited()
-
-    async def _follow(self) -> None:
-        request = self.get("/events")
-        # Without this header, the connection would stay open after a refusal.
-        request = request._replace(headers=request.headers + "Connection: close\r\n")
-        while self.is_running():
-            with contextlib.suppress(ConnectionFailure):
-                await self._read(await self.sidecar.open(request, TIMEOUT))
-            if not self._has_ended:
-                await self.sidecar.sleep(1)
-
-    async def _read(self, stream: socket.socket) -> None:
-        self._stream, is_open = stream, True
-        try:
-            while is_open and self.is_running():
-                try:
-                    data = await self.sidecar.runtime.receive(stream, TIMEOUT)
-                except ConnectionFailure:
-                    data = b""
-                is_open = data != b""
-                if data not in (None, _COMMENT):
-                    self.wake()
-        finally:
-            # The sidecar takes a close as proof that the work has ended, so a cancellation of this task is no reason.
-            if self._has_ended or not is_open:
-                stream.close()
+        return self._stream.is_running()
 
     def announce_exit(self) -> None:
-        if self._stream and self.is_running():
-            with contextlib.suppress(ConnectionFailure):
-                on_socket(self._stream.send, b"\r\n")
+        self._stream.announce_exit()
+        if self._process and self.is_running():
+            self._process.stream.announce_exit()
 
     def end(self) -> None:
-        """Must come after all work. A forked process leaves the connection to its parent."""
-        self._has_ended = True
-        if self._stream and not self.origin.is_inherited():
-            with contextlib.suppress(ConnectionFailure):
-                on_socket(self._stream.shutdown, socket.SHUT_RDWR)
+        """Must come after all work."""
+        self._stream.end()
+        if self._process:
+            self._process.leave(self.lock, self._id)
 
 
 @contextlib.contextmanager

@@ -12,6 +12,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
@@ -142,10 +143,47 @@ abstract class WorkersContract extends Scenarios {
         });
     }
 
+    /** A later worker would continue a term at once if the end of one call had counted for the others. */
+    @Order(LAST)
+    @Test
+    void callsOfOneProcessEndOneByOneAndCrashTogether() throws Exception {
+        replacePods(lease(), 3 * bed.count());
+        bed.b.terminate();
+        AtomicInteger languages = new AtomicInteger();
+        bed.run(each -> {
+            int first = 3 * languages.getAndIncrement();
+            Driver crashing = each.startInA();
+            List<Call> calls = new ArrayList<>();
+            for (int i = first; i < first + 3; i++) {
+                calls.add(crashing.call("leader", "election-" + i, "hold", ZERO));
+                calls.getLast().await("start", 1);
+            }
+            long lastToken = calls.getLast().entries("start").getFirst().number();
+            disturb();
+            Thread.sleep(1500); // A client connects again after a second.
+
+            assertThat(crashing.call("leader", "unknown", "hold", ZERO).result())
+                    .isEqualTo("refused");
+            calls.getFirst().cancel().result();
+            List<Call> later = lead(each, IntStream.of(first, first + 1));
+            later.getFirst().await("start", 1);
+            Thread.sleep(LONGEST_POLL);
+            assertThat(Call.running(calls)).hasSize(2);
+            assertThat(Call.running(later)).hasSize(1);
+
+            crashing.halt("KILL");
+            Thread.sleep(300); // A real replacement needs longer to start.
+
+            assertThat(awaitRunning(lead(each, IntStream.of(first + 2)), 1))
+                    .extracting(Entry::number)
+                    .containsExactly(lastToken);
+        });
+    }
+
     /** Each process runs all fifty, and leads some of them. */
     @Order(LAST)
     @Test
-    void fiftyElectionsNeedTwentyRequestsASecondAtMost() throws Exception {
+    void fiftyElectionsNeedTwentyPollsASecondAtMost() throws Exception {
         int elections = 50;
         int seconds = 10;
         replacePods(lease(), elections);
@@ -158,24 +196,35 @@ abstract class WorkersContract extends Scenarios {
             disturb();
             awaitRunning(leading, leading.size());
             bed.once(() -> {});
-            lead(each, IntStream.range(0, elections).filter(i -> i % bed.count() != own));
-            Thread.sleep(LONGEST_POLL);
+            Thread.sleep(1500); // A client connects again after a second.
             List<String> requests = new CopyOnWriteArrayList<>();
-
             each.proxy().requests = (head, body) -> {
-                requests.add(head);
+                requests.add(head + body);
                 return body;
             };
-            Thread.sleep(Duration.ofSeconds(seconds));
-            List<String> counted = List.copyOf(requests);
+            lead(each, IntStream.range(0, elections).filter(i -> i % bed.count() != own));
+            Thread.sleep(LONGEST_POLL);
+            int before = requests.size();
 
-            assertThat(counted.size()).isBetween(elections, 20 * seconds);
-            assertThat(counted.stream()
-                            .filter(head -> head.contains("Holdfast-Tokens"))
-                            .count())
+            Thread.sleep(Duration.ofSeconds(seconds));
+            List<String> counted = requests.stream().skip(before).toList();
+
+            assertThat(count(counted, "Holdfast-Worker|\"worker\"")).isBetween((long) elections, 20L * seconds);
+            assertThat(count(counted, "Holdfast-Tokens|fencingToken"))
                     .as("the share of its leaders")
                     .isBetween((long) leading.size(), 20L * seconds * leading.size() / elections);
+            if (hasCurrentClients() && options.isEmpty()) {
+                assertThat(counted).as("shared requests").hasSizeLessThanOrEqualTo(2 * seconds);
+                assertThat(count(requests, "/events")).as("further streams").isZero();
+            }
         });
+    }
+
+    private static long count(List<String> requests, String pattern) {
+        return Pattern.compile(pattern)
+                .matcher(String.join("\n", requests))
+                .results()
+                .count();
     }
 
     private static List<Call> lead(Language each, IntStream elections) {

@@ -25,10 +25,13 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.TreeMap;
+import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -48,7 +51,16 @@ final class HttpSidecar implements Sidecar {
 
     private final SharedClient client;
     private final AtomicBoolean hasWarned;
+    private final HttpSidecar ofPod;
     private final @Nullable WorkerState worker;
+
+    /** Only {@link #ofPod} has one. Guarded by this object. */
+    private @Nullable ProcessPolls process;
+
+    private volatile @Nullable Campaign campaign;
+
+    /** If the connection of the process replaces the dedicated one, the sidecar ends that. */
+    private record Campaign(WorkerState worker, ProcessPolls process, SidecarEvents dedicated) {}
 
     HttpSidecar(URI address) {
         String scheme = address.getScheme();
@@ -59,6 +71,7 @@ final class HttpSidecar implements Sidecar {
         this.address = address;
         this.client = new SharedClient();
         this.hasWarned = new AtomicBoolean();
+        this.ofPod = this;
         this.worker = null;
     }
 
@@ -66,6 +79,7 @@ final class HttpSidecar implements Sidecar {
         this.address = ofPod.address;
         this.client = ofPod.client;
         this.hasWarned = ofPod.hasWarned;
+        this.ofPod = ofPod;
         this.worker = worker;
     }
 
@@ -92,6 +106,8 @@ final class HttpSidecar implements Sidecar {
             return HttpClient.newBuilder()
                     .version(Version.HTTP_1_1)
                     .connectTimeout(TIMEOUT)
+                    .executor(Runnable::run) // No callback blocks, and a pool would wake two more threads for each
+                    // request.
                     .proxy(HttpClient.Builder.NO_PROXY) // Ignores http.proxyHost, because the sidecar is in this pod.
                     .build();
         }
@@ -149,18 +165,51 @@ final class HttpSidecar implements Sidecar {
 
     @Override
     public CompletableFuture<Answer> lead(String lock, Duration timeout) {
-        String query = timeout.isZero() ? "" : "?until=held&timeout=" + timeout.toMillis() + "ms";
-        return call(request(locks(lock) + query).timeout(timeout.plus(TIMEOUT)), (status, body) -> {
-            if (status != 200) {
-                return null;
+        Campaign own = campaign;
+        if (own == null || !own.process.isShared()) {
+            return pollAlone(lock, timeout);
+        }
+        // A dependent stage would wrap failures, and would not pass a cancellation on.
+        CompletableFuture<Answer> result = new CompletableFuture<>();
+        CompletableFuture<Optional<Value>> batched = own.process.poll(lock, own.worker);
+        result.whenComplete((answer, failure) -> batched.cancel(true));
+        batched.whenComplete((body, failure) -> {
+            if (failure != null) {
+                result.completeExceptionally(failure);
+            } else if (body.isPresent()) {
+                result.complete(leadership(lock, body.get()));
+            } else {
+                relay(pollAlone(lock, timeout), result);
             }
-            if (body.text("mode").equals("Shards")) {
-                throw new HoldfastException(
-                        lock + " has mode Shards and no leader; call shards(\"" + lock + "\")", null);
-            }
-            onPoll(lock, body);
-            return body.number("fencingToken") > 0 ? held(body) : new NotHeld("this pod no longer leads", false);
         });
+        return result;
+    }
+
+    private static <T> void relay(CompletableFuture<T> source, CompletableFuture<T> result) {
+        result.whenComplete((answer, failure) -> source.cancel(true));
+        source.whenComplete((answer, failure) -> {
+            if (failure == null) {
+                result.complete(answer);
+            } else {
+                result.completeExceptionally(failure);
+            }
+        });
+    }
+
+    private CompletableFuture<Answer> pollAlone(String lock, Duration timeout) {
+        Optional.ofNullable(campaign).ifPresent(own -> own.dedicated.start());
+        String query = timeout.isZero() ? "" : "?until=held&timeout=" + timeout.toMillis() + "ms";
+        return call(
+                request(locks(lock) + query).timeout(timeout.plus(TIMEOUT)),
+                (status, body) -> status == 200 ? leadership(lock, body) : null);
+    }
+
+    private Answer leadership(String lock, Value body) {
+        if (body.text("mode").equals("Shards")) {
+            throw new HoldfastException(lock + " has mode Shards and no leader; call shards(\"" + lock + "\")", null);
+        }
+        onPoll(lock, body);
+        return body.number("fencingToken") > 0 ? held(body) : new NotHeld("this pod no longer leads", false);
     }
 
     @Override
@@ -191,10 +240,50 @@ final class HttpSidecar implements Sidecar {
 
     @Override
     public Runnable follow(String lock, Runnable onChange) {
-        SidecarEvents events =
-                new SidecarEvents(client.get(), request(locks(lock) + "/events").build(), onChange);
-        events.open();
+        SidecarEvents events = events(locks(lock), () -> true, data -> onChange.run());
+        events.start();
         return events::close;
+    }
+
+    @Override
+    public Runnable campaign(String lock, Runnable onChange) {
+        WorkerState own = Objects.requireNonNull(worker);
+        ProcessPolls joined = ofPod.join(lock, own);
+        SidecarEvents dedicated = events(locks(lock), () -> !joined.isShared(), data -> onChange.run());
+        campaign = new Campaign(own, joined, dedicated);
+        return () -> {
+            dedicated.close();
+            joined.leave(lock, own);
+        };
+    }
+
+    private synchronized ProcessPolls join(String lock, WorkerState joining) {
+        ProcessPolls present = process;
+        while (present == null || !present.join(lock, joining)) {
+            present = new ProcessPolls(new ProcessRequests());
+        }
+        process = present;
+        return present;
+    }
+
+    private final class ProcessRequests implements ProcessPolls.Requests {
+        private final String path = "/v1/processes/" + UUID.randomUUID();
+
+        @Override
+        public Runnable follow(BooleanSupplier isWanted, Consumer<String> onEvent) {
+            SidecarEvents events = events(path, isWanted, onEvent);
+            events.start();
+            return events::close;
+        }
+
+        @Override
+        public CompletableFuture<Value> poll(String json) {
+            return call(post(path + "/polls", json).timeout(TIMEOUT), (status, body) -> status == 200 ? body : null);
+        }
+    }
+
+    private SidecarEvents events(String path, BooleanSupplier isWanted, Consumer<String> onEvent) {
+        return new SidecarEvents(client.get(), request(path + "/events").build(), isWanted, onEvent);
     }
 
     /** Never sends {@code finished}, because other threads still work while this one asks. */
@@ -386,7 +475,7 @@ final class HttpSidecar implements Sidecar {
         return URLEncoder.encode(text, StandardCharsets.UTF_8).replace("+", "%20");
     }
 
-    private static String quoted(String text) {
+    static String quoted(String text) {
         return text.chars()
                 .mapToObj(each -> each < ' ' || each == '"' || each == '\\'
                         ? "\\u%04x".formatted(each)

@@ -67,7 +67,7 @@ public final class Leader {
 
         private final WorkerState worker = new WorkerState();
         private final Sidecar sidecar = ofPod.of(worker);
-        private final Runnable disconnect = sidecar.follow(lock, worker::wake);
+        private final Runnable disconnect = sidecar.campaign(lock, worker::wake);
 
         /** Returns whether the work has run, and has ended by itself. */
         <E extends Exception> boolean leadOnce(Work<E> work) throws E, InterruptedException {

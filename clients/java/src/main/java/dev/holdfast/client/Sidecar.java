@@ -61,6 +61,11 @@ interface Sidecar {
     /** Runs {@code onChange} when {@link #lead} or {@link #shards} may have a new answer. Run the returned task to stop this. */
     Runnable follow(String lock, Runnable onChange);
 
+    /** Like {@link #follow}, for a worker that calls {@link #lead}. Run the returned task only after all its work. */
+    default Runnable campaign(String lock, Runnable onChange) {
+        return follow(lock, onChange);
+    }
+
     /** Releases one shard at once. */
     CompletableFuture<Answer> resign(String lock, Held shard);
 

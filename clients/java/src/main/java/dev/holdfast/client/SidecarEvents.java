@@ -7,29 +7,43 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Flow.Subscriber;
 import java.util.concurrent.Flow.Subscription;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** Runs a callback for each event, and at the end of a stream. It ignores the data, which may be old. */
+/** Passes on the data of each event, and none at the end of a stream. */
 final class SidecarEvents implements Subscriber<String> {
 
     private final HttpClient client;
     private final HttpRequest request;
-    private final Runnable onEvent;
+    private final BooleanSupplier isWanted;
+    private final Consumer<String> onEvent;
     private @Nullable Subscription subscription;
+    private boolean isStarted;
     private boolean isClosed;
 
-    SidecarEvents(HttpClient client, HttpRequest request, Runnable onEvent) {
+    SidecarEvents(HttpClient client, HttpRequest request, BooleanSupplier isWanted, Consumer<String> onEvent) {
         this.client = client;
         this.request = request;
+        this.isWanted = isWanted;
         this.onEvent = onEvent;
     }
 
-    /** Opens the stream, and reopens it one second after it ends. */
-    synchronized void open() {
+    /** Opens the stream whenever it is wanted, and tries again one second after it ends. Later calls do nothing. */
+    synchronized void start() {
+        if (!isStarted) {
+            isStarted = true;
+            open();
+        }
+    }
+
+    private synchronized void open() {
         if (!isClosed) {
-            client.sendAsync(request, BodyHandlers.fromLineSubscriber(this))
-                    .whenCompleteAsync(
-                            (answer, failure) -> open(), CompletableFuture.delayedExecutor(1, TimeUnit.SECONDS));
+            CompletableFuture<?> ended = isWanted.getAsBoolean()
+                    ? client.sendAsync(request, BodyHandlers.fromLineSubscriber(this))
+                    : CompletableFuture.completedFuture(false);
+            ended.whenCompleteAsync(
+                    (answer, failure) -> open(), CompletableFuture.delayedExecutor(1, TimeUnit.SECONDS));
         }
     }
 
@@ -52,18 +66,18 @@ final class SidecarEvents implements Subscriber<String> {
 
     @Override
     public void onNext(String line) {
-        if (line.startsWith("event:")) {
-            onEvent.run();
+        if (line.startsWith("data:")) {
+            onEvent.accept(line.substring("data:".length()));
         }
     }
 
     @Override
     public void onError(Throwable failure) {
-        onEvent.run();
+        onEvent.accept("");
     }
 
     @Override
     public void onComplete() {
-        onEvent.run();
+        onEvent.accept("");
     }
 }

@@ -80,7 +80,8 @@ public final class ApplyErrors {
     private void refused(String kind, KubernetesClientException e) {
         String said = e.getStatus() == null ? e.getMessage() : e.getStatus().getMessage();
         // The same code 409 comes if one of the operator's own objects has changed since it was cached.
-        boolean isTaken = e.getStatus() != null && "AlreadyExists".equals(e.getStatus().getReason());
+        boolean isTaken =
+                e.getStatus() != null && "AlreadyExists".equals(e.getStatus().getReason());
         String message = kind + " refused: " + (isTaken ? TAKEN : "") + said;
         log.atWarn()
                 .addKeyValue("kind", kind)

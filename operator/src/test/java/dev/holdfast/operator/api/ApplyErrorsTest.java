@@ -46,8 +46,11 @@ class ApplyErrorsTest {
     @CsvSource({"AlreadyExists, true", "Conflict, false"})
     void onlyAForeignObjectShouldBeDeleted(String reason, boolean isForeign) {
         errors.collect("Service", () -> {
-            throw new KubernetesClientException(
-                    new StatusBuilder().withCode(409).withReason(reason).withMessage("no").build());
+            throw new KubernetesClientException(new StatusBuilder()
+                    .withCode(409)
+                    .withReason(reason)
+                    .withMessage("no")
+                    .build());
         });
 
         assertThat(errors.text().contains("delete it")).isEqualTo(isForeign);

@@ -1,0 +1,72 @@
+"""The connection of a worker or a process. The sidecar takes its close as proof that the work has ended."""
+
+import contextlib
+import socket
+from collections.abc import Callable
+
+from ._fork import Origin
+from ._runtime import ConnectionFailure, on_socket
+from ._sidecar import TIMEOUT, Request, Sidecar
+
+
+class Stream:
+    """Passes on the data of each event, and none at the end of a connection."""
+
+    def __init__(
+        self, sidecar: Sidecar, request: Request, is_wanted: Callable[[], bool], on_event: Callable[[bytes], object]
+    ) -> None:
+        self.origin = Origin()
+        self._sidecar = sidecar
+        # Without this header, the connection would stay open after a refusal.
+        self._request = request._replace(headers=request.headers + "Connection: close\r\n")
+        self._is_wanted = is_wanted
+        self._on_event = on_event
+        self._socket: socket.socket | None = None
+        self._starts = iter([True])  # Two threads cannot both take the one item.
+        self._has_ended = False
+
+    def start(self) -> None:
+        """Opens the connection whenever it is wanted. Later calls do nothing."""
+        if next(self._starts, False):
+            self._sidecar.runtime.start(self._follow)
+
+    def is_running(self) -> bool:
+        return not self._has_ended and not self.origin.is_inherited()
+
+    async def _follow(self) -> None:
+        while self.is_running():
+            if self._is_wanted():
+                with contextlib.suppress(ConnectionFailure):
+                    await self._read(await self._sidecar.open(self._request, TIMEOUT))
+            if not self._has_ended:
+                await self._sidecar.sleep(1)
+
+    async def _read(self, connection: socket.socket) -> None:
+        self._socket, is_open, rest = connection, True, b""
+        try:
+            while is_open and self.is_running():
+                try:
+                    data = await self._sidecar.runtime.receive(connection, TIMEOUT)
+                except ConnectionFailure:
+                    data = b""
+                is_open = data != b""
+                *lines, rest = (rest + (data or b"")).split(b"\n")
+                for line in lines if is_open else [b"data:"]:
+                    if line.startswith(b"data:"):
+                        self._on_event(line)
+        finally:
+            # A cancellation of this task does not end the work, so it is no reason to close.
+            if self._has_ended or not is_open:
+                connection.close()
+
+    def announce_exit(self) -> None:
+        if self._socket and self.is_running():
+            with contextlib.suppress(ConnectionFailure):
+                on_socket(self._socket.send, b"\r\n")
+
+    def end(self) -> None:
+        """Must come after all work. A forked process leaves the connection to its parent."""
+        self._has_ended = True
+        if self._socket and not self.origin.is_inherited():
+            with contextlib.suppress(ConnectionFailure):
+                on_socket(self._socket.shutdown, socket.SHUT_RDWR)
