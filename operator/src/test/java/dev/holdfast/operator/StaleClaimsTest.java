@@ -165,6 +165,27 @@ class StaleClaimsTest {
         }
     }
 
+    @Test
+    void podThatCouldNotReportAPauseIsToldOfItsEnd() throws Exception {
+        team.createReadyLock("batch", "{leaseDuration: 3s, mode: Shards, shards: 2}");
+        run("batch-1", "batch", "10.1.3.1");
+        Lease shard = acquire(
+                engine(team.nodes("batch"), "batch-1"),
+                Lock.named("batch", LEASE).shard(0));
+        reportShards("batch-1", "batch", shard);
+        await().atMost(SOON).until(() -> tokens("batch").size() == 1);
+        team.change(DistributedLock.class, "batch", "{\"spec\":{\"suspend\":true}}");
+        await().atMost(SOON)
+                .until(() -> pods.annotation("batch-1", "nudge.holdfast.dev/batch"), it -> it.startsWith("20 "));
+        shard.release().get();
+        await().atMost(SOON).until(() -> pods.condition("batch-1", "batch").getReason(), "Superseded"::equals);
+
+        team.change(DistributedLock.class, "batch", "{\"spec\":{\"suspend\":null}}");
+
+        await().atMost(SOON)
+                .until(() -> pods.annotation("batch-1", "nudge.holdfast.dev/batch"), it -> it.startsWith("30 "));
+    }
+
     private void run(String pod, String lock, String address) {
         team.run(pod, lock, address);
         pods.runSidecar(pod);

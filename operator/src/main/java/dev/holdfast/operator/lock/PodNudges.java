@@ -1,5 +1,6 @@
 package dev.holdfast.operator.lock;
 
+import dev.holdfast.contract.ConditionReasons;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.operator.lock.pods.LockHolders;
@@ -64,7 +65,7 @@ record PodNudges(PodPatches patches, Clock wallClock) {
 
     private Optional<Duration> send(LockHolders pods, Predicate<Pod> isBehind, long generation) {
         List<Pod> behind = pods.living().stream()
-                .filter(isBehind)
+                .filter(isBehind.or(pod -> mayNotReport(pods, pod)))
                 .sorted(Comparator.comparing(pod -> pod.getMetadata().getName()))
                 .limit(AT_A_TIME)
                 .toList();
@@ -73,6 +74,14 @@ record PodNudges(PodPatches patches, Clock wallClock) {
             isAnyLeft |= send(pod, PodContract.nudgeAnnotation(pods.lock()), generation);
         }
         return isAnyLeft ? Optional.of(AGAIN) : Optional.empty();
+    }
+
+    /** A sidecar that could not report a pause would otherwise learn of its end only a minute later. */
+    private static boolean mayNotReport(LockHolders pods, Pod pod) {
+        return pod.getMetadata().getAnnotations().containsKey(PodContract.nudgeAnnotation(pods.lock()))
+                && LockHolders.condition(pods.lock(), pod)
+                        .filter(it -> ConditionReasons.SUPERSEDED.equals(it.getReason()))
+                        .isPresent();
     }
 
     /** Returns whether a try is left. */
