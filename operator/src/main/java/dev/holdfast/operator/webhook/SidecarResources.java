@@ -202,6 +202,12 @@ final class SidecarResources {
                         + " that it needs; raise it, or lower the containers' requests");
             }
         }
+        ComputeResource memory = ComputeResource.MEMORY;
+        memory.limitIn(pod.getSpec().getResources())
+                .filter(limit -> limit < memory.leastLimit)
+                .ifPresent(limit -> warnings.add("spec.resources limits this pod to " + memory.format(limit)
+                        + " of memory, but the Holdfast sidecar alone needs a limit of "
+                        + memory.format(memory.leastLimit) + "; raise it"));
         if (isGuaranteedByContainers(pod.getSpec()) && !mayBeGuaranteed(chosen, ranges)) {
             warnings.add("the Holdfast sidecar changes this pod's QoS class from Guaranteed to Burstable; set the"
                     + " annotations holdfast.dev/sidecar-{cpu,memory}-{request,limit}, with equal requests and limits");

@@ -141,6 +141,7 @@ class SidecarResourcesTest {
             @cpu-request: '0' | requests: {cpu: 1}                                       | resources: {requests: {cpu: 1}}                       |
                               | requests: {memory: 1Gi}                                  | resources: {requests: {memory: 1Gi}, limits: {memory: 2Gi}} |
                               | requests: {memory: 1Gi}                                  | resources: {requests: {memory: 1Gi}, limits: {memory: 1Gi}} | 0 of the 96Mi of memory
+                              | requests: {cpu: 1}                                       | resources: {limits: {memory: 64Mi}}                   | needs a limit of 96Mi
                               | requests: {cpu: 1, memory: 1Gi}, limits: {cpu: 1, memory: 1Gi} |                                                 | from Guaranteed to Burstable
                               | requests: {cpu: 1, memory: 1Gi}, limits: {cpu: 2, memory: 1Gi} |                                                 |
                               | requests: {cpu: 1, memory: 1Gi}, limits: {cpu: 1, memory: 1Gi} | initContainers: [{name: prepare}]               |
