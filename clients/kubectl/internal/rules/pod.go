@@ -16,7 +16,7 @@ const (
 	Holds State = "holds"
 	// Ready means that the pod can take over, acquire keys, or take shards.
 	Ready State = "ready"
-	// Waits means that its containers wait for this lock, or that it waits for an earlier lock.
+	// Waits means that its containers wait for this lock, or that it waits for an earlier lock or for other Redis nodes.
 	Waits  State = "waits"
 	Paused State = "paused"
 	// Starts means that the pod is not ready, which is normal at its age.
@@ -109,6 +109,8 @@ func (j judged) verdict() Verdict {
 		return cannot(fmt.Sprintf("its sidecar has ended with code %d", sidecar.Terminated.ExitCode), j.logs(cluster.Sidecar))
 	case sidecar.Running == nil:
 		return j.notYet("its sidecar has not started", j.describe())
+	case j.lock.IsMutex() && j.lock.Condition("Ready").Reason == "NodeSetReplaced":
+		return j.unlessStuck(Verdict{State: Waits, Why: "the lock's Redis nodes were replaced, so it may get no keys"})
 	case j.lock.IsMutex():
 		return j.unlessStuck(Verdict{State: Ready, Why: "acquires keys on demand"})
 	}

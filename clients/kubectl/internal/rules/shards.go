@@ -91,13 +91,13 @@ const (
 	mostCrashes    = 2
 )
 
-// restless returns the suspects that have lost their owner most often, and how often. A rollout does not count.
+// restless returns the suspects that have lost their owner most often, and how often. Rollouts and pauses do not count.
 func (a assessed) restless() (shards []int, times int) {
 	shards = []int{}
 	for shard := range a.Lock.ShardCount() {
 		changes, crashes := 0, 0
 		for _, turn := range a.Lock.Status.History {
-			if turn.SlotNumber() != shard || turn.Until == nil || turn.Ended == "PodDeleted" || a.now.Sub(*turn.Until) > restlessWindow {
+			if turn.SlotNumber() != shard || turn.Until == nil || turn.Ended == "PodDeleted" || turn.Ended == "Suspended" || a.now.Sub(*turn.Until) > restlessWindow {
 				continue
 			}
 			if changes++; a.endedInCrash(turn) {

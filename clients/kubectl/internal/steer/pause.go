@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -197,7 +198,9 @@ func reread(api cluster.API, lock cluster.Lock) (cluster.Lock, error) {
 func holderNames(lock cluster.Lock) string {
 	var pods []string
 	for _, turn := range lock.Holders() {
-		pods = append(pods, turn.Pod)
+		if !slices.Contains(pods, turn.Pod) { // A pod may have several shards.
+			pods = append(pods, turn.Pod)
+		}
 	}
 	return text.Some(pods)
 }

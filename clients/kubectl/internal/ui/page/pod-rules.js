@@ -62,9 +62,15 @@ function find(judged) {
     leftOut(judged) ??
     withoutSidecar(judged) ??
     contradicted(judged) ??
-    (isMutex(lock) ? unlessStuck(pod, { state: "ready", why: "acquires keys on demand" }) : reported(judged))
+    (isMutex(lock) ? unlessStuck(pod, ofKeys(lock)) : reported(judged))
   );
 }
+
+/** @param {Lock} lock @returns {Finding} */
+const ofKeys = (lock) =>
+  condition(lock, "Ready").reason === "NodeSetReplaced"
+    ? { state: "waits", why: "the lock's Redis nodes were replaced, so it may get no keys" }
+    : { state: "ready", why: "acquires keys on demand" };
 
 /** Is about pods that lack the label or the sidecar. @param {Judged} judged @returns {Finding | undefined} */
 function leftOut({ lock, pod }) {

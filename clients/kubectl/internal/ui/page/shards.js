@@ -58,12 +58,12 @@ export function shardMap(assessed) {
 }
 
 /**
- * The suspects that have lost their owner most often, and how often. A rollout does not count.
+ * The suspects that have lost their owner most often, and how often. Rollouts and pauses do not count.
  * @param {{lock: Lock, pods: Pod[], now: number}} assessed
  */
 export function restless({ lock, pods, now }) {
   const ended = (lock.status?.history ?? []).filter(
-    (turn) => turn.ended !== "PodDeleted" && now - time(turn.until) <= RESTLESS_WINDOW,
+    (turn) => turn.ended !== "PodDeleted" && turn.ended !== "Suspended" && now - time(turn.until) <= RESTLESS_WINDOW,
   );
   const counts = allShards(lock).map((shard) => {
     const changes = ended.filter((turn) => slotOf(turn) === shard);
