@@ -307,6 +307,7 @@ public final class Holdfast implements AutoCloseable {
         // In this order, a lease that is acquired meanwhile is either in the set or finds the client closed.
         isClosed = true;
         open.forEach(Lease::clientClosed);
+        leaders.values().forEach(Leader::wake);
         sharded.values().forEach(ShardedLock::wake);
         timer.setKeepAliveTime(1, TimeUnit.SECONDS);
         timer.allowCoreThreadTimeOut(true); // Its thread ends with the last lease.

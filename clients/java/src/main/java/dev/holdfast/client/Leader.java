@@ -30,6 +30,9 @@ public final class Leader {
 
     private boolean hasWarned;
 
+    /** Of the present or the last call of {@link #run}. */
+    private volatile Runnable wake = () -> {};
+
     Leader(String lock, Holdfast holdfast, Sidecar ofPod) {
         this.lock = lock;
         this.holdfast = holdfast;
@@ -54,12 +57,18 @@ public final class Leader {
             throw new IllegalStateException("work for " + lock + " is already running; do both in the same run");
         }
         try (Run run = new Run()) {
+            wake = run.worker::wake;
             while (!run.leadOnce(work)) {
                 // The term has ended, so this waits for the next one.
             }
         } finally {
             isRunning.set(false);
         }
+    }
+
+    /** Lets a standby notice at once that the client is closed. */
+    void wake() {
+        wake.run();
     }
 
     /** One call of {@link #run}. */
