@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -34,6 +35,9 @@ final class SeenWorkers {
     private final Optional<Path> file;
     private final Map<String, History> histories = new ConcurrentSkipListMap<>();
 
+    /** The first polls of many locks come at once, and need only one write. */
+    private final AtomicBoolean isWritePending = new AtomicBoolean();
+
     SeenWorkers(Optional<Path> file) {
         this.file = file;
         file.filter(path -> Files.isRegularFile(path, NOFOLLOW_LINKS)).ifPresent(this::read);
@@ -47,7 +51,7 @@ final class SeenWorkers {
     /** Never blocks. */
     void put(String lock, History now) {
         History before = now == History.NONE ? histories.remove(lock) : histories.put(lock, now);
-        if (now != (before == null ? History.NONE : before)) {
+        if (now != (before == null ? History.NONE : before) && !isWritePending.getAndSet(true)) {
             file.ifPresent(path -> Thread.ofVirtual().name("save-workers").start(() -> write(path)));
         }
     }
@@ -65,6 +69,7 @@ final class SeenWorkers {
 
     /** Each call writes the latest state, so their order does not matter. */
     private synchronized void write(Path path) {
+        isWritePending.set(false);
         StringBuilder text = new StringBuilder();
         histories.forEach(
                 (lock, history) -> text.append(lock + '\n' + (history == History.ONCE ? lock + ONCE + '\n' : "")));
