@@ -18,7 +18,7 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * The sidecar's automatic CPU request: a tenth of the pod's, or 1m for each lock and shard. The kernel divides a pod's
+ * The sidecar's automatic CPU request: a tenth of the pod's, or what its locks need. The kernel divides a pod's
  * CPU by the requests of its containers, so a busy application leaves its sidecar only that share.
  *
  * <p>A later webhook, such as that of the Vertical Pod Autoscaler, may raise the application's request. The API server
@@ -28,14 +28,22 @@ final class AutoCpuRequest {
     /** In millicores. With this much, a sidecar starts within half a minute even if it gets no more than its request. */
     private static final long GREATEST = 100;
 
+    /** In millicores. With less, several elections that begin or move at once outlast their leases; see the report cpu.md. */
+    private static final int OF_SEVERAL_ELECTIONS = 20;
+
     /** Notes the request that this webhook chose, so that it recognizes one that somebody else has set since. */
     private static final String VARIABLE = "HOLDFAST_AUTO_CPU_REQUEST";
 
     private AutoCpuRequest() {}
 
+    /** What the locks need, in millicores. */
+    static int ofLocks(int locksAndShards, long leaderLocks) {
+        return locksAndShards + (leaderLocks > 1 ? OF_SEVERAL_ELECTIONS : 0);
+    }
+
     /** The chart's values, with the automatic request if that is greater. */
-    static ResourceRequirements raise(PodSpec pod, int locksAndShards, ResourceRequirements configured) {
-        long request = wanted(pod, 0, locksAndShards);
+    static ResourceRequirements raise(PodSpec pod, int ofLocks, ResourceRequirements configured) {
+        long request = wanted(pod, 0, ofLocks);
         return request <= CPU.in(configured.getRequests()).orElse(0L)
                 ? configured
                 : new ResourceRequirementsBuilder(configured)
@@ -60,7 +68,7 @@ final class AutoCpuRequest {
      * before any init container or variable is inserted. A request up to the sidecar's limit meets every LimitRange that
      * the lower one met.
      */
-    static List<Addition> followPod(Pod pod, Container sidecar, int locksAndShards) {
+    static List<Addition> followPod(Pod pod, Container sidecar, int ofLocks) {
         Optional<Long> present = Optional.ofNullable(sidecar.getResources()).flatMap(it -> CPU.in(it.getRequests()));
         int note =
                 present.map(request -> sidecar.getEnv().indexOf(note(request))).orElse(-1);
@@ -71,7 +79,7 @@ final class AutoCpuRequest {
         PodBudget budget = new PodBudget(pod.getSpec(), CPU);
         long most = Math.min(
                 old + budget.room(), CPU.limitIn(sidecar.getResources()).orElse(GREATEST));
-        long request = Math.min(most, wanted(pod.getSpec(), old, locksAndShards));
+        long request = Math.min(most, wanted(pod.getSpec(), old, ofLocks));
         if (request <= old) {
             return List.of();
         }
@@ -85,7 +93,7 @@ final class AutoCpuRequest {
     }
 
     /** @param ofSidecar the request of the sidecar that the pod has already, which does not count */
-    private static long wanted(PodSpec pod, long ofSidecar, int locksAndShards) {
+    private static long wanted(PodSpec pod, long ofSidecar, int ofLocks) {
         long ofPod = CPU.requestIn(pod.getResources())
                 .orElseGet(() -> Stream.concat(
                                 pod.getContainers().stream(),
@@ -93,7 +101,7 @@ final class AutoCpuRequest {
                         .mapToLong(container ->
                                 CPU.requestIn(container.getResources()).orElse(0L))
                         .sum());
-        return Math.min(GREATEST, Math.max((ofPod - ofSidecar) / 10, locksAndShards));
+        return Math.min(GREATEST, Math.max((ofPod - ofSidecar) / 10, ofLocks));
     }
 
     private static boolean isAsked(Pod pod) {

@@ -135,7 +135,7 @@ final class PodInjector {
         if (isNew) {
             List<LimitRange> ranges = lookup.limitRanges(namespace);
             ResourceRequirements configured = isAuto
-                    ? AutoCpuRequest.raise(pod.getSpec(), locksAndShards(wanted), settings.resources())
+                    ? AutoCpuRequest.raise(pod.getSpec(), cpuOf(wanted), settings.resources())
                     : settings.resources();
             ResourceRequirements resources = SidecarResources.of(pod, configured, ranges);
             sidecar.setResources(resources);
@@ -150,7 +150,7 @@ final class PodInjector {
             patch.addAll(SidecarResources.growthOfPod(pod.getSpec(), sidecar, wait));
             warnings.addAll(SidecarResources.warnings(pod, configured, resources, ranges));
         } else if (isAuto) {
-            patch.addAll(AutoCpuRequest.followPod(pod, present.get(), locksAndShards(wanted)));
+            patch.addAll(AutoCpuRequest.followPod(pod, present.get(), cpuOf(wanted)));
         }
         boolean waits = wait.isPresent() || WaitContainer.in(pod.getSpec()).isPresent();
         List<Volume> volumes = new ArrayList<>(SidecarVolumes.of(wanted, credentials, start));
@@ -190,6 +190,14 @@ final class PodInjector {
 
     private static int locksAndShards(List<WantedLock> wanted) {
         return wanted.stream().mapToInt(lock -> Math.max(1, lock.shards())).sum();
+    }
+
+    private static int cpuOf(List<WantedLock> wanted) {
+        return AutoCpuRequest.ofLocks(
+                locksAndShards(wanted),
+                wanted.stream()
+                        .filter(lock -> !lock.isMutex() && !lock.isSharded())
+                        .count());
     }
 
     private boolean isAutoCpu() {

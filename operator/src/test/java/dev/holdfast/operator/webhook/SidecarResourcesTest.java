@@ -122,13 +122,13 @@ class SidecarResourcesTest {
             @Nullable String annotations,
             @Nullable String resources,
             @Nullable String spec,
-            int elections,
+            int ofLocks,
             @Nullable String range,
             String cpu)
             throws Refusal {
         TestPod pod = TestPod.of(annotations, "resources: {" + Objects.toString(resources, "") + "}", spec);
 
-        ResourceRequirements configured = AutoCpuRequest.raise(pod.model().getSpec(), elections, OF_CHART);
+        ResourceRequirements configured = AutoCpuRequest.raise(pod.model().getSpec(), ofLocks, OF_CHART);
 
         assertThat(chosen(pod, configured, range)).isEqualTo(cpu + " 96Mi 160Mi");
     }
@@ -161,6 +161,12 @@ class SidecarResourcesTest {
         assertThat(warnings)
                 .hasSize(warning == null ? 0 : 1)
                 .allSatisfy(text -> assertThat(text).contains(warning));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"1, 1, 1", "17, 1, 17", "2, 2, 22", "50, 50, 70"})
+    void severalElectionsNeedMoreThanTheirSum(int locksAndShards, int leaderLocks, int millicores) {
+        assertThat(AutoCpuRequest.ofLocks(locksAndShards, leaderLocks)).isEqualTo(millicores);
     }
 
     @Test
