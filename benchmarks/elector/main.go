@@ -77,13 +77,13 @@ func main() {
 	namespace := flag.String("namespace", "", "the namespace of client-go's Leases")
 	path := flag.String("log", "", "the file of the log")
 	step := flag.Duration("step", time.Second, "the time between two lines of a leader")
+	pod := flag.String("pod", must(os.Hostname()), "the name of this pod")
 	flag.Parse()
 
-	pod := must(os.Hostname())
 	steps := must(os.OpenFile(*path, os.O_WRONLY|os.O_APPEND, 0))
 	lead := withHoldfast()
 	if timings.LeaseDuration > 0 {
-		lead = withClientGo(timings, *namespace, pod)
+		lead = withClientGo(timings, *namespace, *pod)
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
@@ -92,7 +92,7 @@ func main() {
 		all.Go(func() {
 			lead(ctx, election, func(ctx context.Context) {
 				for ctx.Err() == nil {
-					must(fmt.Fprintln(steps, time.Now().UnixMilli(), election, pod))
+					must(fmt.Fprintln(steps, time.Now().UnixMilli(), election, *pod))
 					select {
 					case <-ctx.Done():
 					case <-time.After(*step):

@@ -1,5 +1,7 @@
 package dev.holdfast.benchmarks;
 
+import java.io.IOException;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 
@@ -21,6 +23,12 @@ record Elector(String name, String namespace, String timings) implements Contest
             "client-go, equal timings", "benchmark-equal", "-lease=10s -renew-deadline=5s -retry-period=3333ms");
 
     static final List<Contestant> ALL = List.of(DEFAULTS, EQUAL, HOLDFAST);
+
+    /** Returns the path of the program. */
+    static Path build(Path home) throws IOException, InterruptedException {
+        Executables.shell(home, "CGO_ENABLED=0 go build -C elector -trimpath -o ../target/elector");
+        return home.resolve("target/elector").toAbsolutePath();
+    }
 
     boolean hasSidecar() {
         return timings.isEmpty();

@@ -16,7 +16,7 @@ record ElectorPods(Elector elector, Kubectl kubectl, BenchmarkCluster cluster, b
 
     static ElectorPods create(BenchmarkCluster cluster, Elector elector, String row)
             throws IOException, InterruptedException {
-        Executables.shell(cluster.home, "CGO_ENABLED=0 go build -C elector -trimpath -o ../target/elector");
+        Elector.build(cluster.home);
         var kubectl = cluster.kubectl(elector.namespace() + "-" + row);
         kubectl.run("create", "namespace", kubectl.namespace());
         if (!elector.hasSidecar()) {

@@ -3,26 +3,30 @@ package dev.holdfast.benchmarks;
 import static dev.holdfast.benchmarks.Statistics.millis;
 
 import dev.holdfast.benchmarks.Rounds.Result;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.stream.Stream;
 
-/**
- * Measures acquire and release over the sidecar's HTTP API, and with the library that applications would use instead.
- */
-record Http(Contestants all) implements Row {
+/** Measures acquire and release over the sidecar's HTTP API, beside the library that applications would use instead. */
+record Http(String name, Contestants all, List<Contestant> contestants) implements Row {
     private static final int CALLERS = 64;
     private static final Duration ROUND = Duration.ofMillis(500);
 
-    @Override
-    public String name() {
-        return "http";
+    static Http withPeers(Contestants all) {
+        return new Http("http", all, List.of(all.nodeRedlock, all.overHttp, all.nodeRedlockPipelining));
     }
 
-    @Override
-    public List<Contestant> contestants() {
-        return List.of(all.nodeRedlock, all.overHttp, all.nodeRedlockPipelining);
+    /** Ratios to a peer differ between processors, so only this row shows whether a version has become slower. */
+    static Http withReleases(Contestants all, Path home) {
+        var released = Stream.of("6b8e1d52", "fe749976", "eaf571bc").map(commit -> new ReleasedSidecar(commit, home));
+        return new Http(
+                "releases",
+                all,
+                Stream.concat(Stream.of(all.nodeRedlock, all.overHttp), released)
+                        .toList());
     }
 
     /** The results of one contestant in one round. */

@@ -21,7 +21,11 @@ record ManyElections(BenchmarkCluster cluster) implements Row {
     private static final Duration SETTLE = Duration.ofSeconds(30);
     private static final Duration MEASURE = Duration.ofSeconds(30);
 
-    private static final Duration CATCH_UP = Duration.ofMinutes(3);
+    /** The steps in which the elections rise beyond 1,000. Each kubelet runs 110 pods at most. */
+    private static final List<Integer> BEYOND = List.of(30, 40, 60, 80);
+
+    private static final int EVER_LED = 2;
+    private static final int NEW_TERMS = 5;
 
     private enum Part {
         CONTROL_PLANE("API server and etcd", "(kube-apiserver|etcd) --"),
@@ -61,6 +65,14 @@ record ManyElections(BenchmarkCluster cluster) implements Row {
                 lines.addAll(elect((Elector) contestant, deployments));
             }
         }
+        for (var deployments : quick ? List.<Integer>of() : BEYOND) {
+            if (!present.containsAll(Elector.ALL) || lines.stream().anyMatch(ManyElections::hasFailed)) {
+                break;
+            }
+            for (var contestant : List.of(Elector.EQUAL, Elector.SMALL_REQUEST)) {
+                lines.addAll(elect(contestant, deployments));
+            }
+        }
         var columns = new ArrayList<>(
                 List.of("contestant", "elections", "ever led", "API writes/s", "API reads/s", "new terms"));
         Stream.of(Part.values()).forEach(part -> columns.add(part.title));
@@ -71,12 +83,19 @@ record ManyElections(BenchmarkCluster cluster) implements Row {
                         + " This favors Holdfast, which needs a sidecar for each pod. The contestants run one after the other. Each is measured for "
                         + MEASURE.toSeconds()
                         + " s, from " + SETTLE.toSeconds()
-                        + " s after all pods run. A new term in that time means that an election lacked a leader. Requests are those of the whole cluster, from the API server's metrics."
+                        + " s after all pods run. A new term in that time means that an election lacked a leader. Beyond 1,000, the elections rise until Holdfast or client-go with equal timings fails. Those sidecars request only 10m, because the scheduler would find no room for more. Requests are those of the whole cluster, from the API server's metrics."
                         + " With no client, the applications make no calls, as behind a Service or a readiness gate, and the terms are those in the locks' status."
                         + " The last columns have the CPU in percent of a core, and the anonymous memory. Redis and the operators also run beside client-go, which does not need them.",
                 columns,
                 lines,
                 List.of());
+    }
+
+    /** With its defaults, client-go sends more requests, so only that with equal timings counts. */
+    private static boolean hasFailed(List<String> line) {
+        return !line.getFirst().equals(Elector.DEFAULTS.name())
+                && !(line.get(EVER_LED).equals(line.get(1))
+                        && line.get(NEW_TERMS).equals("0"));
     }
 
     private List<List<String>> elect(Elector elector, int deployments) throws Exception {
@@ -102,13 +121,6 @@ record ManyElections(BenchmarkCluster cluster) implements Row {
             pods.start();
             Thread.sleep(SETTLE);
             lines.add(measure(elector.name(), deployments * EACH, pods::log));
-            if (pods.log().elections() < (long) deployments * EACH) {
-                Thread.sleep(CATCH_UP);
-                lines.add(measure(
-                        elector.name() + ", " + CATCH_UP.toMinutes() + " minutes later",
-                        deployments * EACH,
-                        pods::log));
-            }
             return lines;
         } finally {
             pods.delete();

@@ -20,14 +20,22 @@ record MeasuredSidecar(Process process, int port, Path directory) implements Aut
 
     /** Starts a sidecar, and waits until it serves. */
     static MeasuredSidecar start(Testbed testbed, String pod, Duration lease) throws IOException, InterruptedException {
+        var home = Path.of(System.getProperty("holdfast.benchmarks.home", "."));
+        var options = Files.readString(home.resolve("../sidecar/src/image/java.args"));
+        return start(testbed, pod, lease, options, System.getProperty("java.class.path"));
+    }
+
+    /** @param options the text of a version's {@code java.args} */
+    static MeasuredSidecar start(Testbed testbed, String pod, Duration lease, String options, String classPath)
+            throws IOException, InterruptedException {
         var directory = Files.createTempDirectory("holdfast-benchmark");
         var locks = Files.createDirectories(directory.resolve("locks"));
         Files.writeString(locks.resolve(LOCK + ".json"), configuration(testbed, lease));
         var port = Testbed.freePort();
         var command = new ArrayList<String>();
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-        command.addAll(options());
-        command.addAll(List.of("-cp", System.getProperty("java.class.path"), SidecarMain.class.getName()));
+        options.lines().filter(line -> !line.isBlank() && !line.startsWith("#")).forEach(command::add);
+        command.addAll(List.of("-cp", classPath, SidecarMain.class.getName()));
         var builder = new ProcessBuilder(command)
                 .redirectErrorStream(true)
                 .redirectOutput(directory.resolve("log").toFile());
@@ -40,15 +48,6 @@ record MeasuredSidecar(Process process, int port, Path directory) implements Aut
         var sidecar = new MeasuredSidecar(process, port, directory);
         sidecar.awaitServing();
         return sidecar;
-    }
-
-    /** The Java options of the image. */
-    private static List<String> options() throws IOException {
-        var home = Path.of(System.getProperty("holdfast.benchmarks.home", "."));
-        try (var lines = Files.lines(home.resolve("../sidecar/src/image/java.args"))) {
-            return lines.filter(line -> !line.isBlank() && !line.startsWith("#"))
-                    .toList();
-        }
     }
 
     private static String configuration(Testbed testbed, Duration lease) {

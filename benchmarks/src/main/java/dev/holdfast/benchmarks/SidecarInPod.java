@@ -22,6 +22,10 @@ import java.util.stream.Collectors;
 record SidecarInPod(SidecarImage image, Path folder, NodeSet set, FakeApiServer apiServer) {
     private static final Duration START_WITHIN = Duration.ofSeconds(60);
     private static final Duration LONGEST_LEASE = Duration.ofSeconds(60);
+
+    /** From so many on, the webhook chooses other Java options. */
+    private static final int MANY_ELECTIONS = 10;
+
     static final Duration SETTLE = Duration.ofSeconds(20);
     private static final Duration IDLE = Duration.ofSeconds(20);
 
@@ -55,7 +59,8 @@ record SidecarInPod(SidecarImage image, Path folder, NodeSet set, FakeApiServer 
             throws IOException, InterruptedException, GeneralSecurityException {
         var port = Testbed.freePort();
         var hasMutex = Files.exists(folder.resolve("locks/" + MeasuredSidecar.LOCK + ".json"));
-        var command = image.command(hasMutex ? "keys" : "elections").stream()
+        var hasMany = Files.exists(folder.resolve("locks/" + election(MANY_ELECTIONS - 1) + ".json"));
+        var command = image.command(hasMutex ? "keys" : hasMany ? "many-elections" : "elections").stream()
                 .filter(word -> without.stream().noneMatch(word::startsWith))
                 .toList();
         var builder = new ProcessBuilder(command)
@@ -84,6 +89,11 @@ record SidecarInPod(SidecarImage image, Path folder, NodeSet set, FakeApiServer 
         }
     }
 
+    /** The name of a Leader lock, counted from 0. Each sidecar has the first one. */
+    static String election(int number) {
+        return number == 0 ? "payments" : "election-" + number;
+    }
+
     /** Writes the file of a lock, for the next start. */
     void declare(String lock, String mode) throws IOException {
         var locks = Files.createDirectories(folder.resolve("locks"));
@@ -97,12 +107,12 @@ record SidecarInPod(SidecarImage image, Path folder, NodeSet set, FakeApiServer 
 
     private Map<String, String> environment(int port) throws IOException, GeneralSecurityException {
         apiServer.describe(folder.resolve("kubernetes"));
-        declare("payments", "Leader");
+        declare(election(0), "Leader");
         return Map.of(
                 "HOLDFAST_CONFIG",
                 folder.toString(),
                 "HOLDFAST_POD",
-                "pod",
+                folder.getFileName().toString(),
                 "HOLDFAST_PORT",
                 Integer.toString(port),
                 "HOLDFAST_HEALTH_PORT",

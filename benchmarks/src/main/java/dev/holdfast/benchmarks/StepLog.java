@@ -1,6 +1,8 @@
 package dev.holdfast.benchmarks;
 
+import java.util.Collections;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
@@ -26,6 +28,13 @@ record StepLog(List<Step> steps) {
 
     long elections() {
         return steps.stream().map(Step::election).distinct().count();
+    }
+
+    /** In how many elections this pod has taken the last step. */
+    int ledLastBy(String pod) {
+        var leaders = new HashMap<String, String>();
+        steps.forEach(step -> leaders.put(step.election, step.pod));
+        return Collections.frequency(leaders.values(), pod);
     }
 
     /** In seconds. The longest time between two steps, of which the second is after this moment. */

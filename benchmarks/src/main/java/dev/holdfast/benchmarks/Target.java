@@ -16,7 +16,7 @@ enum Target {
     ONE_CALLER_WHEN_BUSY("busy machine, one caller, p50", Bound.AT_MOST, 1.2, "× node-redlock"),
     MANY_CALLERS_WHEN_BUSY("busy machine, 64 callers, pairs/s", Bound.AT_LEAST, 3, "× node-redlock"),
     MANY_CALLERS_BY_HTTP_WHEN_BUSY("busy machine, 64 callers by HTTP, pairs/s", Bound.AT_LEAST, 1, "× node-redlock"),
-    CLIENT_OVERHEAD("time of a pair with a client, the highest ratio", Bound.AT_MOST, 1.25, "× bare HTTP calls"),
+    CLIENT_OVERHEAD("time of a pair with a client, the highest ratio", Bound.AT_MOST, 1.15, "× bare HTTP calls"),
     WAITING_PODS("100 pods that wait for one key, time", Bound.AT_MOST, 12, "× 10 pods"),
     STANDBYS("5,000 locks with a standby each, CPU of a node", Bound.AT_MOST, 1.5, "× without standbys"),
     RENEWALS("5,000 locks without standbys, CPU of a node", Bound.AT_MOST, 2, "× Redisson"),
