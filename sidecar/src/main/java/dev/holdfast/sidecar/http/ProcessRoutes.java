@@ -61,13 +61,16 @@ final class ProcessRoutes {
                 responses.add(respond(lock, poll, stream));
             }
         }
-        if (stream != null) {
-            stream.schedule()
-                    .align(
-                            System.nanoTime() / 1_000_000,
-                            responses.stream().filter(Objects::nonNull).toList());
+        List<JsonObject> served = responses.stream().filter(Objects::nonNull).toList();
+        if (stream != null && !served.isEmpty()) {
+            stream.schedule().align(nowMillis(), served);
         }
         call.answer(200, new JsonObject().put("polls", new JsonArray(responses)));
+    }
+
+    /** All elections of a sidecar have the same clock. */
+    private long nowMillis() {
+        return locks.leaders().values().iterator().next().election().now().monotonic() / 1_000_000;
     }
 
     /** Has only what a worker needs, because the whole state of a lock would cost more than the poll. */
