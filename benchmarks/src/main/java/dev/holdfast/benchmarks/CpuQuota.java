@@ -6,14 +6,14 @@ import java.nio.file.Path;
 
 /** Limits the CPU of a process as the kubelet limits that of a container. It needs root. Close it after the process has ended. */
 record CpuQuota(Path group) implements AutoCloseable {
-    private static final Path VERSION_1 = Path.of("/sys/fs/cgroup/cpu");
+    private static final Path ROOT = Path.of("/sys/fs/cgroup");
+    private static final Path VERSION_1 = ROOT.resolve("cpu");
     private static final int PERIOD_MICROS = 100_000;
 
     /** @param millicores at least 10, because the kernel accepts no quota below a millisecond */
     static CpuQuota of(long pid, int millicores) throws IOException {
         var isVersion1 = Files.isDirectory(VERSION_1);
-        var group = Files.createDirectory(
-                (isVersion1 ? VERSION_1 : VERSION_1.getParent()).resolve("holdfast-benchmark-" + pid));
+        var group = Files.createDirectory((isVersion1 ? VERSION_1 : ROOT).resolve("holdfast-benchmark-" + pid));
         var quota = Integer.toString(millicores * PERIOD_MICROS / 1000);
         Files.writeString(group.resolve(isVersion1 ? "cpu.cfs_quota_us" : "cpu.max"), quota);
         Files.writeString(group.resolve("cgroup.procs"), Long.toString(pid));
