@@ -18,7 +18,7 @@ record CpuLimits(Contestants all, Path home) implements Row {
     private static final Duration PHASE = Duration.ofSeconds(45);
 
     /** Two pods that take part in the same elections. */
-    private record Pair(int elections, int millicores, Path log, List<SidecarInPod.Started> sidecars) {}
+    private record PodPair(int elections, int millicores, Path log, List<SidecarInPod.Started> sidecars) {}
 
     @Override
     public String name() {
@@ -65,7 +65,7 @@ record CpuLimits(Contestants all, Path home) implements Row {
         var folder = Files.createTempDirectory("holdfast-cpu");
         Deque<AutoCloseable> opened = new ArrayDeque<>();
         try (var apiServer = FakeApiServer.start(folder)) {
-            var pairs = new ArrayList<Pair>();
+            var pairs = new ArrayList<PodPair>();
             for (var elections : sizes) {
                 for (var millicores : MILLICORES) {
                     pairs.add(startSidecars(testbed, apiServer, folder, elections, millicores));
@@ -95,7 +95,7 @@ record CpuLimits(Contestants all, Path home) implements Row {
         }
     }
 
-    private Pair startSidecars(Testbed testbed, FakeApiServer apiServer, Path parent, int elections, int millicores)
+    private PodPair startSidecars(Testbed testbed, FakeApiServer apiServer, Path parent, int elections, int millicores)
             throws Exception {
         var folder = Files.createDirectory(parent.resolve(elections + "-" + millicores));
         var set = SidecarInPod.createSet(testbed.redisPorts());
@@ -107,11 +107,11 @@ record CpuLimits(Contestants all, Path home) implements Row {
             }
             sidecars.add(pod.start(testbed, List.of()));
         }
-        return new Pair(elections, millicores, Files.createFile(folder.resolve("terms")), sidecars);
+        return new PodPair(elections, millicores, Files.createFile(folder.resolve("terms")), sidecars);
     }
 
     /** With such rare steps, each line of the log is a new term. */
-    private static Process startApplication(Path program, Pair pair, SidecarInPod.Started sidecar) throws Exception {
+    private static Process startApplication(Path program, PodPair pair, SidecarInPod.Started sidecar) throws Exception {
         var command =
                 new ArrayList<>(List.of(program.toString(), "-step=24h", "-log=" + pair.log, "-pod=" + sidecar.port()));
         IntStream.range(0, pair.elections).mapToObj(SidecarInPod::election).forEach(command::add);
@@ -120,7 +120,7 @@ record CpuLimits(Contestants all, Path home) implements Row {
         return builder.start();
     }
 
-    private static List<List<String>> handOver(List<Pair> pairs, List<List<Process>> applications, long began)
+    private static List<List<String>> handOver(List<PodPair> pairs, List<List<Process>> applications, long began)
             throws Exception {
         var starts = new ArrayList<String>();
         var moving = new ArrayList<Integer>();

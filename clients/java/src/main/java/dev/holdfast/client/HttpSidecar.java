@@ -260,13 +260,13 @@ final class HttpSidecar implements Sidecar {
     private synchronized ProcessPolls join(String lock, WorkerState joining) {
         ProcessPolls present = process;
         while (present == null || !present.join(lock, joining)) {
-            present = new ProcessPolls(new ProcessRequests());
+            present = new ProcessPolls(new HttpProcessCalls());
         }
         process = present;
         return present;
     }
 
-    private final class ProcessRequests implements ProcessPolls.Requests {
+    private final class HttpProcessCalls implements ProcessPolls.ProcessCalls {
         private final String path = "/v1/processes/" + UUID.randomUUID();
 
         @Override

@@ -24,7 +24,7 @@ final class ProcessPolls {
     private static final long BATCH_DELAY_MILLIS = 5;
 
     /** The requests of one process. */
-    interface Requests {
+    interface ProcessCalls {
 
         /** Opens the stream whenever it is wanted. Run the result to close it. */
         Runnable follow(BooleanSupplier isWanted, Consumer<String> onEvent);
@@ -36,7 +36,7 @@ final class ProcessPolls {
     /** It comes from the worker itself, so a worker that has ended or is blocked does not live on through others. */
     private record Poll(WorkerState worker, String json, CompletableFuture<Optional<Value>> response) {}
 
-    private final Requests requests;
+    private final ProcessCalls requests;
     private final Map<String, WorkerState> workersByLock = new HashMap<>();
     private final List<Poll> pending = new ArrayList<>();
 
@@ -49,7 +49,7 @@ final class ProcessPolls {
     private boolean isSending;
     private boolean hasEnded;
 
-    ProcessPolls(Requests requests) {
+    ProcessPolls(ProcessCalls requests) {
         this.requests = requests;
     }
 
