@@ -106,8 +106,8 @@ final class HttpSidecar implements Sidecar {
             return HttpClient.newBuilder()
                     .version(Version.HTTP_1_1)
                     .connectTimeout(TIMEOUT)
-                    .executor(Runnable::run) // No callback blocks, and a pool would wake two more threads for each
-                    // request.
+                    // No callback blocks, and a pool would wake more threads for each request.
+                    .executor(Runnable::run)
                     .proxy(HttpClient.Builder.NO_PROXY) // Ignores http.proxyHost, because the sidecar is in this pod.
                     .build();
         }

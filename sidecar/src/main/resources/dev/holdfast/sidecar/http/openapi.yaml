@@ -363,7 +363,7 @@ paths:
       operationId: pollLocks
       tags: [processes]
       summary: The polls of several workers
-      description: The polls run in their order. A standby is told to poll again together with another worker of its process, if one is due earlier.
+      description: The polls run in their order. The sidecar may shorten a standby's `pollAfterMs`, so that its next poll shares a request with others.
       requestBody:
         required: true
         description: At most 32768 bytes.

@@ -13,7 +13,7 @@ import java.util.stream.LongStream;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Workers begin at random times, and poll exactly when they are told to. */
+/** Workers begin at random times, and poll again exactly after {@code pollAfterMs}. */
 class PollScheduleTest {
 
     private static final long STANDBY_PERIOD = 3400;
