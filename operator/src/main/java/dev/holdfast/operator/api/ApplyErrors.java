@@ -12,6 +12,9 @@ import org.slf4j.LoggerFactory;
 /** Collects what the API server refused. One bad object must not stop the other objects of a resource. */
 public final class ApplyErrors {
 
+    /** The API server's reason for a name that is taken. */
+    static final String ALREADY_EXISTS = "AlreadyExists";
+
     private static final Logger log = LoggerFactory.getLogger(ApplyErrors.class);
     private static final int LONGEST = 500;
     /** A lock can have many pods, and the same policy may refuse each of them. */
@@ -81,7 +84,7 @@ public final class ApplyErrors {
         String said = e.getStatus() == null ? e.getMessage() : e.getStatus().getMessage();
         // The same code 409 comes if one of the operator's own objects has changed since it was cached.
         boolean isTaken =
-                e.getStatus() != null && "AlreadyExists".equals(e.getStatus().getReason());
+                e.getStatus() != null && ALREADY_EXISTS.equals(e.getStatus().getReason());
         String message = kind + " refused: " + (isTaken ? TAKEN : "") + said;
         log.atWarn()
                 .addKeyValue("kind", kind)

@@ -1,10 +1,12 @@
 package dev.holdfast.operator.api;
 
+import static java.net.HttpURLConnection.HTTP_CONFLICT;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.holdfast.crds.DistributedLock;
 import io.fabric8.kubernetes.api.model.HasMetadata;
 import io.fabric8.kubernetes.api.model.Secret;
+import io.fabric8.kubernetes.client.KubernetesClientException;
 import io.javaoperatorsdk.operator.api.reconciler.Context;
 import io.javaoperatorsdk.operator.api.reconciler.EventSourceContext;
 import io.javaoperatorsdk.operator.api.reconciler.dependent.GarbageCollected;
@@ -136,7 +138,16 @@ public final class ManagedResources<R extends HasMetadata, P extends HasMetadata
     @Override
     public R create(R wanted, P owner, Context<P> context) {
         beforeCreation.accept(owner, wanted);
-        return super.create(wanted, owner, context);
+        try {
+            return super.create(wanted, owner, context);
+        } catch (KubernetesClientException e) {
+            // The SDK creates by an apply with a version that no object has, so the API server reports a taken name
+            // like a concurrent change.
+            if (e.getCode() == HTTP_CONFLICT && e.getStatus() != null) {
+                e.getStatus().setReason(ApplyErrors.ALREADY_EXISTS);
+            }
+            throw e;
+        }
     }
 
     @Override
