@@ -1,6 +1,7 @@
 package dev.holdfast.sidecar.kubernetes;
 
 import dev.holdfast.sidecar.config.SidecarConfig.Cluster;
+import io.netty.handler.ssl.SslHandshakeTimeoutException;
 import io.vertx.core.Context;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
@@ -23,6 +24,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
 import javax.net.ssl.SSLException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Patches this pod's status in the API server, and uses only the verb {@code patch} on {@code pods/status}. The pod's
@@ -131,13 +133,17 @@ final class PodStatus {
         });
     }
 
-    /** An API server in FIPS mode refuses X25519. */
+    /** An API server in FIPS mode refuses X25519. One that is only slow must not cost a busy sidecar the other key. */
     private Future<HttpClientRequest> openWithAllGroups(Throwable failure) {
-        if (!offersOnlyX25519 || !(failure instanceof SSLException)) {
+        if (!offersOnlyX25519 || !(failure instanceof SSLException) || isTimeout(failure)) {
             return Future.failedFuture(failure);
         }
         offersOnlyX25519 = false;
         return open();
+    }
+
+    private static boolean isTimeout(@Nullable Throwable failure) {
+        return failure != null && (failure instanceof SslHandshakeTimeoutException || isTimeout(failure.getCause()));
     }
 
     private Future<Buffer> read(Path file) {

@@ -1,6 +1,7 @@
 package dev.holdfast.sidecar.kubernetes;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
@@ -17,12 +18,16 @@ import io.vertx.core.net.PemKeyCertOptions;
 import io.vertx.core.net.ServerSSLOptions;
 import java.net.InetAddress;
 import java.net.NetworkInterface;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.net.SocketTimeoutException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -76,6 +81,29 @@ class PodStatusTest {
                     new Cluster.Pod("shop", "pod", "uid", "127.0.0.1", port, token, tls.certificate()), vertx);
 
             assertThat(status.patch(new JsonArray(), new JsonObject()).get()).isInstanceOf(Answer.Patched.class);
+        } finally {
+            vertx.close().await();
+        }
+    }
+
+    /** A second handshake would offer all groups, and their keys block a starved event loop for seconds. */
+    @Test
+    void handshakeThatTimesOutIsNotRepeated(@TempDir Path folder) throws Exception {
+        Vertx vertx = Vertx.vertx();
+        try (ServerSocket silent = new ServerSocket(0, 5, InetAddress.ofLiteral("127.0.0.1"))) {
+            Path token = Files.writeString(folder.resolve("token"), "token");
+            Path authority = TestCertificates.make().certificate();
+            var status = new PodStatus(
+                    new Cluster.Pod("shop", "pod", "uid", "127.0.0.1", silent.getLocalPort(), token, authority), vertx);
+
+            var answer = status.patch(new JsonArray(), new JsonObject());
+            try (Socket first = silent.accept()) {
+                first.getInputStream().readAllBytes();
+            }
+
+            assertThat(answer.get()).isInstanceOf(Answer.Failed.class);
+            silent.setSoTimeout(1000);
+            assertThatThrownBy(silent::accept).isInstanceOf(SocketTimeoutException.class);
         } finally {
             vertx.close().await();
         }
