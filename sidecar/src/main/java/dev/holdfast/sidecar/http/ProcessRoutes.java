@@ -1,5 +1,7 @@
 package dev.holdfast.sidecar.http;
 
+import dev.holdfast.redlock.election.ActiveTerm;
+import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Leadership;
 import dev.holdfast.sidecar.workers.Workers;
 import io.vertx.core.json.JsonArray;
@@ -9,6 +11,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -51,6 +54,9 @@ final class ProcessRoutes {
         List<@Nullable JsonObject> responses = new ArrayList<>();
         for (BatchedPoll poll : BatchedPoll.allOf(call)) {
             LeaderLock lock = locks.leaders().get(poll.lock());
+            if (poll.hasEnded() && lock != null) {
+                resignFor(poll.worker(), lock);
+            }
             if (poll.hasEnded() && stream != null) {
                 stream.remove(poll.lock(), poll.worker());
             }
@@ -66,6 +72,16 @@ final class ProcessRoutes {
             stream.schedule().align(nowMillis(), served);
         }
         call.answer(200, new JsonObject().put("polls", new JsonArray(responses)));
+    }
+
+    /** A worker that is cancelled during a poll never learns of the term in the response, so it cannot resign. */
+    private static void resignFor(String worker, LeaderLock lock) {
+        Election election = lock.election();
+        Optional<ActiveTerm> term = election.term().filter(it -> it.worker().equals(worker));
+        if (term.isPresent() && lock.workers().state().resign(worker, term)) {
+            election.confirmStop(term.get().fencingToken());
+            var _ = election.resign(term.get().fencingToken(), Optional.empty());
+        }
     }
 
     /** All elections of a sidecar have the same clock. */

@@ -378,7 +378,7 @@ paths:
                   type: array
                   description: |
                     Each has a `lock`, and the id of its `worker`. `fencingToken` names the term under which that worker still works or is stopping.
-                    With `"ended":true`, it is no poll, but says that the worker has ended after all its work.
+                    With `"ended":true`, it is no poll, but says that the worker has ended after all its work. A term that it still has is released.
                   items:
                     type: object
                     additionalProperties: false

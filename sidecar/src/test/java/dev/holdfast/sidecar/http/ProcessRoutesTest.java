@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.redlock.Lock;
+import dev.holdfast.redlock.election.ActiveTerm;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.redis.FreePorts;
 import dev.holdfast.sidecar.http.ApiServer.WorkerSettings;
@@ -121,7 +122,7 @@ class ProcessRoutesTest {
     }
 
     @Test
-    void workerEndsOnlyByItsOwnWord() throws Exception {
+    void workerThatEndsResignsOnlyItsOwnTerm() throws Exception {
         try (Pod pod = new Pod(LONG);
                 DedicatedConnection _ = pod.connect()) {
             List<Long> tokens = pod.lead();
@@ -130,10 +131,15 @@ class ProcessRoutesTest {
                     poll(pod.first, "a").put("ended", true),
                     poll(pod.second, "a").put("ended", true));
 
-            assertThat(pod.alone(pod.first, "c").poll().getLong("fencingToken"))
-                    .isNotNull()
-                    .isEqualTo(tokens.get(0));
+            await().atMost(LONG.dividedBy(4))
+                    .until(() -> pod.elections
+                                    .getFirst()
+                                    .term()
+                                    .map(ActiveTerm::fencingToken)
+                                    .orElse(0L)
+                            > tokens.get(0));
             assertThat(pod.alone(pod.second, "d").poll().getBoolean("held")).isFalse();
+            assertThat(pod.lead().get(1)).isEqualTo(tokens.get(1));
         }
     }
 
