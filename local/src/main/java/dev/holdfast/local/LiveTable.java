@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Shows the pods' states. On a terminal it redraws a table in place. Elsewhere it prints one line for each change. */
 final class LiveTable {
-    private static final List<String> HEADER = List.of("pod", "lock", "state", "holder", "fencing token", "valid for");
+    private static final List<String> HEADER = List.of("pod", "lock", "state", "holder", "fencing token");
 
     private final Screen screen;
     private final Map<String, String> latestChange = new HashMap<>();
@@ -27,7 +27,7 @@ final class LiveTable {
     record TableRow(String pod, String lock, @Nullable LockAnswer state) {
         private List<String> cells() {
             if (state == null) {
-                return List.of(pod, lock, "no answer", "-", "-", "-");
+                return List.of(pod, lock, "no answer", "-", "-");
             }
             if (state.of() > 0) {
                 var count = state.shards().size() + " of " + state.of();
@@ -36,7 +36,6 @@ final class LiveTable {
                         lock,
                         state.state(),
                         state.shards().isEmpty() ? "no shards" : count + ": " + shards(state),
-                        "-",
                         "-");
             }
             return List.of(
@@ -44,8 +43,7 @@ final class LiveTable {
                     lock,
                     state.state(),
                     state.holder() == null ? "-" : state.holder(),
-                    state.fencingToken() == null ? "-" : state.fencingToken().toString(),
-                    state.held() ? Screen.seconds(state.validFor()) : "-");
+                    state.fencingToken() == null ? "-" : state.fencingToken().toString());
         }
 
         private static String shards(LockAnswer answer) {

@@ -8,6 +8,7 @@ import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -53,7 +54,7 @@ final class Local {
             announce(page.url());
             cluster.programs().forEach(this::restartWhenItEnds);
             while (!cluster.isClosed()) {
-                var rows = rows();
+                var rows = rows(cluster, REPLY);
                 objects.saw(rows, Instant.now());
                 table.show(rows);
                 Program.pause(BETWEEN_LOOKS);
@@ -90,9 +91,10 @@ final class Local {
     }
 
     /** Polls all pods at once, so that a frozen pod does not delay the others. */
-    private List<TableRow> rows() {
+    static List<TableRow> rows(LocalCluster cluster, Duration timeout) {
         var answers = cluster.pods().stream()
-                .map(pod -> CompletableFuture.supplyAsync(() -> rows(pod), Thread::startVirtualThread))
+                .map(pod ->
+                        CompletableFuture.supplyAsync(() -> rows(cluster, pod, timeout), Thread::startVirtualThread))
                 .toList();
         return answers.stream()
                 .flatMap(answer -> answer.join().stream())
@@ -100,11 +102,13 @@ final class Local {
                 .toList();
     }
 
-    private List<TableRow> rows(Pod pod) {
+    private static List<TableRow> rows(LocalCluster cluster, Pod pod, Duration timeout) {
         try {
-            return pod.api().locks(REPLY).stream()
-                    .map(state -> new TableRow(pod.name(), state.lock(), state))
-                    .toList();
+            var rows = new ArrayList<TableRow>();
+            for (var lock : cluster.resources().locks()) {
+                rows.add(new TableRow(pod.name(), lock.name(), pod.api().status(lock.name(), timeout)));
+            }
+            return rows;
         } catch (IOException _) {
             return cluster.resources().locks().stream()
                     .map(lock -> new TableRow(pod.name(), lock.name(), null))

@@ -56,7 +56,7 @@ final class LocalCluster implements AutoCloseable {
 
         private boolean answers() {
             try {
-                api.locks(Duration.ofSeconds(1));
+                api.ping(Duration.ofSeconds(1));
                 return true;
             } catch (IOException _) {
                 return false;

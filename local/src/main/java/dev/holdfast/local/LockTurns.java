@@ -17,7 +17,7 @@ final class LockTurns {
 
     LockTurns(DistributedLockSpec spec) {
         this.spec = spec;
-        this.logs = Stream.generate(TurnLog::new)
+        this.logs = Stream.generate(() -> new TurnLog(spec.leaseDuration()))
                 .limit(Objects.requireNonNullElse(spec.shards(), 1))
                 .toList();
     }
@@ -34,8 +34,7 @@ final class LockTurns {
         }
     }
 
-    /** A listing promises no shard. A pod that stops answering may keep its own for a lease. */
-    private TableRow about(int shard, TableRow row) {
+    private static TableRow about(int shard, TableRow row) {
         var answer = row.state();
         if (answer == null) {
             return row;
@@ -49,7 +48,7 @@ final class LockTurns {
                         answer.state(),
                         own.isPresent(),
                         own.map(SidecarApi.ListedShard::fencingToken).orElse(null),
-                        spec.leaseDuration(),
+                        answer.validFor(),
                         null,
                         answer.nodesReachable(),
                         shard,

@@ -89,10 +89,14 @@ record SidecarApi(int port) {
         return "http://127.0.0.1:" + port;
     }
 
-    /** Unlike {@link #lock}, this does not make the pod take part in shards. */
-    List<LockAnswer> locks(Duration timeout) throws IOException {
-        var answer = JSON.readTree(send("/v1/locks", null, timeout));
-        return answer.valueStream().map(LockAnswer::read).toList();
+    /** Returns if the sidecar responds. It claims nothing. */
+    void ping(Duration timeout) throws IOException {
+        send("/openapi.yaml", null, timeout);
+    }
+
+    /** Unlike {@link #lock}, this claims nothing: it gives no validity, and does not make the pod take part in shards. */
+    LockAnswer status(String lock, Duration timeout) throws IOException {
+        return LockAnswer.read(JSON.readTree(send("/v1/locks/" + lock + "/status", null, timeout)));
     }
 
     LockAnswer lock(String lock, Duration timeout) throws IOException {

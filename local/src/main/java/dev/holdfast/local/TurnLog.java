@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import dev.holdfast.local.LiveTable.TableRow;
 import dev.holdfast.local.SidecarApi.LockAnswer;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -18,7 +19,13 @@ final class TurnLog {
     private static final int KEPT = 20;
 
     private final List<Entry> entries = new ArrayList<>();
+    private final Duration lease;
     private long transitions;
+
+    /** @param lease for how long a pod that stops answering may keep its turn */
+    TurnLog(Duration lease) {
+        this.lease = lease;
+    }
 
     /** An entry of {@code status.history}. */
     record SeenTurn(
@@ -29,7 +36,7 @@ final class TurnLog {
             @Nullable Instant until,
             @Nullable String ended) {}
 
-    private static final class Entry {
+    private final class Entry {
         private final String pod;
         private final @Nullable Integer slot;
         private final long token;
@@ -52,7 +59,7 @@ final class TurnLog {
             if (answer != null && !superseded && Objects.equals(answer.fencingToken(), token)) {
                 // This also opens a turn again that had ended only because its pod answered too slowly.
                 lastSeen = now;
-                promisedUntil = now.plus(answer.validFor());
+                promisedUntil = now.plus(lease);
                 endsAs = answer.handingOver() ? "HandedOver" : "Released";
                 until = null;
             } else if (until == null && answer == null) {

@@ -3,6 +3,7 @@ package dev.holdfast.local;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.local.LiveTable.TableRow;
 import dev.holdfast.local.SidecarApi.LockAnswer;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -57,6 +58,12 @@ class LocalClusterTest {
                                 .satisfies(state ->
                                         assertThat(state.fencingToken()).isPositive()));
             }
+            assertThat(cluster.rows())
+                    .extracting(TableRow::state)
+                    .filteredOn(LockAnswer::held)
+                    .as("the table gets no validity, for which a hand-over would wait")
+                    .extracting(LockAnswer::validFor)
+                    .containsExactly(Duration.ZERO, Duration.ZERO);
         }
         assertThat(run).doesNotExist();
     }

@@ -5,13 +5,10 @@ import static org.awaitility.Awaitility.await;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.holdfast.contract.ShardReport;
-import dev.holdfast.local.LiveTable.TableRow;
-import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 import java.util.stream.IntStream;
@@ -132,12 +129,8 @@ class LocalShardsTest {
         return IntStream.rangeClosed(ends.getFirst(), ends.getLast()).boxed();
     }
 
-    private static void look(ExampleCluster cluster, LocalObjects objects) throws IOException {
-        var rows = new ArrayList<TableRow>();
-        for (var pod : cluster.pods()) {
-            pod.api().locks(REPLY).forEach(answer -> rows.add(new TableRow(pod.name(), answer.lock(), answer)));
-        }
-        objects.saw(rows, Instant.now());
+    private static void look(ExampleCluster cluster, LocalObjects objects) {
+        objects.saw(cluster.rows(), Instant.now());
     }
 
     private static JsonNode named(ObjectFeed feed, String name) {

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 class TurnLogTest {
     private static final Duration PROMISE = Duration.ofSeconds(3);
 
-    private final TurnLog log = new TurnLog();
+    private final TurnLog log = new TurnLog(PROMISE);
 
     @Test
     void eachEndHasItsReason() {

@@ -9,6 +9,7 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -61,6 +62,11 @@ final class ExampleCluster implements AutoCloseable {
     /** What the page of {@code ./holdfast local} would be served. */
     LocalObjects objects() {
         return new LocalObjects(cluster, Instant.now());
+    }
+
+    /** What the table of {@code ./holdfast local} would show now. */
+    List<LiveTable.TableRow> rows() {
+        return Local.rows(cluster, Duration.ofSeconds(10));
     }
 
     Path directory() {
