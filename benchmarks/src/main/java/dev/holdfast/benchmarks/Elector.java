@@ -12,6 +12,12 @@ record Elector(String name, String namespace, String timings) implements Contest
     /** Its sidecar has the CPU request of an upgraded installation. */
     static final Elector SMALL_REQUEST = new Elector("Holdfast, 10m", "benchmark-small", "");
 
+    /** Its Redis nodes request the CPU that docs/sizing.md asks for. */
+    static final Elector SIZED_REDIS = new Elector("Holdfast, Redis with 250m", "benchmark-sized", "");
+
+    /** Its sidecars request only 10m, so that the scheduler finds room for more than 1,000 elections. */
+    static final Elector CROWDED = new Elector("Holdfast, Redis with 250m, sidecars with 10m", "benchmark-crowded", "");
+
     /** Its Mutex lock has no {@code maxLeaseDuration}, as in a namespace that predates that field. */
     static final Elector UNLIMITED_MUTEX = new Elector("Holdfast, whole quarantine", "benchmark-unlimited", "");
 
@@ -32,6 +38,14 @@ record Elector(String name, String namespace, String timings) implements Contest
 
     boolean hasSidecar() {
         return timings.isEmpty();
+    }
+
+    boolean hasSmallRequest() {
+        return equals(SMALL_REQUEST) || equals(CROWDED);
+    }
+
+    boolean hasOwnRedis() {
+        return equals(SIZED_REDIS) || equals(CROWDED);
     }
 
     @Override

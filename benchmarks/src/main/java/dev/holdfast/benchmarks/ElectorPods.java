@@ -14,6 +14,16 @@ record ElectorPods(Elector elector, Kubectl kubectl, BenchmarkCluster cluster, b
             {apiVersion: holdfast.dev/v1alpha1, kind: DistributedLock, metadata: {name: NAME}, spec: {}}
             """;
 
+    private static final String NODE_SET = """
+            apiVersion: holdfast.dev/v1alpha1
+            kind: RedisNodeSet
+            metadata: {name: sized}
+            spec:
+              image: holdfast-e2e/redis:local
+              scheduling: {spread: Required}
+              resources: {requests: {cpu: 250m, memory: 64Mi}}
+            """;
+
     static ElectorPods create(BenchmarkCluster cluster, Elector elector, String row)
             throws IOException, InterruptedException {
         Elector.build(cluster.home);
@@ -27,6 +37,10 @@ record ElectorPods(Elector elector, Kubectl kubectl, BenchmarkCluster cluster, b
                     "leases",
                     "--role=leases",
                     "--serviceaccount=" + kubectl.namespace() + ":default");
+        }
+        if (elector.hasOwnRedis()) {
+            kubectl.create(NODE_SET);
+            kubectl.run("wait", "redisnodeset/sized", "--for=condition=Ready", "--timeout=5m");
         }
         var pods = new ElectorPods(elector, kubectl, cluster, false);
         Files.deleteIfExists(pods.logFile());
@@ -55,10 +69,11 @@ record ElectorPods(Elector elector, Kubectl kubectl, BenchmarkCluster cluster, b
     void deploy(String name, List<String> elections, Duration step, String cpu, String before)
             throws IOException, InterruptedException {
         var hasSidecar = elector.hasSidecar();
-        var request = elector.equals(Elector.SMALL_REQUEST) ? ", holdfast.dev/sidecar-cpu-request: 10m" : "";
+        var request = elector.hasSmallRequest() ? ", holdfast.dev/sidecar-cpu-request: 10m" : "";
         if (hasSidecar) {
+            var lock = elector.hasOwnRedis() ? LOCK.replace("{}", "{nodeSet: sized}") : LOCK;
             kubectl.create(elections.stream()
-                    .map(election -> LOCK.replace("NAME", election))
+                    .map(election -> lock.replace("NAME", election))
                     .collect(Collectors.joining()));
         }
         var options = "-namespace=%s -step=%sms %s".formatted(kubectl.namespace(), step.toMillis(), elector.timings());

@@ -3,6 +3,7 @@ package dev.holdfast.benchmarks;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
@@ -24,8 +25,11 @@ record ManyElections(BenchmarkCluster cluster) implements Row {
     /** The steps in which the elections rise beyond 1,000. Each kubelet runs 110 pods at most. */
     private static final List<Integer> BEYOND = List.of(30, 40, 60, 80);
 
-    private static final int EVER_LED = 2;
-    private static final int NEW_TERMS = 5;
+    /** More rollouts at once would overload the machines, and each takes long alone. */
+    private static final int ROLLOUTS_AT_ONCE = 3;
+
+    /** @param cells of the report */
+    private record Measured(List<String> cells, boolean hasFailed) {}
 
     private enum Part {
         CONTROL_PLANE("API server and etcd", "(kube-apiserver|etcd) --"),
@@ -57,7 +61,7 @@ record ManyElections(BenchmarkCluster cluster) implements Row {
 
     @Override
     public Section run(Testbed testbed, List<Contestant> present, boolean quick) throws Exception {
-        var lines = new ArrayList<List<String>>();
+        var lines = new ArrayList<Measured>();
         cluster.awaitNoPods();
         lines.add(measure("none", 0, () -> StepLog.parse("")));
         for (var deployments : quick ? List.of(DEPLOYMENTS / 10) : List.of(DEPLOYMENTS / 10, DEPLOYMENTS)) {
@@ -65,12 +69,15 @@ record ManyElections(BenchmarkCluster cluster) implements Row {
                 lines.addAll(elect((Elector) contestant, deployments));
             }
         }
-        for (var deployments : quick ? List.<Integer>of() : BEYOND) {
-            if (!present.containsAll(Elector.ALL) || lines.stream().anyMatch(ManyElections::hasFailed)) {
-                break;
-            }
-            for (var contestant : List.of(Elector.EQUAL, Elector.SMALL_REQUEST)) {
-                lines.addAll(elect(contestant, deployments));
+        if (!quick && present.containsAll(Elector.ALL)) {
+            lines.addAll(elect(Elector.SIZED_REDIS, DEPLOYMENTS));
+            var hasFailed = lines.getLast().hasFailed;
+            for (var more = BEYOND.iterator(); more.hasNext() && !hasFailed; ) {
+                var deployments = more.next();
+                for (var contestant : List.of(Elector.EQUAL, Elector.CROWDED)) {
+                    lines.add(electOrFail(contestant, deployments));
+                    hasFailed |= lines.getLast().hasFailed;
+                }
             }
         }
         var columns = new ArrayList<>(
@@ -83,22 +90,30 @@ record ManyElections(BenchmarkCluster cluster) implements Row {
                         + " This favors Holdfast, which needs a sidecar for each pod. The contestants run one after the other. Each is measured for "
                         + MEASURE.toSeconds()
                         + " s, from " + SETTLE.toSeconds()
-                        + " s after all pods run. A new term in that time means that an election lacked a leader. Beyond 1,000, the elections rise until Holdfast or client-go with equal timings fails. Those sidecars request only 10m, because the scheduler would find no room for more. Requests are those of the whole cluster, from the API server's metrics."
+                        + " s after all pods run. A new term in that time means that an election lacked a leader. Each Redis node requests the default of 50m, unless the row names more. Beyond 1,000, the elections rise until Holdfast or client-go with equal timings fails. Those sidecars request only 10m, because the scheduler would find no room for more. Requests are those of the whole cluster, from the API server's metrics."
                         + " With no client, the applications make no calls, as behind a Service or a readiness gate, and the terms are those in the locks' status."
                         + " The last columns have the CPU in percent of a core, and the anonymous memory. Redis and the operators also run beside client-go, which does not need them.",
                 columns,
-                lines,
+                lines.stream().map(Measured::cells).toList(),
                 List.of());
     }
 
-    /** With its defaults, client-go sends more requests, so only that with equal timings counts. */
-    private static boolean hasFailed(List<String> line) {
-        return !line.getFirst().equals(Elector.DEFAULTS.name())
-                && !(line.get(EVER_LED).equals(line.get(1))
-                        && line.get(NEW_TERMS).equals("0"));
+    /** So many pods may overload the machines before any application begins. */
+    private Measured electOrFail(Elector elector, int deployments) throws Exception {
+        try {
+            return elect(elector, deployments).getLast();
+        } catch (IOException e) {
+            if (!String.valueOf(e.getMessage()).contains("timed out waiting for the condition")) {
+                throw e;
+            }
+            var cells = new ArrayList<>(
+                    List.of(elector.name(), Integer.toString(deployments * EACH), "a rollout timed out"));
+            cells.addAll(Collections.nCopies(3 + Part.values().length, "-"));
+            return new Measured(cells, true);
+        }
     }
 
-    private List<List<String>> elect(Elector elector, int deployments) throws Exception {
+    private List<Measured> elect(Elector elector, int deployments) throws Exception {
         cluster.awaitNoPods();
         var pods = ElectorPods.create(cluster, elector, name());
         try {
@@ -111,11 +126,15 @@ record ManyElections(BenchmarkCluster cluster) implements Row {
                                 .mapToObj(each -> name + "-" + each)
                                 .toList(),
                         Duration.ofDays(1));
-                pods.kubectl().run("rollout", "status", "deployment/" + name, "--timeout=5m");
+                if (i + 1 >= ROLLOUTS_AT_ONCE) {
+                    var earlier = "deployment/worker-" + (i + 1 - ROLLOUTS_AT_ONCE);
+                    pods.kubectl().run("rollout", "status", earlier, "--timeout=5m");
+                }
             }
-            var lines = new ArrayList<List<String>>();
+            pods.awaitRollouts();
+            var lines = new ArrayList<Measured>();
+            Thread.sleep(elector.hasSidecar() ? SETTLE : Duration.ZERO);
             if (elector.equals(Elector.HOLDFAST)) {
-                Thread.sleep(SETTLE);
                 lines.add(measure("Holdfast, no client", deployments * EACH, pods::holders));
             }
             pods.start();
@@ -127,7 +146,7 @@ record ManyElections(BenchmarkCluster cluster) implements Row {
         }
     }
 
-    private List<String> measure(String name, int elections, Callable<StepLog> terms) throws Exception {
+    private Measured measure(String name, int elections, Callable<StepLog> terms) throws Exception {
         var kubectl = cluster.kubectl("default");
         var termsBefore = Set.copyOf(terms.call().steps());
         var metricsBefore = kubectl.run("get", "--raw=/metrics");
@@ -144,9 +163,10 @@ record ManyElections(BenchmarkCluster cluster) implements Row {
             line.add(String.format(
                     Locale.ROOT, "%.1f", (requests(metrics, verbs) - requests(metricsBefore, verbs)) / seconds));
         }
-        line.add(Long.toString(termsAfter.steps().stream()
+        var newTerms = termsAfter.steps().stream()
                 .filter(term -> !termsBefore.contains(term))
-                .count()));
+                .count();
+        line.add(Long.toString(newTerms));
         for (var part : Part.values()) {
             var used = 0L;
             var kibibytes = 0L;
@@ -160,7 +180,7 @@ record ManyElections(BenchmarkCluster cluster) implements Row {
             line.add(String.format(Locale.ROOT, "%.1f %%, %,d MiB", 100.0 * used / nanos, kibibytes / 1024));
         }
         System.err.println(line);
-        return line;
+        return new Measured(line, termsAfter.elections() < elections || newTerms > 0);
     }
 
     /** By process id. */
