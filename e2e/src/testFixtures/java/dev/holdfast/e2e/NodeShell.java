@@ -1,10 +1,15 @@
 package dev.holdfast.e2e;
 
+import static java.nio.charset.StandardCharsets.US_ASCII;
 import static java.util.Objects.requireNonNull;
 import static org.awaitility.Awaitility.await;
 
 import io.fabric8.kubernetes.api.model.ContainerStatus;
 import io.fabric8.kubernetes.api.model.Pod;
+import java.io.IOException;
+import java.net.Socket;
+import java.net.SocketTimeoutException;
+import java.net.URL;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -101,16 +106,32 @@ record NodeShell(Kube kube, Map<String, String> pods) {
         return kube.exec(requireNonNull(pods.get(machine), machine), "shell", "sh", "-c", script);
     }
 
-    /** Freezes the API server for a while. May return before that time is over. */
+    /** Freezes the API server for a while. Returns when it no longer responds, and fails if that does not happen. */
     void freezeApiServer(Duration outage) {
         String machine = machines().stream()
                 .filter(each -> !run(each, API_SERVERS).isBlank())
                 .findFirst()
                 .orElseThrow(() -> new IllegalStateException("the API server runs on no machine of the cluster"));
+        // The result of this script passes through the API server, so the freeze must come later. The first signal has
+        // no effect, and shows whether signals are allowed.
         run(
                 machine,
-                "pids=$(%s); (kill -STOP $pids; sleep %d; kill -CONT $pids) >/dev/null 2>&1 &"
+                "pids=$(%s); kill -CONT $pids || exit; (sleep 1; kill -STOP $pids; sleep %d; kill -CONT $pids) >/dev/null 2>&1 &"
                         .formatted(API_SERVERS, outage.toSeconds()));
+        await("an API server that does not respond").atMost(outage).until(this::isApiServerSilent);
+    }
+
+    /** A server that runs refuses a request without TLS at once. */
+    private boolean isApiServerSilent() throws IOException {
+        URL server = kube.client().getMasterUrl();
+        try (Socket socket = new Socket(server.getHost(), server.getPort())) {
+            socket.setSoTimeout(2000);
+            socket.getOutputStream().write("GET / HTTP/1.0\r\n\r\n".getBytes(US_ASCII));
+            socket.getInputStream().read();
+            return false;
+        } catch (SocketTimeoutException _) {
+            return true;
+        }
     }
 
     /** Also runs a script on the machine of a pod, as soon as the API server does not answer there. */

@@ -121,12 +121,15 @@ final class InvoiceWorkers implements AutoCloseable {
         signal(signal, processes);
     }
 
-    /** Ignores processes that have already ended. */
+    /** Some of the processes may have already ended. */
     static void signal(String signal, List<Long> processes) throws Exception {
-        var command = "for process in \"$@\"; do kill -" + signal + " $process 2>/dev/null; done; true";
+        var command = "code=1; for process in \"$@\"; do kill -" + signal
+                + " $process 2>/dev/null && code=0; done; exit $code";
         var program = new ArrayList<>(List.of("bash", "-c", command, "signal"));
         processes.forEach(process -> program.add(process.toString()));
-        new ProcessBuilder(program).start().waitFor();
+        if (new ProcessBuilder(program).start().waitFor() != 0 && !signal.equals("CONT")) {
+            throw new IllegalStateException("none of " + processes + " got the signal " + signal);
+        }
     }
 
     List<String> sql(String statement) {

@@ -109,9 +109,12 @@ class FrozenHolderTest {
     }
 
     private static void signal(Process process, String name) throws Exception {
-        new ProcessBuilder("kill", "-" + name, Long.toString(process.pid()))
+        int code = new ProcessBuilder("kill", "-" + name, Long.toString(process.pid()))
                 .start()
                 .waitFor();
+        if (code != 0 && !name.equals("CONT")) {
+            throw new IllegalStateException("kill -" + name + " ended with " + code);
+        }
     }
 
     private static void sql(String statement) throws Exception {

@@ -286,8 +286,11 @@ class HoldfastLeaderInitiatorTest {
     }
 
     private static void signal(Process process, String name) throws Exception {
-        new ProcessBuilder("kill", "-" + name, Long.toString(process.pid()))
+        int code = new ProcessBuilder("kill", "-" + name, Long.toString(process.pid()))
                 .start()
                 .waitFor();
+        if (code != 0 && !name.equals("CONT")) {
+            throw new IllegalStateException("kill -" + name + " ended with " + code);
+        }
     }
 }

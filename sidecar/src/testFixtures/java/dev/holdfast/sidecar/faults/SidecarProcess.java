@@ -329,9 +329,12 @@ public final class SidecarProcess implements AutoCloseable {
 
     /** Sends a signal. For STOP, waits until all threads have stopped, which may take a while on a busy machine. */
     public void signal(String name) throws IOException, InterruptedException {
-        new ProcessBuilder("kill", "-" + name, Long.toString(process.pid()))
+        int code = new ProcessBuilder("kill", "-" + name, Long.toString(process.pid()))
                 .start()
                 .waitFor();
+        if (code != 0 && process.isAlive()) {
+            throw new IOException("kill -" + name + " ended with " + code);
+        }
         while (name.equals("STOP") && !isStopped()) {
             Thread.sleep(1);
         }
