@@ -54,6 +54,7 @@ nav:
           - Spring Boot: clients/spring/README.md
           - ShedLock: clients/shedlock/README.md
           - JDBC: clients/jdbc/README.md
+          - controller-runtime: clients/controller-runtime/README.md
       - examples/README.md
   - Operations:
       - install.md

@@ -10,6 +10,7 @@ updates:
     directories:
       - /benchmarks/elector
       - /benchmarks/go
+      - /clients/controller-runtime
       - /clients/go
       - /clients/kubectl
       - /examples/from-your-language

@@ -1,0 +1,94 @@
+package holdfastctrl
+
+import (
+	"cmp"
+	"context"
+	"sync"
+	"time"
+
+	"github.com/go-logr/logr"
+	holdfast "github.com/holdfast-dev/holdfast/clients/go"
+)
+
+const (
+	// The process exits this long before its validity ends.
+	timeToExit = 100 * time.Millisecond
+
+	// After a pause of the process, the validity is over before the work can notice that.
+	timeToNotice = time.Second
+)
+
+// An elector campaigns for one term after another.
+type elector struct {
+	client *holdfast.Client
+	lock   string
+	api    *apiServer
+	log    logr.Logger
+	exit   func(code int)
+}
+
+// run returns nil after the term or ctx has ended, and all runnables of the term have stopped.
+func (e elector) run(process context.Context, t *term) error {
+	ctx, cancel := context.WithCancel(process)
+	defer cancel()
+	context.AfterFunc(t.ended, cancel)
+	t.standby.begin(ctx)
+
+	e.api.awaitReturn(ctx)
+	var watching sync.WaitGroup
+	watching.Go(func() {
+		e.api.awaitOutage(ctx, t.leading.begun)
+		cancel()
+	})
+	err := e.client.Lead(ctx, e.lock, func(ctx context.Context, lease holdfast.Lease) error {
+		defer cancel() // Lead must not begin another term with these runnables.
+		if !e.api.allowsTerm(ctx) {
+			return nil
+		}
+		e.work(ctx, t, lease, cancel)
+		if t.needsExit.Load() && process.Err() == nil && context.Cause(t.ended) == errEnded {
+			e.log.Error(nil, "Exiting, because code that has waited for Elected may still work; add it as a runnable instead")
+			e.exit(1)
+		}
+		return nil
+	})
+	if ctx.Err() != nil {
+		err = nil
+	}
+	cancel()
+	watching.Wait()
+	<-t.stop()
+	if failure := context.Cause(t.ended); failure != errEnded {
+		return cmp.Or(err, failure)
+	}
+	return err
+}
+
+func (e elector) work(ctx context.Context, t *term, lease holdfast.Lease, stopWatches func()) {
+	log := e.log.WithValues("fencingToken", lease.FencingToken())
+	log.Info("Started leading")
+	t.leading.begin(context.WithValue(ctx, leaseKey{}, lease))
+	<-ctx.Done()
+	log.Info("Stopping leading", "reason", context.Cause(ctx).Error())
+	stopWatches()
+	if !stopsInTime(t.stop(), lease) {
+		log.Error(nil, "Exiting, because a controller or runnable still works at the end of the lease; make it return when its context ends")
+		e.exit(1)
+	}
+}
+
+// stopsInTime reads the validity again, because a hand-over extends it while the work stops.
+func stopsInTime(stopped <-chan struct{}, lease holdfast.Lease) bool {
+	timeout := lease.ValidFor() - timeToExit
+	if timeout <= 0 {
+		timeout = timeToNotice
+	}
+	for ; timeout > 0; timeout = lease.ValidFor() - timeToExit {
+		select {
+		case <-stopped:
+			return true
+		case <-time.After(timeout):
+		}
+	}
+	return false
+}

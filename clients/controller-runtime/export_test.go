@@ -1,0 +1,3 @@
+package holdfastctrl
+
+var LeadInTest = lead

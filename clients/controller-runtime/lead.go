@@ -1,0 +1,74 @@
+// Package holdfastctrl elects the leader of a controller-runtime manager with Holdfast, instead of with a Lease.
+package holdfastctrl
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	holdfast "github.com/holdfast-dev/holdfast/clients/go"
+	"sigs.k8s.io/controller-runtime/pkg/manager"
+)
+
+// Lead runs the controllers that setup adds, and its other runnables that need leader election, only while this process
+// leads the lock. The lock has mode Leader. Call Lead once, before the manager starts, and turn off the manager's own
+// leader election.
+//
+// A controller cannot start twice. So Lead calls setup twice at once: to fill the caches, and for the first term. It
+// calls it again from another goroutine for each later term. Setup must use the manager that it is given.
+//
+// Lead returns the errors of the first two setups. The manager's Start returns that of a later setup, that of a
+// runnable, and [holdfast.ErrRefused] if the pod has no such lock. If the work of a term still runs when its validity
+// ends, the process exits with code 1, because a graceful shutdown would let it overlap with the next leader.
+func Lead(mgr manager.Manager, client *holdfast.Client, lock string, setup func(manager.Manager) error) error {
+	return lead(mgr, client, lock, setup, time.Second, os.Exit)
+}
+
+// lead lets tests shorten a second, and survive an exit.
+func lead(mgr manager.Manager, client *holdfast.Client, lock string, setup func(manager.Manager) error, second time.Duration, exit func(int)) error {
+	log := mgr.GetLogger().WithValues("lock", lock)
+	api, err := newAPIServer(mgr, log, second)
+	if err != nil {
+		return err
+	}
+	first := &warmUp{Manager: mgr}
+	if err := setup(first); err != nil {
+		return err
+	}
+	next := newTerm(mgr)
+	if err := setup(next); err != nil {
+		next.stop()
+		return fmt.Errorf("the setup has failed at its second call; move what can happen only once out of it: %w", err)
+	}
+	e := elector{client: client, lock: lock, api: api, log: log, exit: exit}
+	return errors.Join(mgr.Add(onEachReplica(first.run)), mgr.Add(onEachReplica(func(ctx context.Context) error {
+		for {
+			if err := e.run(ctx, next); err != nil || ctx.Err() != nil {
+				return err
+			}
+			next = newTerm(mgr)
+			if err := setup(next); err != nil {
+				next.stop()
+				return err
+			}
+		}
+	})))
+}
+
+// Lease returns the lease under which a reconciler or a runnable works, which has the fencing token. It reports false
+// for a context that does not come from a term.
+func Lease(ctx context.Context) (holdfast.Lease, bool) {
+	lease, ok := ctx.Value(leaseKey{}).(holdfast.Lease)
+	return lease, ok
+}
+
+type leaseKey struct{}
+
+// onEachReplica does not wait for a Lease. If the manager still has one, another pod might hold it for ever.
+type onEachReplica func(context.Context) error
+
+func (f onEachReplica) Start(ctx context.Context) error { return f(ctx) }
+
+func (onEachReplica) NeedLeaderElection() bool { return false }

@@ -1,0 +1,425 @@
+package holdfastctrl_test
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	holdfastctrl "github.com/holdfast-dev/holdfast/clients/controller-runtime"
+	"github.com/holdfast-dev/holdfast/clients/go/holdfasttest"
+	core "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/client-go/rest"
+	toolscache "k8s.io/client-go/tools/cache"
+	fakesource "k8s.io/client-go/tools/cache/testing"
+	"k8s.io/client-go/util/cert"
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/cache"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/manager"
+	metrics "sigs.k8s.io/controller-runtime/pkg/metrics/server"
+	"sigs.k8s.io/controller-runtime/pkg/predicate"
+	"sigs.k8s.io/controller-runtime/pkg/reconcile"
+	"sigs.k8s.io/controller-runtime/pkg/webhook"
+)
+
+const (
+	lock    = "controller"
+	timeout = 30 * time.Second
+
+	// What must not happen gets this long to happen.
+	calm = 300 * time.Millisecond
+
+	// It stands for a second in the timings of the API server.
+	second = 200 * time.Millisecond
+)
+
+// A replica is a real manager with real informers. ConfigMaps and locks are in memory.
+type replica struct {
+	*testing.T
+	locks       *holdfasttest.Locks
+	maps        *fakesource.FakeControllerSource
+	webhookPort int
+	isCutOff    atomic.Bool
+	listed      chan bool
+	exits       chan int
+	ended       chan error
+	stop        context.CancelFunc
+}
+
+func newReplica(t *testing.T) *replica {
+	t.Parallel()
+	r := &replica{T: t, locks: holdfasttest.New(), maps: fakesource.NewFakeControllerSource(), ended: make(chan error, 1)}
+	r.listed, r.exits = make(chan bool, 10), make(chan int, 10)
+	t.Cleanup(r.locks.Close)
+	r.create("first")
+	return r
+}
+
+func (r *replica) check(err error) {
+	r.Helper()
+	if err != nil {
+		r.Fatal(err)
+	}
+}
+
+func (r *replica) create(name string) {
+	r.maps.Add(&core.ConfigMap{ObjectMeta: ctrl.ObjectMeta{Namespace: "shop", Name: name}})
+}
+
+func (r *replica) start(setup func(ctrl.Manager) error) {
+	mapper := meta.NewDefaultRESTMapper(nil)
+	mapper.Add(core.SchemeGroupVersion.WithKind("ConfigMap"), meta.RESTScopeNamespace)
+	api := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if r.isCutOff.Load() {
+			w.WriteHeader(http.StatusBadGateway)
+		}
+	}))
+	r.Cleanup(api.Close)
+	mgr, err := ctrl.NewManager(&rest.Config{Host: api.URL}, ctrl.Options{
+		Metrics:        metrics.Options{BindAddress: "0"},
+		WebhookServer:  r.webhookServer(),
+		MapperProvider: func(*rest.Config, *http.Client) (meta.RESTMapper, error) { return mapper, nil },
+		Cache: cache.Options{NewInformer: func(_ toolscache.ListerWatcher, kind runtime.Object, resync time.Duration, indexers toolscache.Indexers) toolscache.SharedIndexInformer {
+			r.listed <- true
+			return toolscache.NewSharedIndexInformer(r.maps, kind, resync, indexers)
+		}},
+	})
+	r.check(err)
+	r.check(holdfastctrl.LeadInTest(mgr, r.locks.Pod(), lock, setup, second, func(code int) { r.exits <- code }))
+	var ctx context.Context
+	ctx, r.stop = context.WithCancel(r.Context())
+	go func() { r.ended <- mgr.Start(ctx) }()
+}
+
+func (r *replica) webhookServer() webhook.Server {
+	folder := r.TempDir()
+	certificate, key, err := cert.GenerateSelfSignedCertKey("localhost", nil, nil)
+	r.check(err)
+	r.check(os.WriteFile(filepath.Join(folder, "tls.crt"), certificate, 0o600))
+	r.check(os.WriteFile(filepath.Join(folder, "tls.key"), key, 0o600))
+	free, err := net.Listen("tcp", "127.0.0.1:0")
+	r.check(err)
+	r.webhookPort = free.Addr().(*net.TCPAddr).Port
+	r.check(free.Close())
+	return webhook.NewServer(webhook.Options{Host: "127.0.0.1", Port: r.webhookPort, CertDir: folder})
+}
+
+// controller has a name of its own, because names are unique in a process.
+func (r *replica) controller(mgr ctrl.Manager, onEvent func(name string), work func(context.Context)) error {
+	filter := predicate.NewPredicateFuncs(func(it client.Object) bool {
+		onEvent(it.GetName())
+		return true
+	})
+	return ctrl.NewControllerManagedBy(mgr).Named(r.Name() + strconv.Itoa(r.webhookPort)).For(&core.ConfigMap{}).WithEventFilter(filter).
+		Complete(reconcile.Func(func(ctx context.Context, _ ctrl.Request) (ctrl.Result, error) {
+			work(ctx)
+			return ctrl.Result{}, nil
+		}))
+}
+
+func next[T any](r *replica, values <-chan T) (value T) {
+	r.Helper()
+	select {
+	case value = <-values:
+	case <-time.After(timeout):
+		r.Fatal("timed out")
+	}
+	return value
+}
+
+func none[T any](r *replica, values <-chan T, what string) {
+	r.Helper()
+	select {
+	case value := <-values:
+		r.Fatalf("%s: %v", what, value)
+	case <-time.After(calm):
+	}
+}
+
+func token(ctx context.Context) int64 {
+	lease, _ := holdfastctrl.Lease(ctx)
+	return lease.FencingToken()
+}
+
+type defaulter struct{}
+
+func (defaulter) Default(context.Context, *core.ConfigMap) error { return nil }
+
+type everywhere struct{ manager.RunnableFunc }
+
+func (everywhere) NeedLeaderElection() bool { return false }
+
+func TestEachTermRepeatsASetupWithAnIndexAndAWebhook(t *testing.T) {
+	r := newReplica(t)
+	tokens := make(chan int64, 10)
+	r.start(func(mgr ctrl.Manager) error {
+		byName := func(it client.Object) []string { return []string{it.GetName()} }
+		return errors.Join(
+			mgr.GetFieldIndexer().IndexField(context.Background(), &core.ConfigMap{}, "name", byName),
+			ctrl.NewWebhookManagedBy(mgr, &core.ConfigMap{}).WithDefaulter(defaulter{}).Complete(),
+			r.controller(mgr, func(string) {}, func(ctx context.Context) {
+				var found core.ConfigMapList
+				if err := mgr.GetClient().List(ctx, &found, client.MatchingFields{"name": "first"}); err != nil || len(found.Items) != 1 {
+					t.Errorf("the index has %d objects: %v", len(found.Items), err)
+				}
+				tokens <- token(ctx)
+			}))
+	})
+
+	first := next(r, tokens)
+	r.locks.HandOver(lock)
+	later := next(r, tokens)
+	r.locks.Revoke(lock)
+	third := next(r, tokens)
+	r.stop()
+
+	r.check(next(r, r.ended))
+	if first >= later || later >= third {
+		t.Errorf("the tokens are %d, %d and %d", first, later, third)
+	}
+}
+
+func TestStandbyFillsItsCacheAndServesButQueuesNothing(t *testing.T) {
+	r := newReplica(t)
+	r.locks.Hold(lock)
+	standby, leader := make(chan string, 10), make(chan string, 10)
+	r.start(func(mgr ctrl.Manager) error {
+		go func() {
+			<-mgr.Elected()
+			leader <- "elected"
+		}()
+		return errors.Join(
+			ctrl.NewWebhookManagedBy(mgr, &core.ConfigMap{}).WithDefaulter(defaulter{}).Complete(),
+			mgr.Add(everywhere{func(context.Context) error { standby <- "runnable"; return nil }}),
+			mgr.Add(manager.RunnableFunc(func(context.Context) error { leader <- "runnable"; return nil })),
+			r.controller(mgr, func(string) { leader <- "event" }, func(context.Context) { leader <- "reconciled" }))
+	})
+
+	next(r, standby)
+	next(r, r.listed)
+	insecure := http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
+	response, err := insecure.Post("https://127.0.0.1:"+strconv.Itoa(r.webhookPort)+"/mutate--v1-configmap", "application/json", strings.NewReader("{}"))
+	r.check(err)
+	r.check(response.Body.Close())
+	if response.StatusCode != http.StatusOK {
+		t.Errorf("the webhook responds with %s", response.Status)
+	}
+	none(r, leader, "the standby has worked")
+
+	r.locks.Revoke(lock)
+	for range 4 {
+		next(r, leader)
+	}
+}
+
+func TestWatchesOfEarlierTermsGetNoEvents(t *testing.T) {
+	r := newReplica(t)
+	var setups atomic.Int32
+	reconciled, receivers := make(chan bool, 10), make(chan int32, 10)
+	r.start(func(mgr ctrl.Manager) error {
+		number := setups.Add(1)
+		onEvent := func(name string) {
+			if name == "late" {
+				receivers <- number
+			}
+		}
+		informer, err := mgr.GetCache().GetInformer(t.Context(), &core.ConfigMap{})
+		if err == nil {
+			_, err = informer.AddEventHandler(toolscache.ResourceEventHandlerFuncs{AddFunc: func(it any) { onEvent(it.(client.Object).GetName()) }})
+		}
+		return errors.Join(err, r.controller(mgr, onEvent, func(context.Context) { reconciled <- true }))
+	})
+	next(r, reconciled)
+	r.locks.HandOver(lock)
+	next(r, reconciled)
+
+	r.create("late")
+
+	for range 2 {
+		if number := next(r, receivers); number != setups.Load() {
+			t.Errorf("a handler of setup %d got the event", number)
+		}
+	}
+	none(r, receivers, "another watch got the event")
+}
+
+func TestHandOverWaitsForAReconciliation(t *testing.T) {
+	r := newReplica(t)
+	steps, finish := make(chan string, 10), make(chan struct{})
+	r.start(func(mgr ctrl.Manager) error {
+		return r.controller(mgr, func(string) {}, func(ctx context.Context) {
+			steps <- "begun"
+			<-ctx.Done()
+			steps <- "cancelled"
+			<-finish
+		})
+	})
+	next(r, steps)
+
+	r.locks.HandOver(lock)
+
+	next(r, steps)
+	none(r, steps, "the next term has not waited")
+	close(finish)
+	next(r, steps)
+}
+
+func TestWorkThatOutlastsItsValidityEndsTheProcess(t *testing.T) {
+	r := newReplica(t)
+	begun := make(chan bool, 10)
+	r.start(func(mgr ctrl.Manager) error {
+		return r.controller(mgr, func(string) {}, func(context.Context) {
+			begun <- true
+			<-t.Context().Done()
+		})
+	})
+	next(r, begun)
+
+	r.locks.Revoke(lock)
+
+	if code := next(r, r.exits); code != 1 {
+		t.Errorf("the exit code is %d", code)
+	}
+}
+
+func TestProcessExitsAfterATermIfItHasWaitedForElected(t *testing.T) {
+	r := newReplica(t)
+	begun := make(chan bool, 10)
+	r.start(func(mgr ctrl.Manager) error {
+		elected := mgr.Elected()
+		go func() {
+			<-elected
+			begun <- true
+		}()
+		return nil
+	})
+	next(r, begun)
+
+	r.locks.HandOver(lock)
+
+	next(r, r.exits)
+}
+
+// A secondCache stands for another cluster.
+type secondCache struct {
+	cache.Cache
+	started chan bool
+}
+
+func (c secondCache) GetCache() cache.Cache { return c.Cache }
+
+func (c secondCache) Start(context.Context) error {
+	c.started <- true
+	return nil
+}
+
+func TestEachSetupGetsItsSecondCacheStartedOnAStandby(t *testing.T) {
+	r := newReplica(t)
+	r.locks.Hold(lock)
+	started := make(chan bool, 10)
+
+	r.start(func(mgr ctrl.Manager) error { return mgr.Add(secondCache{started: started}) })
+
+	next(r, started)
+	next(r, started)
+}
+
+// terms reports the begin and the end of each term.
+func (r *replica) terms() (begun, ended chan bool) {
+	begun, ended = make(chan bool, 10), make(chan bool, 10)
+	r.start(func(mgr ctrl.Manager) error {
+		return mgr.Add(manager.RunnableFunc(func(ctx context.Context) error {
+			begun <- true
+			<-ctx.Done()
+			ended <- true
+			return nil
+		}))
+	})
+	return begun, ended
+}
+
+func TestLeaderWithoutTheAPIServerResignsAndLeadsAgainIfNoOtherPodDoes(t *testing.T) {
+	r := newReplica(t)
+	begun, ended := r.terms()
+	next(r, begun)
+
+	r.isCutOff.Store(true)
+
+	next(r, ended)
+	next(r, begun)
+}
+
+func TestStandbyWithoutTheAPIServerDoesNotLead(t *testing.T) {
+	r := newReplica(t)
+	r.locks.Hold(lock)
+	r.isCutOff.Store(true)
+	begun, _ := r.terms()
+
+	r.locks.Revoke(lock)
+
+	time.Sleep(10 * second)
+	none(r, begun, "the pod has led")
+	r.isCutOff.Store(false)
+	time.Sleep(4 * second)
+	none(r, begun, "the pod has not waited for its informers")
+	next(r, begun)
+}
+
+func TestLeaderWithoutTheAPIServerDoesNotFollowAnotherPod(t *testing.T) {
+	r := newReplica(t)
+	begun, ended := r.terms()
+	next(r, begun)
+	r.isCutOff.Store(true)
+
+	r.locks.Hold(lock)
+	next(r, ended)
+	r.locks.Revoke(lock)
+
+	time.Sleep(4 * second)
+	none(r, begun, "the pod has led again")
+}
+
+func TestErrorOfARunnableThatIsAddedLaterEndsTheManager(t *testing.T) {
+	r := newReplica(t)
+	broken := errors.New("broken")
+	r.start(func(mgr ctrl.Manager) error {
+		return mgr.Add(manager.RunnableFunc(func(context.Context) error {
+			return mgr.Add(manager.RunnableFunc(func(context.Context) error { return broken }))
+		}))
+	})
+
+	if err := next(r, r.ended); !errors.Is(err, broken) {
+		t.Errorf("the manager has returned %v", err)
+	}
+}
+
+func TestErrorOfALaterSetupEndsTheManager(t *testing.T) {
+	r := newReplica(t)
+	results, begun := make(chan error, 3), make(chan bool, 10)
+	broken := errors.New("broken")
+	results <- nil
+	results <- nil
+	results <- broken
+	r.start(func(mgr ctrl.Manager) error {
+		return errors.Join(<-results, r.controller(mgr, func(string) {}, func(context.Context) { begun <- true }))
+	})
+	next(r, begun)
+
+	r.locks.HandOver(lock)
+
+	if err := next(r, r.ended); !errors.Is(err, broken) {
+		t.Errorf("the manager has returned %v", err)
+	}
+}

@@ -1,0 +1,78 @@
+package holdfastctrl
+
+import (
+	"cmp"
+	"context"
+	"sync"
+
+	toolscache "k8s.io/client-go/tools/cache"
+	"sigs.k8s.io/controller-runtime/pkg/cache"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/config"
+	"sigs.k8s.io/controller-runtime/pkg/manager"
+)
+
+type warmable interface{ Warmup(context.Context) error }
+
+type hasCache interface{ GetCache() cache.Cache }
+
+// A warmUp is the manager that the first setup sees. Its controllers never work, and only start the informers of their
+// watches. If the controllers of the next term did that, a standby's queues would grow with each object that ever existed.
+type warmUp struct {
+	manager.Manager
+
+	mu          sync.Mutex
+	controllers []warmable
+	caches      []manager.Runnable
+}
+
+func (w *warmUp) Add(runnable manager.Runnable) error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if it, ok := runnable.(warmable); ok {
+		w.controllers = append(w.controllers, it)
+	} else if _, ok := runnable.(hasCache); ok {
+		w.caches = append(w.caches, runnable)
+	}
+	return nil
+}
+
+// run never fails, because a watch that cannot start must end only a leader. The controllers log their errors.
+func (w *warmUp) run(ctx context.Context) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var warming sync.WaitGroup
+	w.mu.Lock()
+	for _, each := range w.caches { // A watch on one of these waits for it.
+		go func() { _ = each.Start(ctx) }()
+	}
+	for _, each := range w.controllers {
+		warming.Go(func() { _ = each.Warmup(ctx) })
+	}
+	w.mu.Unlock()
+	warming.Wait()
+	return nil
+}
+
+func (*warmUp) Elected() <-chan struct{} { return nil }
+
+func (w *warmUp) GetControllerOptions() config.Controller {
+	options := w.Manager.GetControllerOptions()
+	options.EnableWarmup = cmp.Or(options.EnableWarmup, new(true))
+	return options
+}
+
+func (w *warmUp) GetCache() cache.Cache { return warmUpCache{w.Manager.GetCache()} }
+
+// A warmUpCache gives no event to any handler.
+type warmUpCache struct{ cache.Cache }
+
+func (c warmUpCache) GetInformer(ctx context.Context, kind client.Object, options ...cache.InformerGetOption) (cache.Informer, error) {
+	informer, err := c.Cache.GetInformer(ctx, kind, options...)
+	if err != nil {
+		return nil, err
+	}
+	return informerWith{informer, func(_ toolscache.ResourceEventHandler, options toolscache.HandlerOptions) (toolscache.ResourceEventHandlerRegistration, error) {
+		return informer.AddEventHandlerWithOptions(toolscache.ResourceEventHandlerFuncs{}, options)
+	}}, nil
+}
