@@ -91,6 +91,25 @@ install_kubernetes() {
     from_conda etcd etcd
 }
 
+# Installs Python with Celery into the folder CELERY, for the stand-ins of Python's public image.
+CELERY=$CACHE/packages/celery
+install_celery() {
+    [[ ! -x $CELERY/bin/celery ]] || return 0
+    conda_create python=3.13 "$CELERY" "Python 3.13"
+    "$CELERY/bin/python" -m ensurepip >&2
+    "$CELERY/bin/python" -m compileall -q "$CELERY/lib/python3.13" >/dev/null || true # Some of its test files are invalid on purpose.
+    "$CELERY/bin/python" -m pip install --quiet 'celery[redis]==5.*'
+}
+
+# The package has its program outside of bin, and expects the variables of an activated environment.
+install_dotnet() {
+    local prefix=$CACHE/packages/dotnet
+    [[ -x $prefix/lib/dotnet/dotnet ]] || conda_create dotnet "$prefix" dotnet
+    mkdir -p "$CACHE/bin"
+    printf '#!/bin/sh\nDOTNET_CLI_TELEMETRY_OPTOUT=true DOTNET_NOLOGO=true exec %q "$@"\n' "$prefix/lib/dotnet/dotnet" >"$CACHE/bin/dotnet"
+    chmod +x "$CACHE/bin/dotnet"
+}
+
 install_staticcheck() {
     has staticcheck || GOBIN=$CACHE/bin go install honnef.co/go/tools/cmd/staticcheck@v0.8.2
 }

@@ -102,6 +102,9 @@ class InstallTest {
                 Arguments.of(NPM + "git+$git; node -e 'require(\"@holdfast-dev/client/testing\")'", "node $name.mjs"),
                 Arguments.of(NPM + "../repository/clients/node", "node $name.mjs"),
                 Arguments.of(
+                        "cp -r ../repository/examples/from-your-language/dotnet .; dotnet build dotnet -o . --disable-build-servers",
+                        "dotnet Example.dll"),
+                Arguments.of(
                         "true", "'" + System.getProperty("java.home") + "/bin/java' -cp '" + jar + "' ${name^}.java"));
     }
 
