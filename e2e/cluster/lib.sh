@@ -27,6 +27,42 @@ export CLUSTER_VERSION=${CLUSTER_VERSION:-}
 [[ $CLUSTER_VERSION =~ ^(1\.[0-9]+)?$ ]] || fail "CLUSTER_VERSION is \"$CLUSTER_VERSION\"; set it to a version such as 1.30"
 export OTHER_KUBERNETES=${CLUSTER_VERSION:+$CACHE/packages/kubernetes-$CLUSTER_VERSION}
 
+# The server in the image of the Redis nodes.
+export CLUSTER_REDIS=${CLUSTER_REDIS:-redis}
+[[ $CLUSTER_REDIS =~ ^(redis|valkey)$ ]] || fail "CLUSTER_REDIS is \"$CLUSTER_REDIS\"; set it to redis or valkey"
+
+# Installs a minimal Debian into a folder: install_debian RELEASE PACKAGE,... FOLDER
+install_debian() {
+    local mirror=${DEBIAN_MIRROR:-$(sed -n '/^URIs: /{s///p;q}' /etc/apt/sources.list.d/debian.sources 2>/dev/null || true)}
+    # With its own mounts, an interrupted run leaves none behind.
+    unshare --mount debootstrap --variant=minbase --include="$2" "$1" "$3" ${mirror:+"$mirror"} >debootstrap.log 2>&1 \
+        || fail "Debian's packages could not be installed; see $PWD/debootstrap.log"
+    rm -rf "$3"/var/{cache/apt,lib/apt/lists} "$3"/usr/share/{doc,i18n,locale,man}
+}
+
+# Moves the folder system into layer.tar.gz, and prints the digest of that layer.
+make_layer() {
+    tar --numeric-owner -C system -cf layer.tar .
+    sha256sum <layer.tar | cut -d' ' -f1
+    gzip --fast layer.tar
+}
+
+# Writes the configuration of an image, and prints its entry of a manifest: image NAME LAYER ENTRYPOINT, a JSON list
+image() {
+    printf '{"architecture":"%s","os":"linux","config":{"Env":["PATH=%s"],"Entrypoint":%s},"rootfs":{"type":"layers","diff_ids":["sha256:%s"]}}' \
+        "$(uname -m | sed 's/x86_64/amd64/; s/aarch64/arm64/')" \
+        /opt/java/bin:/usr/lib/postgresql/15/bin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin "$3" "$2" >"$1.json"
+    printf '{"Config":"%s.json","RepoTags":["holdfast-e2e/%s:local"],"Layers":["layer.tar.gz"]}' "$1" "$1"
+}
+
+# Writes images in the format of "docker save": pack FILE ENTRY...
+pack() {
+    local IFS=,
+    printf '[%s]' "${*:2}" >manifest.json
+    tar -cf "$1" -- *.json layer.tar.gz
+    rm -- *.json
+}
+
 # Prints the subnet of a machine's pods.
 pods_of() {
     if [[ $CLUSTER_IP_FAMILY == IPv4 ]]; then printf '10.244.%s.0/24' "$1"; else printf 'fd00:244:%s::/64' "$1"; fi

@@ -49,7 +49,7 @@ public final class RedisProcess implements AutoCloseable {
 
     /** The bundled server, and Redis and Valkey if they are on the PATH. */
     public static Stream<Path> executables() throws IOException {
-        return Stream.of(Stream.of(bundledExecutable()), installed("redis-server"), installed("valkey-server"))
+        return Stream.of(Stream.of(bundledExecutable()), installed("redis-server"), installedValkey().stream())
                 .flatMap(found -> found);
     }
 
@@ -62,8 +62,11 @@ public final class RedisProcess implements AutoCloseable {
         return installed("redis-server").findFirst();
     }
 
+    /** The variable names another version than that on the PATH. */
     static Optional<Path> installedValkey() {
-        return installed("valkey-server").findFirst();
+        return Optional.ofNullable(System.getenv("HOLDFAST_TEST_VALKEY"))
+                .map(Path::of)
+                .or(() -> installed("valkey-server").findFirst());
     }
 
     private static Stream<Path> installed(String name) {
@@ -103,9 +106,12 @@ public final class RedisProcess implements AutoCloseable {
     }
 
     private void signal(String name) throws IOException, InterruptedException {
-        new ProcessBuilder("kill", "-" + name, Long.toString(process.pid()))
+        int code = new ProcessBuilder("kill", "-" + name, Long.toString(process.pid()))
                 .start()
                 .waitFor();
+        if (code != 0 && !name.equals("CONT")) {
+            throw new IOException("kill -" + name + " ended with " + code);
+        }
     }
 
     /** Sends one inline command, and returns the first line of the answer. */
