@@ -686,6 +686,29 @@
       <id>images</id>
       <build>
         <plugins>
+          <!-- The tests on a cluster come last, so this says at once if they cannot run. -->
+          <plugin>
+            <groupId>org.codehaus.mojo</groupId>
+            <artifactId>exec-maven-plugin</artifactId>
+            <executions>
+              <execution>
+                <id>k3s-check</id>
+                <goals>
+                  <goal>exec</goal>
+                </goals>
+                <phase>validate</phase>
+                <inherited>false</inherited>
+                <configuration>
+                  <skip>${maven.test.skip}</skip>
+                  <executable>bash</executable>
+                  <arguments>
+                    <argument>e2e/k3s-check</argument>
+                    <argument>goals=${session.goals} skipTests=${skipTests} projects=${session.projects}</argument>
+                  </arguments>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
           <plugin>
             <groupId>org.cyclonedx</groupId>
             <artifactId>cyclonedx-maven-plugin</artifactId>
@@ -714,6 +737,18 @@
           </plugin>
         </plugins>
       </build>
+    </profile>
+    <!-- Otherwise Jib takes the base image for amd64 on every machine. -->
+    <profile>
+      <id>arm64</id>
+      <activation>
+        <os>
+          <arch>aarch64</arch>
+        </os>
+      </activation>
+      <properties>
+        <jib.from.platforms>linux/arm64</jib.from.platforms>
+      </properties>
     </profile>
     <!-- A Maven that runs on JDK 25 selects no toolchain, and the java on the PATH may be older. -->
     <profile>

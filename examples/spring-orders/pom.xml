@@ -140,5 +140,17 @@
         </plugins>
       </build>
     </profile>
+    <!-- Otherwise Jib takes the base image for amd64 on every machine. -->
+    <profile>
+      <id>arm64</id>
+      <activation>
+        <os>
+          <arch>aarch64</arch>
+        </os>
+      </activation>
+      <properties>
+        <jib.from.platforms>linux/arm64</jib.from.platforms>
+      </properties>
+    </profile>
   </profiles>
 </project>

@@ -5,6 +5,11 @@ WORKDIR /holdfast
 COPY . .
 RUN mvn -B -q -Pimages -Dmaven.test.skip=true -Djib.skip=true -pl sidecar -am package
 
+# Maven takes these parts if it runs on another system than Linux.
+FROM scratch AS parts
+COPY --from=build /holdfast/sidecar/target/image/java /java
+COPY --from=build /holdfast/sidecar/target/image/layer /layer
+
 FROM gcr.io/distroless/cc-debian13:nonroot
 LABEL org.opencontainers.image.title="Holdfast: sidecar" org.opencontainers.image.licenses="Apache-2.0"
 COPY --from=build /holdfast/sidecar/target/image/java /opt/holdfast/java

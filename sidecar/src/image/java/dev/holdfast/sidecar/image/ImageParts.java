@@ -19,6 +19,10 @@ final class ImageParts {
     static void main(String[] arguments) throws Exception {
         Path parts = Path.of(arguments[0]).toAbsolutePath();
         Path options = Path.of(arguments[1]);
+        if (!System.getProperty("os.name").equals("Linux")) {
+            makeInDocker(options.resolveSibling("Dockerfile"), parts);
+            return;
+        }
         Path jar = parts.resolve("sidecar.jar");
         Path java = link(arguments[2], parts.resolve("java"));
 
@@ -39,6 +43,29 @@ final class ImageParts {
         List<String> inContainer = new ArrayList<>(image.arguments(options, ""));
         inContainer.addFirst("-XX:AOTCache=/" + StagedImage.ARCHIVE);
         Files.write(layer.root().resolve(StagedImage.ARGUMENTS), inContainer);
+    }
+
+    /** The parts contain the Java that makes them, which must be one for Linux. */
+    private static void makeInDocker(Path dockerfile, Path parts) throws IOException, InterruptedException {
+        String architecture = System.getProperty("os.arch").equals("aarch64") ? "arm64" : "amd64";
+        String advice = "on " + System.getProperty("os.name") + ", the sidecar's image needs Docker with Buildx; ";
+        ProcessBuilder build = new ProcessBuilder(
+                "docker",
+                "build",
+                "--file=" + dockerfile,
+                "--target=parts",
+                "--platform=linux/" + architecture,
+                "--output=" + parts,
+                "..");
+        Process docker;
+        try {
+            docker = build.inheritIO().start();
+        } catch (IOException e) {
+            throw new IOException(advice + "install it", e);
+        }
+        if (docker.waitFor() != 0) {
+            throw new IOException(advice + "its build has failed with the output above");
+        }
     }
 
     /** Returns the launcher of the new runtime. */
