@@ -85,7 +85,7 @@ class DotnetExampleTest {
 
         first.by().toHandle().destroy();
 
-        await().atMost(SOON).until(() -> reports.getLast().by() != first.by());
+        await().atMost(SOON).until(() -> !reports.getLast().by().equals(first.by()));
         assertThat(reports.getLast().token()).isGreaterThan(first.token());
         assertThat(first.by().waitFor()).isZero();
     }
