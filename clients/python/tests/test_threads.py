@@ -22,6 +22,7 @@ import holdfast
 from holdfast._runtime import TASKS
 
 KINDS = ["key", "keys", "once", "leader", "shards"]
+THREADS_OF_A_SEARCH = "_current_frames" if getattr(sys, "_is_gil_enabled", lambda: True)() else "_current_exceptions"
 
 
 async def hold(locks, kind, work):
@@ -238,12 +239,13 @@ def rename_contexts(monkeypatch):
 
 
 def rename_futures(monkeypatch):
-    monkeypatch.setattr("holdfast._stacks._held_by", lambda _: [])
+    monkeypatch.setattr("holdfast._stacks.held_by", lambda _: [])
 
 
 def rename_all_variables(monkeypatch):
     read = holdfast._stacks._read
     monkeypatch.setattr("holdfast._stacks._read", lambda *args: {} if "f_locals" in args else read(*args))
+    monkeypatch.setattr("holdfast._heap._variables", lambda _: [])
 
 
 @pytest.mark.parametrize("change", [None, rename_contexts, rename_futures, rename_all_variables])
@@ -308,8 +310,8 @@ def test_cancelled_call_without_a_context_holds_up_no_later_block(locks, short_l
 
 
 def test_only_a_failed_block_reads_stacks_and_the_collector_stays_on(locks, monkeypatch):
-    seen, read = [], sys._current_frames
-    monkeypatch.setattr(sys, "_current_frames", lambda: seen.append(gc.isenabled()) or read())
+    seen, read = [], getattr(sys, THREADS_OF_A_SEARCH)
+    monkeypatch.setattr(sys, THREADS_OF_A_SEARCH, lambda: seen.append(gc.isenabled()) or read())
 
     async def main():
         for kind in ("key", "leader"):
@@ -322,9 +324,18 @@ def test_only_a_failed_block_reads_stacks_and_the_collector_stays_on(locks, monk
     assert seen and all(seen)
 
 
+def test_no_frame_of_another_thread_is_read_without_the_gil(locks, monkeypatch):
+    monkeypatch.setattr(sys, "_is_gil_enabled", lambda: False, raising=False)
+    monkeypatch.delattr(sys, "_current_frames")
+
+    with pytest.raises(ZeroDivisionError):
+        asyncio.run(hold(locks, "key", lambda _: 1 / 0))
+
+
 BUSY_COLLECTOR = """
 import concurrent.futures, contextlib, gc, os, threading, time
-from holdfast._stacks import CollectionDue, busy_threads
+from holdfast._stacks import CollectionDue
+from holdfast._threads import WorkThreads
 
 class Garbage:
     def __init__(self): self.cycle = self
@@ -344,7 +355,7 @@ end, reads = time.monotonic() + 2, 0
 while time.monotonic() < end or reads < 100:
     Garbage(), time.sleep(0)
     with contextlib.suppress(CollectionDue):
-        reads += bool(busy_threads())
+        reads += bool(WorkThreads().busy_threads())
 os._exit(0)
 """
 
@@ -369,7 +380,7 @@ class TestToThread:
     @pytest.mark.parametrize("kind", ["key", "once", "leader"])
     def test_block_that_succeeds_waits_for_its_step(self, locks, kind, monkeypatch):
         step = Step()
-        monkeypatch.delattr(sys, "_current_frames")
+        monkeypatch.delattr(sys, THREADS_OF_A_SEARCH)
 
         async def work(lease):
             with contextlib.suppress(TimeoutError):

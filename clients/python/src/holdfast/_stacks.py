@@ -1,7 +1,7 @@
 """Finds the calls that other threads run for a pool, because no API leads from a cancelled wait to its thread.
 
-Only this module knows the insides of concurrent.futures, asyncio, AnyIO and asgiref. If they change, a call loses its
-context or becomes unreadable. Then its owner is unknown, which is safe.
+Only this module and _heap know the insides of concurrent.futures, asyncio, AnyIO and asgiref. If they change, a call on
+a stack loses its context or becomes unreadable. Then its owner is unknown, which is safe.
 """
 
 import asyncio
@@ -16,7 +16,7 @@ from contextvars import Context
 from types import BuiltinMethodType, FrameType
 from typing import Any, NamedTuple
 
-_EXECUTOR = "concurrent.futures.thread"
+EXECUTOR = "concurrent.futures.thread"
 Future = asyncio.Future[Any]
 
 
@@ -42,7 +42,7 @@ def busy_threads() -> dict[int, Call]:
             frame = _read(1, getattr, frame, "f_back")
         modules = [module for module, _ in stack]
         inner = next((module for module in modules if module != "queue"), "")
-        waits = inner == _EXECUTOR or (inner.startswith("anyio") and "queue" in modules)
+        waits = inner == EXECUTOR or (inner.startswith("anyio") and "queue" in modules)
         if not waits or modules.count(inner) > 1:
             calls[ident] = _call(stack)
     return calls
@@ -65,21 +65,25 @@ def _call(stack: list[tuple[str, FrameType]]) -> Call:
     values: list[object] = []
     for module, frame in stack:
         names = {"self", "context"}.intersection(frame.f_code.co_varnames + frame.f_code.co_freevars)
-        if names and module.startswith((_EXECUTOR, "anyio", "asgiref")):
+        if names and module.startswith((EXECUTOR, "anyio", "asgiref")):
             variables = _read(1, getattr, frame, "f_locals")
             values += map(variables.get, ("context", "func", "future"))
             if hasattr(work_item := variables.get("self"), "future"):
                 values += getattr(work_item, "__dict__", {}).copy().values()
+    root = stack[-1][0] if stack else ""
+    is_pool = root.startswith((EXECUTOR, "anyio")) and root != "anyio.from_thread"
+    return call_of(values, is_pool=is_pool and not any(module.startswith("asyncio") for module, _ in stack))
+
+
+def call_of(values: list[object], *, is_pool: bool) -> Call:
+    """Finds the contexts and futures among the values that a pool keeps for one call."""
     # An executor's future leads to that of asyncio, unless it comes from a plain submit.
     jobs = [getattr(value, "_done_callbacks", None) for value in values if isinstance(value, concurrent.futures.Future)]
     links = [each for job in jobs for each in job or () if "asyncio" in str(getattr(each, "__module__", ""))]
-    futures = [value for value in (*values, *_held_by(links)) if isinstance(value, asyncio.Future)]
+    futures = [value for value in (*values, *held_by(links)) if isinstance(value, asyncio.Future)]
     is_plain = jobs and None not in jobs and not links
-    root = stack[-1][0] if stack else ""
-    is_pool = root.startswith((_EXECUTOR, "anyio")) and root != "anyio.from_thread"
-    runs_loop = any(module.startswith("asyncio") for module, _ in stack)
     contexts = [context for value in values if isinstance(context := _unwrap(value), Context)]
-    return Call(contexts, futures, is_pool and not (futures or is_plain or runs_loop))
+    return Call(contexts, futures, is_pool and not (futures or is_plain))
 
 
 def _unwrap(value: object) -> object:
@@ -90,7 +94,7 @@ def _unwrap(value: object) -> object:
     return value.__self__ if type(value) is BuiltinMethodType else value
 
 
-def _held_by(callbacks: Iterable[object]) -> Iterator[object]:
+def held_by(callbacks: Iterable[object]) -> Iterator[object]:
     for callback in callbacks:
         yield getattr(callback, "__self__", None)
         yield from gc.get_referents(*getattr(callback, "__closure__", None) or ())
@@ -109,6 +113,6 @@ def is_abandoned(future: Future) -> bool:
     for waiter in waiters:
         if waiter.done():
             return True
-        held = _held_by(callback for callback, _ in getattr(waiter, "_callbacks", None) or ())
+        held = held_by(callback for callback, _ in getattr(waiter, "_callbacks", None) or ())
         waiters += [each for each in held if isinstance(each, asyncio.Future) and each not in waiters]
     return not any(isinstance(waiter, asyncio.Task) for waiter in waiters)

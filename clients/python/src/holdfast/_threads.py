@@ -2,13 +2,15 @@
 
 import contextlib
 import enum
+import sys
 import threading
 import weakref
 from collections.abc import Iterator
 from contextvars import Context, ContextVar
 
+from . import _heap, _stacks
 from ._clock import now
-from ._stacks import Call, CollectionDue, Future, busy_threads, is_abandoned, origins
+from ._stacks import Call, CollectionDue, Future, is_abandoned, origins
 
 # The blocks from which a call comes. Tasks inherit this, and most ways to a thread copy it.
 _inside: ContextVar[tuple["WorkThreads", ...]] = ContextVar("holdfast_threads", default=())
@@ -30,6 +32,7 @@ class WorkThreads:
         self._entered_at: float | None = None
         self._first_calls: set[Future] | None = None
         self._found = Leftover.UNKNOWN
+        self._next_search = 0.0
         self._is_over = False
 
     def enter(self) -> None:
@@ -51,11 +54,13 @@ class WorkThreads:
         self._readers.add(threading.get_ident())
 
     def search(self) -> Leftover:
-        """Reads the stacks of other threads, for work that was cut short."""
+        """Looks at the calls of other threads, for work that was cut short."""
         if self._entered_at is None and self._readers <= {threading.get_ident()}:
             return Leftover.NONE
+        if now() < self._next_search:
+            return self._found
         try:
-            calls = busy_threads()
+            calls = self.busy_threads()
         except CollectionDue:
             return self._found
         self._readers.intersection_update(calls)
@@ -64,6 +69,14 @@ class WorkThreads:
         found = [self._judge(call, self._first_calls) for call in calls.values()]
         self._found = max([*found, Leftover.UNKNOWN if self._readers else Leftover.NONE])
         return self._found
+
+    def busy_threads(self) -> dict[int, Call]:
+        if getattr(sys, "_is_gil_enabled", lambda: True)():
+            return _stacks.busy_threads()
+        began = now()
+        calls = _heap.busy_threads(lambda future: future.cancelled() or self._is_in(origins(future)))
+        self._next_search = now() + 3 * (now() - began)  # The search stops all threads, for longer in a large heap.
+        return calls
 
     def _judge(self, call: Call, first_calls: set[Future]) -> Leftover:
         if self._entered_at is None:

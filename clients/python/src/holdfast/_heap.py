@@ -1,0 +1,58 @@
+"""Finds the calls of other threads without the GIL, where a read of their frames can crash the interpreter.
+
+The garbage collector stops all threads while it searches the heap, so its search is safe.
+"""
+
+import asyncio
+import functools
+import gc
+import sys
+import threading
+from collections.abc import Callable, Iterator
+from contextvars import Context
+from typing import Any
+
+from ._stacks import EXECUTOR, Call, Future, call_of, held_by
+
+
+def busy_threads(may_be_step: Callable[[Future], bool]) -> dict[int, Call]:
+    """As that of the stacks. The heap does not say which thread runs a call, so calls have negative keys."""
+    threads = {thread.ident: thread for thread in threading.enumerate()}
+    executors = [sys.modules.get(name) for name in (EXECUTOR, "asgiref.current_thread_executor")]
+    kinds = [kind for module in executors if (kind := getattr(module, "_WorkItem", None))]
+    found = gc.get_referrers(asyncio.Future, *kinds)
+    # A work item has no future yet while another thread constructs it.
+    items = [each for each in found if type(each) in kinds and hasattr(each, "future") and each.future.running()]
+    calls = [call_of(_variables(item), is_pool=True) for item in items]
+    if any(map(_runs_anyio_job, threads.values())):
+        calls += _anyio_calls([each for each in found if type(each) is asyncio.Future and may_be_step(each)])
+
+    def is_idle(thread: threading.Thread | None) -> bool:
+        if type(thread).__module__.startswith("anyio"):
+            return not _runs_anyio_job(thread)
+        return not items and getattr(getattr(thread, "_target", None), "__module__", "") == EXECUTOR
+
+    # Unlike the module threading, this function also knows the threads that an extension has started.
+    others = sys._current_exceptions().keys() - {threading.get_ident()}
+    busy = {ident: Call([], [], False) for ident in others if not is_idle(threads.get(ident))}
+    return busy | {-1 - index: call for index, call in enumerate(calls)}
+
+
+def _variables(work_item: object) -> list[object]:
+    values = list(vars(work_item).copy().values())
+    for value in values[:]:
+        function = value[0] if type(value) is tuple and value else value
+        if type(function) is functools.partial:  # asgiref passes a function that encloses the context.
+            values += held_by(each for each in function.args if getattr(each, "__module__", "") == "asgiref.sync")
+    return values
+
+
+def _runs_anyio_job(thread: Any) -> bool:
+    return type(thread).__module__.startswith("anyio") and getattr(thread.queue, "unfinished_tasks", 1) > 0
+
+
+def _anyio_calls(futures: list[Future]) -> Iterator[Call]:
+    """A job of AnyIO is a tuple of its context, function, arguments, future and scope."""
+    for job in gc.get_referrers(*futures) if futures else ():
+        if type(job) is tuple and any(type(each) is Context for each in gc.get_referents(job)):
+            yield call_of(gc.get_referents(job), is_pool=True)
