@@ -40,18 +40,27 @@ func (e elector) run(process context.Context, t *term) error {
 		e.api.awaitOutage(ctx, t.leading.begun)
 		cancel()
 	})
-	err := e.client.Lead(ctx, e.lock, func(ctx context.Context, lease holdfast.Lease) error {
-		defer cancel() // Lead must not begin another term with these runnables.
-		if !e.api.allowsTerm(ctx) {
+	result := make(chan error, 2)
+	go func() {
+		result <- e.client.Lead(ctx, e.lock, func(ctx context.Context, lease holdfast.Lease) error {
+			defer cancel() // Lead must not begin another term with these runnables.
+			if !e.api.allowsTerm(ctx) {
+				return nil
+			}
+			e.work(ctx, t, lease, cancel)
+			if t.needsExit.Load() {
+				if process.Err() != nil || context.Cause(t.ended) != errEnded {
+					// The manager shuts down in order meanwhile, and the exit of the process releases the lock.
+					result <- nil
+					stopsInTime(nil, lease)
+				}
+				e.log.Error(nil, "Exiting, because code that has waited for Elected may still work; add it as a runnable instead")
+				e.exit(1)
+			}
 			return nil
-		}
-		e.work(ctx, t, lease, cancel)
-		if t.needsExit.Load() && process.Err() == nil && context.Cause(t.ended) == errEnded {
-			e.log.Error(nil, "Exiting, because code that has waited for Elected may still work; add it as a runnable instead")
-			e.exit(1)
-		}
-		return nil
-	})
+		})
+	}()
+	err := <-result
 	if ctx.Err() != nil {
 		err = nil
 	}

@@ -16,12 +16,16 @@ import (
 // leads the lock. The lock has mode Leader. Call Lead once, before the manager starts, and turn off the manager's own
 // leader election.
 //
-// A controller cannot start twice. So Lead calls setup twice at once: to fill the caches, and for the first term. It
-// calls it again from another goroutine for each later term. Setup must use the manager that it is given.
+// A controller cannot start twice. So Lead calls setup two times before it returns: first to fill the caches, and then
+// for the first term. It calls setup again from another goroutine for each later term. Setup must use the manager that
+// it is given.
 //
 // Lead returns the errors of the first two setups. The manager's Start returns that of a later setup, that of a
 // runnable, and [holdfast.ErrRefused] if the pod has no such lock. If the work of a term still runs when its validity
 // ends, the process exits with code 1, because a graceful shutdown would let it overlap with the next leader.
+//
+// Nothing can stop code that has waited for the Elected channel of the setup's manager. So if the setup asks for that
+// channel, the process also exits with code 1 when a term ends, and a manager that stops keeps the lock until the exit.
 func Lead(mgr manager.Manager, client *holdfast.Client, lock string, setup func(manager.Manager) error) error {
 	return lead(mgr, client, lock, setup, time.Second, os.Exit)
 }

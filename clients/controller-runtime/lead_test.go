@@ -16,6 +16,7 @@ import (
 	"time"
 
 	holdfastctrl "github.com/holdfast-dev/holdfast/clients/controller-runtime"
+	holdfast "github.com/holdfast-dev/holdfast/clients/go"
 	"github.com/holdfast-dev/holdfast/clients/go/holdfasttest"
 	core "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -294,22 +295,56 @@ func TestWorkThatOutlastsItsValidityEndsTheProcess(t *testing.T) {
 	}
 }
 
-func TestProcessExitsAfterATermIfItHasWaitedForElected(t *testing.T) {
-	r := newReplica(t)
+func (r *replica) awaitElected(others ...manager.Runnable) {
 	begun := make(chan bool, 10)
-	r.start(func(mgr ctrl.Manager) error {
+	r.start(func(mgr ctrl.Manager) (err error) {
 		elected := mgr.Elected()
 		go func() {
 			<-elected
 			begun <- true
 		}()
-		return nil
+		for _, runnable := range others {
+			err = errors.Join(err, mgr.Add(runnable))
+		}
+		return err
 	})
 	next(r, begun)
+}
+
+func TestProcessExitsAfterATermIfItHasWaitedForElected(t *testing.T) {
+	r := newReplica(t)
+	r.awaitElected()
 
 	r.locks.HandOver(lock)
 
 	next(r, r.exits)
+}
+
+func TestManagerThatStopsKeepsTheLockIfItHasWaitedForElected(t *testing.T) {
+	for _, hasFailed := range []bool{false, true} {
+		t.Run(strconv.FormatBool(hasFailed), func(t *testing.T) {
+			r := newReplica(t)
+			if hasFailed {
+				r.awaitElected(manager.RunnableFunc(func(context.Context) error { return errors.New("broken") }))
+			} else {
+				r.awaitElected()
+				r.stop()
+			}
+			if err := next(r, r.ended); (err != nil) != hasFailed {
+				t.Fatalf("the manager has returned %v", err)
+			}
+
+			rival := make(chan error, 1)
+			go func() {
+				rival <- r.locks.Pod().Lead(t.Context(), lock, func(context.Context, holdfast.Lease) error { return nil })
+			}()
+
+			none(r, rival, "another pod has led before the exit")
+			none(r, r.exits, "the shutdown was cut short")
+			r.locks.Revoke(lock)
+			next(r, r.exits)
+		})
+	}
 }
 
 // A secondCache stands for another cluster.
