@@ -242,12 +242,19 @@ final class Incidents {
         trial.awaitRestart();
     }
 
+    /**
+     * The kernel's count proves the fault. The pod's status does not, because containerd can miss the reason OOMKilled:
+     * https://github.com/containerd/containerd/issues/12260
+     */
     private static void useUpMemory(Trial trial) {
+        long before = oomKills(trial);
         endApplication(trial, "USR1");
-        Site.soon("the reason OOMKilled")
-                .until(() -> trial.firstPod().getStatus().getContainerStatuses().stream()
-                        .map(container -> container.getLastState().getTerminated())
-                        .anyMatch(end -> end != null && "OOMKilled".equals(end.getReason())));
+        assertThat(oomKills(trial)).as("the kernel's count of OOM kills").isGreaterThan(before);
+    }
+
+    private static long oomKills(Trial trial) {
+        String count = trial.site().shell().run(trial.firstPod(), "sed -n 's/^oom_kill //p' /proc/vmstat");
+        return Long.parseLong(count.strip());
     }
 
     /** All machines share this computer's disk. A kubelet evicts a pod above its limit as it does when a disk is full. */
