@@ -4,75 +4,94 @@ info:
   version: v1
   summary: Does this pod hold the lock, with which fencing token, and for how long?
   description: |
-    For the containers of the same pod, on 127.0.0.1 only. Each response is computed when it is written, so an expired lock is never
-    reported as held, even without a network. Read the clock, send the request, and count `validForMs` from that reading. Check it
-    before each guarded action, and send `fencingToken` to the resource.
+    The sidecar serves this API to the containers of its own pod, on 127.0.0.1 only. You need it if your language has no client. To do some
+    work only while your pod holds the lock `payments`, read your clock, and then send this request:
 
-    `validForMs` is the validity: no other pod holds the lock before it has passed, however the lock changes hands. Only you can end it
-    earlier, by `resign` with the token, by releasing a key, or by ending with your pod. In the last case, the next holder waits at least for
-    the rest of the validity or for the lock's `lockDelay`, whichever is shorter. That protects a query that outlives your process.
+    ```sh
+    curl http://127.0.0.1:4040/v1/locks/payments
+    ```
 
-    At most 2000 connections are open at once. For a new one, the oldest connection that is idle or has an unfinished request is closed.
-    A call that runs, waits or streams keeps its connection. If all have such a call, the new one is closed. A connection that is idle
-    for two minutes is closed as well.
+    In the pod that holds the lock, the response has `"held": true`, a `fencingToken`, and `validForMs`. You may work until `validForMs` has
+    passed, counted from your clock reading. Check that deadline before each guarded action, send `fencingToken` with each write to your
+    database, and repeat the request before the deadline. In the other pods, the response has `"held": false`, and `holder` names the holder.
 
-    A boolean may also be `True`, `TRUE` or `1`, and a whole number `7.0` or `"7"`.
+    ## Validity
 
-    Send a request within 10 seconds from its first byte. Unfinished requests and unread responses may take 3 MiB of memory together,
-    and beyond that the oldest gives way. In both cases the sidecar closes the connection. If it was waiting for the body, it first
-    responds with a problem of status 408 or 503. That call has not run, so you can send it again.
+    `validForMs` is the validity: no other pod holds the lock before this time has passed, however the lock changes hands. The sidecar computes
+    each response at the moment when it writes the response, so it never reports an expired lock as held, even without a network.
 
-    If only the sidecar restarts, after a crash or for an upgrade, your connections end and new ones are refused for a moment. Every
-    `validForMs` still holds, so work on until it has passed, and repeat your call. The new process resumes before its first response:
+    Only you can end the validity earlier: by `resign` with the token, by releasing a key, or by exiting because your pod ends. In the last case, the
+    next holder waits at least for the rest of the validity or for the lock's `lockDelay`, whichever is shorter. That protects a query that
+    outlives your process.
+
+    ## When the sidecar restarts
+
+    If only the sidecar restarts, after a crash or for an upgrade, your connections end, and new ones are refused for a moment. Every
+    `validForMs` that you have received still holds, so keep working until it has passed, and repeat your call. The new sidecar process resumes
+    the leases before it sends its first response:
 
     - Locks, shards and keys keep their `fencingToken`. Keys also keep their `leaseId`, deadline, `requestId` and Dapr's `lockOwner`.
-    - A lease that has expired meanwhile is never resumed. Neither is one that the sidecar could not save, or whose file the application has changed.
-    - A key of `hold` ends with its stream. The new process releases it when the last `validForMs` has certainly passed.
-    - A key with `autoRenew` that is less than 5 seconds old, and whose `leaseId` you have not used yet, may be unknown to you. Use its
-      `leaseId` or repeat its `requestId` within one `leaseDuration` after the restart, or the key is released.
-    - Calls that waited are forgotten, and so is each `requestId` whose lease had ended.
+    - A lease is not resumed if it has expired meanwhile, if the sidecar could not save it, or if the application has changed the sidecar's file.
+    - A key that you got with `hold` ends with its stream. The new process releases the key when the last `validForMs` has certainly passed.
+    - If you acquired a key with `autoRenew` less than 5 seconds before the restart, and have not used its `leaseId` yet, the sidecar cannot know
+      whether you got the response. Use the `leaseId` or repeat the `requestId` within one `leaseDuration` after the restart, or the key is released.
+    - The new process knows nothing of calls that were waiting, or of a `requestId` whose lease had ended.
 
-    A copy of a pod by `kubectl debug` takes no lock. Its sidecar responds to each call about a lock, a key or a lease with status 503 and a
-    problem that says so.
+    ## Connections
+
+    At most 2000 connections can be open at once. To make room for a new one, the sidecar closes the oldest connection that is idle or has an
+    unfinished request. It never closes a connection whose call is running, waiting or streaming. If all connections have such a call, it closes
+    the new one. It also closes any connection that has been idle for two minutes.
+
+    The sidecar closes your connection if you take more than 10 seconds to send a request, counted from its first byte. Unfinished requests and
+    unread responses may use 3 MiB of memory together, and beyond that the sidecar closes the oldest such connection. In both cases, if the sidecar was
+    waiting for the request's body, it first responds with status 408 or 503. The call has then not run, so you can send it again.
+
+    ## Requests and responses
+
+    In a request, you may also write a boolean as `True`, `TRUE` or `1`, and a whole number as `7.0` or `"7"`.
+
+    A copy of a pod that `kubectl debug` has made takes no lock. Its sidecar responds to each call about a lock, a key or a lease with status 503, and
+    the response explains why.
 servers:
   - url: http://127.0.0.1:4040
 tags:
   - name: locks
     description: |
-      The locks of this pod. The sidecar campaigns for those of mode Leader, and for shards while you poll.
+      These calls are about the locks of this pod. The sidecar campaigns for the locks of mode Leader by itself. It acquires shards only while you poll for them.
 
-      A request speaks for the whole pod, unless it has the header `Holdfast-Worker`. Then it speaks for one *worker*, such as one
-      process of a web server. Each term and each shard has one worker, and the pod's other workers wait as standbys. A worker does this:
+      A request applies to the whole pod, unless it has the header `Holdfast-Worker`. With that header it applies to one *worker*, such as one
+      process of a web server. Each term and each shard has one worker, and the pod's other workers wait as standbys. A worker follows these steps:
 
-      1. It opens `/events` as its dedicated connection, and opens it again if the sidecar closes it.
-      2. It polls the lock's state at once, after each event, and after `pollAfterMs`. Only a poll gives it validity. If no work runs yet, it repeats once a poll whose response took longer than `pollAfterMs`.
-      3. It names its terms in `Holdfast-Tokens` until their work has stopped. Then it resigns with the token.
-      4. It closes its connection only after its work has stopped. If its process exits in order and cannot resign, it sends a line break (CRLF) on that connection first.
+      1. It opens `/events` as its dedicated connection, and opens that connection again if the sidecar closes it.
+      2. It polls the lock's state at once, after each event, and when `pollAfterMs` has passed. Only a poll gives the worker validity. If a response took longer than `pollAfterMs`, the worker polls once more before it starts its work.
+      3. It sends the tokens of its terms in `Holdfast-Tokens` until the work of those terms has stopped. Then it resigns with the token.
+      4. It closes its connection only after its work has stopped. If its process exits normally but cannot resign, it first sends a line break (CRLF) on that connection, so that the exit does not count as a crash.
 
       | if a worker | then |
       |---|---|
-      | stops polling | No response extends its validity. One lease after its last poll, and after `lockDelay`, another worker or pod gets a new token. With `WhenHeld`, the pod keeps the lock and its token for its next worker. |
-      | closes its connection without resigning | A worker of this pod that first appears afterwards continues the term at once, with the same token. |
-      | is the second of its pod to do so within ten minutes | The term ends with its validity, and other pods go first. That does not apply with `WhenHeld`, or after the line break of a worker that has had the term for a second. |
-      | is the last of its pod to end or fall silent | The pod hands over when the term has ended and another pod waits. It gives up its shards in any case. Shards that a request without an id brings back go to the other pods again, if there are any. |
-      | still names its token during a hand-over | Its validity is extended for up to 30 seconds. Within those, the hand-over also waits for the lease of a silent worker. That does not apply to a pause, `maxHold`, a failed `appHealth`, the pod's end and `holdfast-run`. |
+      | stops polling | Its validity is no longer extended. One lease after its last poll, and after `lockDelay`, another worker or another pod gets a new token. With `WhenHeld`, the pod keeps the lock and its token for its next worker. |
+      | closes its connection without resigning | The sidecar assumes a crash. A worker of this pod that first appears after the crash continues the term at once, with the same token. |
+      | is the second worker of its pod to crash within ten minutes | The term ends when its validity has passed, and other pods get priority. This does not apply with `WhenHeld`. It also does not apply if the worker sent the line break, and had had the term for at least a second. |
+      | is the last worker of its pod to end or to stop polling | The pod hands over when the term has ended and another pod waits. The pod gives up its shards in any case. If a request without a worker's id makes the pod take shards again, they go back to the other pods, if there are any. |
+      | still sends its token during a hand-over | Its validity is extended for up to 30 seconds. If it stops polling, the hand-over waits for one lease after its last poll, within those 30 seconds. Neither applies to a pause, `maxHold`, a failed `appHealth`, the pod's end, or `holdfast-run`. |
   - name: processes
     description: |
-      A process with workers for several Leader locks can send their polls in one request, and use one connection for their events. That costs
-      the sidecar far less CPU. The process has a random id, and one worker for each lock. All rules for workers still apply to each one, and
-      each resigns by itself.
+      A process that has workers for several Leader locks can send all their polls in one request, and receive all their events on one connection. That costs
+      the sidecar far less CPU. The process has a random id, and one worker for each lock. All rules for workers still apply to each worker, and
+      each worker resigns by itself.
 
-      1. Open `/events` of the process instead of those of the locks, and open it again if the sidecar closes it.
-      2. Collect the polls that are due for a few milliseconds, and keep one request under way at a time. Never poll for a worker that has not asked.
-      3. When a worker ends after its work, send `ended` for it. Close the connection only after the work of all workers has stopped.
+      1. Open `/events` of the process instead of `/events` of each lock, and open it again if the sidecar closes it.
+      2. Collect the polls that become due within a few milliseconds, and send them in one request. Send only one such request at a time. Never send a poll that the worker itself has not asked for.
+      3. When a worker has finished its work and ends, send `ended` for it. Close the connection only after the work of all workers has stopped.
 
-      A sidecar up to 0.0.5 responds with 404. Each worker then uses the calls of its lock.
+      An older sidecar responds to these calls with 404. Each worker must then use the calls of its own lock.
   - name: keys
-    description: Keys of locks of mode Mutex. Each has one holder at a time.
+    description: These calls acquire the keys of a lock of mode Mutex. Each key has one holder at a time.
   - name: leases
-    description: Keys that are held. Each has the id that `acquire` returned.
+    description: These calls read, renew and release the keys that you hold. Each lease has the id that `acquire` returned.
   - name: drop-ins
-    description: The API of other sidecars, for their existing clients.
+    description: These calls imitate the API of other sidecars, so that programs which were written for those work unchanged.
   - name: description
 paths:
   /v1/locks:
@@ -80,7 +99,7 @@ paths:
       operationId: listLocks
       tags: [locks]
       summary: The state of every lock of this pod
-      description: For mode Shards this call does not count as polling, and guarantees nothing. Each `validForMs` of such a lock is 0.
+      description: For a lock of mode Shards, this call does not count as polling and guarantees nothing, so each `validForMs` of that lock is 0.
       responses:
         "200":
           description: One state per lock, by name.
@@ -102,15 +121,15 @@ paths:
       tags: [locks]
       summary: The state of a lock, now or as soon as this pod holds it
       description: |
-        For mode Shards the response lists the shards of this pod, which gets shards only while it polls. The first response comes when the other pods can see
-        this one, after 5 seconds at most, and usually has no shards yet. The pod hands them over 10 seconds after your last request, or after one lease if that is longer.
-        A worker gets each response at once, and only its own shards. `finished` and `more` then apply only to that worker.
+        For mode Shards, the response lists the shards of this pod. The pod gets shards only while it polls. The first response comes when the other pods can see
+        this pod, after 5 seconds at most, and usually lists no shards yet. The pod hands its shards over 10 seconds after your last request, or after one lease if that is longer.
+        A worker gets each response at once, and sees only its own shards. For a worker, `finished` and `more` apply only to that worker.
       parameters:
         - $ref: "#/components/parameters/Worker"
         - $ref: "#/components/parameters/Tokens"
         - name: until
           in: query
-          description: Responds as soon as this pod holds the lock, or with the state when `timeout` has passed. Only for mode Leader. A worker gets its response at once.
+          description: With `held`, the sidecar responds as soon as this pod holds the lock, or when `timeout` has passed. Only for mode Leader. A worker gets its response at once.
           schema: {type: string, enum: [held]}
           example: held
         - name: timeout
@@ -121,12 +140,12 @@ paths:
         - name: finished
           in: query
           description: |
-            Only for mode Shards. true: you work on no shard now. Shards that must go are released at once, so `leaving` is empty. Send
-            it only if one loop does all the work of this pod.
+            Only for mode Shards. With true, you say that you are working on no shard at the moment. Shards that must move to another pod are then released at once, so `leaving` is empty. Send
+            true only if one loop does all the work of this pod.
           schema: {type: boolean, default: false}
         - name: more
           in: query
-          description: "Only for mode Shards. false: this pod gets no further shard, until you poll without it."
+          description: Only for mode Shards. With false, this pod gets no further shard, until you poll without this parameter.
           schema: {type: boolean, default: true}
       responses:
         "200":
@@ -149,8 +168,8 @@ paths:
       tags: [locks]
       summary: The state of a lock, without a claim to it
       description: |
-        For status pages and health checks. This call joins no shards, delays no hand-over, and does not count as a sign of an application
-        that works. It guarantees nothing, so each `validForMs` is 0. Do not guard work with it. Sidecars of 0.0.5 and older respond with 404.
+        Use this call for status pages and health checks. It does not make the pod take shards, delays no hand-over, and does not count as a sign that the application
+        works. It guarantees nothing, so each `validForMs` is 0. Do not guard work with it. An older sidecar responds with 404.
       responses:
         "200":
           description: The state at the instant of the response.
@@ -170,7 +189,7 @@ paths:
       operationId: isHeld
       tags: [locks]
       summary: Whether this pod holds the lock, as a status code
-      description: For `curl -f`. Only for mode Leader.
+      description: Use this call with `curl -f` in scripts. Only for mode Leader.
       parameters:
         - $ref: "#/components/parameters/Worker"
         - $ref: "#/components/parameters/Tokens"
@@ -199,12 +218,12 @@ paths:
       tags: [locks]
       summary: Whether a pod of this cluster holds the lock, as a status code
       description: |
-        For cron jobs and load balancers, if clusters share the lock. If they do not, any holder is here. The response guarantees nothing,
-        so do not guard work with it. A pod that does not hold the lock asks the nodes, which takes half a second if one is silent.
-        A holder that has crashed counts until another pod takes the lock.
+        Use this call for cron jobs and load balancers if clusters share the lock. For a lock that is not shared, every holder is in this cluster. The response guarantees nothing,
+        so do not guard work with it. If this pod does not hold the lock, the sidecar asks the Redis nodes, which takes half a second if one of them does not respond.
+        A holder that has crashed counts as the holder until another pod takes the lock.
 
-        The health port, 4041, serves this path too, on every address of the pod. There `holder` has only the field `cluster`, a query
-        is ignored, and 100 calls may wait at once.
+        The health port, 4041, serves this path too, on every address of the pod. On that port, `holder` has only the field `cluster`, query parameters
+        are ignored, and at most 100 calls may wait at once.
       x-curl: -f
       responses:
         "200":
@@ -234,27 +253,27 @@ paths:
       tags: [locks]
       summary: Server-sent events of a lock
       description: |
-        The first event is `state`. It also follows when a warning no longer applies. The others:
+        The first event is `state`. The sidecar sends `state` again when a warning such as `at-risk` no longer applies. The other events are:
 
         - `acquired`: this pod holds the lock.
         - `at-risk`: a renewal failed, and less than half of the lease is left.
         - `handing-over`: this pod has to release the lock soon. Finish your work, and begin nothing new.
-        - `lost`: stop now. It is written before the lock is released.
+        - `lost`: stop now. The sidecar writes this event before it releases the lock.
         - `holder-changed`: another pod holds the lock, or none does.
         - `no-quorum`: too few Redis nodes vote.
 
-        The data is the lock's state as JSON, computed when the event is written. There is a comment line at least every 5 seconds, except on a worker's connection.
-        A slow reader may get some old events before the latest state. After some hours without a reader, the stream ends.
+        The data of each event is the lock's state as JSON, computed when the event is written. The sidecar writes a comment line at least every 5 seconds, except on a worker's connection.
+        A slow reader may get some old events before the latest state. If nobody reads the stream for some hours, the sidecar ends it.
 
-        For mode Shards an open stream counts as polling. Each event extends the validity of the shards that it lists, and a comment does not,
+        For mode Shards, an open stream counts as polling. Each event extends the validity of the shards that it lists, but a comment line does not,
         so poll again before `validForMs` has passed. Besides `state` and `no-quorum`, the events are:
 
         - `shards`: this pod has got a shard, must give one up, or has lost one. The data lists all its shards, and one event may bring
-          several changes. Stop the work on each shard that it does not list. It is written before that shard is released.
+          several changes. Stop the work on each shard that the data does not list. The sidecar writes the event before it releases that shard.
         - `at-risk`: as above, once for each shard. The field `shard` names it. `state` follows when no shard is at risk any more.
 
-        A worker gets only the event `poll`, at the beginning and when a term begins, is handed over or ends. Ignore its data, and poll.
-        This stream has no timeout, gives no validity, and does not count as polling.
+        A worker gets only the event `poll`: when the stream opens, and when a term begins, is handed over or ends. Ignore the event's data, and poll.
+        A worker's stream has no timeout, gives no validity, and does not count as polling.
       parameters:
         - $ref: "#/components/parameters/Worker"
       responses:
@@ -275,12 +294,12 @@ paths:
       tags: [locks]
       summary: Hand over
       description: |
-        Without `fencingToken` this pod begins to hand over. It holds the lock until the last `validForMs` has passed, ten
-        seconds at most, and does not extend it. With `fencingToken` the lock is released at once. Send it only when no process of
-        this pod works under that token any more.
+        Without `fencingToken`, this pod begins to hand over. It keeps the lock until the last `validForMs` has passed, which takes up to
+        10 seconds. If a worker reports that it is still stopping, the sidecar extends that worker's validity, and the hand-over takes up to 30 seconds.
+        With `fencingToken`, the lock is released at once. So send the token only when no process of this pod works under it any more.
 
-        For mode Shards, `shard` with `fencingToken` releases that shard at once. Without both, this pod hands over all its shards, and
-        the response is 202 even if it has none. Polling gets shards again when the shards have gone and `standDown` has passed.
+        For mode Shards, `shard` with `fencingToken` releases that shard at once. If you send neither field, this pod hands over all its shards, and
+        the response is 202 even if the pod has none. When the shards have moved and `standDown` has passed, polling makes the pod take shards again.
 
         A worker resigns only its own term or shards. While another worker of this pod waits, `standDown` lasts half a second at most.
       parameters:
@@ -304,7 +323,7 @@ paths:
                   minimum: 1
                   exclusiveMaximum: 9007199254740992
                 standDown:
-                  description: How long this pod does not campaign, from 1ms to 24h. The default is one second.
+                  description: How long this pod does not try to get the lock again, from 1ms to 24h. The default is one second.
                   $ref: "#/components/schemas/Duration"
             example: {standDown: 30s}
       responses:
@@ -343,10 +362,10 @@ paths:
       tags: [processes]
       summary: One connection for the workers of a process
       description: |
-        Each event is `poll`. Its data names the locks whose workers must poll, as in `{"locks":["payments"]}`. The first event names none, which means all.
+        Each event is `poll`. Its data names the locks whose workers must poll, as in `{"locks":["payments"]}`. The first event names no lock, which means that all workers must poll.
 
-        A worker uses this connection from its next poll on. If that worker has a dedicated connection, the sidecar ends it. A close by the process, and a line break
-        before it, count for each worker as they would on its dedicated connection. This stream has no timeout, gives no validity, and does not count as polling.
+        A worker uses this connection from its next poll on. If that worker has a dedicated connection, the sidecar closes the dedicated one. If the process closes this connection, with or without a line break
+        before the close, the effect on each worker is the same as on a dedicated connection. This stream has no timeout, gives no validity, and does not count as polling.
       responses:
         "200":
           description: The stream.
@@ -363,7 +382,7 @@ paths:
       operationId: pollLocks
       tags: [processes]
       summary: The polls of several workers
-      description: The polls run in their order. The sidecar may shorten a standby's `pollAfterMs`, so that its next poll shares a request with others.
+      description: The sidecar runs the polls in the order of the list. It may shorten a standby's `pollAfterMs`, so that the standby's next poll can share a request with other polls.
       requestBody:
         required: true
         description: At most 32768 bytes.
@@ -377,8 +396,8 @@ paths:
                 polls:
                   type: array
                   description: |
-                    Each has a `lock`, and the id of its `worker`. `fencingToken` names the term under which that worker still works or is stopping.
-                    With `"ended":true`, it is no poll, but says that the worker has ended after all its work. A term that it still has is released.
+                    Each entry has a `lock`, and the id of its `worker`. `fencingToken` names the term under which that worker still works or is stopping.
+                    An entry with `"ended":true` is not a poll. It says that the worker has finished all its work and has ended, so the sidecar releases any term that the worker still has.
                   items:
                     type: object
                     additionalProperties: false
@@ -407,7 +426,7 @@ paths:
       operationId: getKey
       tags: [keys]
       summary: Whether any pod holds a key, without acquiring it
-      description: The state that a quorum of Redis nodes shows now. It may change before you read it, so do not base decisions on it.
+      description: The response has the state that a quorum of Redis nodes shows now. That state may change before you read it, so do not base decisions on it.
       responses:
         "200":
           description: The state of the key.
@@ -427,8 +446,8 @@ paths:
       tags: [keys]
       summary: Acquire a key for a time
       description: |
-        The key is free again when it is released, when you have not renewed it for `leaseDuration`, or when this sidecar has been
-        gone for that long. If you hang up while you wait, or before you have read the response, the key is released.
+        The key is free again when you release it, when you have not renewed it for `leaseDuration`, or when this sidecar has been
+        gone for that long. If you close the connection while you wait, or before you have read the response, the key is released.
       requestBody:
         required: false
         description: At most 4096 bytes.
@@ -450,22 +469,22 @@ paths:
                   $ref: "#/components/schemas/Duration"
                 waitFor:
                   description: |
-                    Set this instead of `wait`, to wait only for a holder that has crashed, for one lease of that holder at most.
-                    With `overdue`, the call is refused at once while the holder's lease runs, and never gets the key by that holder's release.
-                    With `vanished`, it watches the holder until its next renewal, and gets the key if the holder releases it meanwhile.
+                    Set this instead of `wait` to wait only for a holder that has crashed. The call waits for one lease of that holder at most.
+                    With `overdue`, the call is refused at once while the holder's lease is still running, so it never gets the key when that holder releases it.
+                    With `vanished`, the call watches the holder until the holder's next renewal, and gets the key if the holder releases it meanwhile.
                   type: string
                   enum: [vanished, overdue]
                 autoRenew:
                   description: |
-                    true: the sidecar renews the key until it is released, `maxHold` has passed, or all containers of the application
-                    are down or have restarted. The death of a single process does not release it, so use `hold` for that. false, the default: the application
-                    renews.
+                    With true, the sidecar renews the key until you release it, until `maxHold` has passed, or until all containers of the application
+                    are down or have restarted. The death of a single process does not release the key, so use `hold` if you need that. With false, the default, the application
+                    must renew the key.
                   type: boolean
                 requestId:
                   description: |
-                    An id of your choice for this request. Send the same request again if the response did not arrive, and you get the same
-                    lease with status 200. The id is kept while the call waits, while the key is held, and for one leaseDuration
-                    afterwards. Of the ids whose leases have ended, the sidecar keeps the latest 10,000.
+                    An id of your choice for this request. If the response did not arrive, send the same request again, and you get the same
+                    lease with status 200. The sidecar remembers the id while the call waits, while the key is held, and for one leaseDuration
+                    afterwards. Of the ids whose leases have ended, it remembers only the latest 10,000.
                   type: string
                   pattern: "^[A-Za-z0-9_-]{1,64}$"
             example: {wait: 5s}
@@ -494,7 +513,7 @@ paths:
         "409":
           description: |
             Another caller holds the key, several callers compete for it, or its last holder released it with `keepFor`. A Problem without `holder`
-            means that this `requestId` was sent with other terms, or that its lease has ended. Use another one.
+            means that you have sent this `requestId` before with other parameters, or that its lease has ended. Use another `requestId`.
           content:
             application/problem+json:
               schema:
@@ -514,16 +533,16 @@ paths:
       tags: [keys]
       summary: Acquire a key, and hold it for as long as this stream stays open
       description: |
-        The sidecar renews the key, and releases it when the connection closes. When your process dies, its kernel closes the
-        connection. A process that is frozen keeps the key. The server-sent events:
+        The sidecar renews the key, and releases it when the connection closes. When your process dies, the kernel closes the
+        connection, so the key is released. A process that is frozen keeps the key. The stream has these server-sent events:
 
-        - `acquired`: the first one. You hold the key.
+        - `acquired`: the first event. You hold the key.
         - `at-risk`: a renewal failed, and less than half of the lease is left.
-        - `state`: that warning no longer applies.
-        - `lost`: the last one. Stop now. It is written before the key is released.
+        - `state`: the warning `at-risk` no longer applies.
+        - `lost`: the last event. Stop now. The sidecar writes this event before it releases the key.
 
-        The data is a Lease as JSON, computed when the event is written. There is a comment line at least every 5 seconds. If the
-        stream ends without `lost`, you do not hold the key either.
+        The data of each event is a Lease as JSON, computed when the event is written. The sidecar writes a comment line at least every 5 seconds. If the
+        stream ends without `lost`, you have lost the key all the same.
       parameters:
         - name: wait
           in: query
@@ -552,12 +571,12 @@ paths:
       tags: [keys]
       summary: Acquire several keys, or none
       description: |
-        The sidecar acquires the keys in a fixed order, so such calls never deadlock. While a call waits, it blocks its earlier keys.
+        The sidecar acquires the keys in a fixed order, so two such calls never deadlock. While a call waits for one key, it blocks the keys that it has already acquired.
         The lock must have `holders: 1`.
 
-        The `leaseId` reads, renews and releases all keys, but takes no `keepFor`. If one key is lost, the lease is gone, and the other
-        keys are released when their `validForMs` has passed. `maxHold` counts from the first key. Only a call that waits for
-        a whole lease, or a later call, gets the keys of a holder that has crashed. `lockDelay` then applies to each key in turn.
+        With the `leaseId`, you read, renew and release all keys together, but you cannot use `keepFor`. If one key is lost, the whole lease ends, and the other
+        keys are released when their `validForMs` has passed. `maxHold` counts from the acquisition of the first key. If the holder of the keys has crashed, a call gets them only if it waits for
+        a whole lease, or if it comes that much later. `lockDelay` then applies to each key in turn.
       requestBody:
         required: true
         description: At most 32768 bytes.
@@ -569,13 +588,13 @@ paths:
               required: [keys]
               properties:
                 keys:
-                  description: From 1 to 16 different keys, in any order. Each counts towards the pod's 1000.
+                  description: From 1 to 16 different keys, in any order. Each key counts towards the pod's limit of 1000 keys.
                   type: array
                   items: {type: string}
                 leaseDuration:
                   $ref: "#/components/schemas/Duration"
                 wait:
-                  description: For the whole call. The other parameters are those of a single key.
+                  description: How long the whole call may wait. The other fields mean the same as for a single key.
                   $ref: "#/components/schemas/Duration"
                 autoRenew: {type: boolean}
                 requestId:
@@ -605,7 +624,7 @@ paths:
         "403": {$ref: "#/components/responses/ForeignHost"}
         "404": {$ref: "#/components/responses/UnknownLock"}
         "409":
-          description: You hold none of the keys. The reasons are those of a single key, which `key` names.
+          description: You hold none of the keys. `key` names the key that was refused, and the reasons are the same as for a single key.
           content:
             application/problem+json:
               schema:
@@ -621,7 +640,7 @@ paths:
       operationId: listLeases
       tags: [leases]
       summary: The keys that this pod holds
-      description: For people and their tools, such as `kubectl holdfast keys`. The list guarantees nothing, and has no `leaseId`.
+      description: This list is meant for people and for tools such as `kubectl holdfast keys`. It guarantees nothing, and contains no `leaseId`.
       parameters:
         - name: lock
           in: query
@@ -657,8 +676,8 @@ paths:
         - name: keepFor
           in: query
           description: |
-            From 1s to 24h. No pod can acquire the key for this long. Use it for a job that must not run again soon. It is not a
-            lease. It ends by the clocks of the nodes, and the operator copies it to nodes that restart.
+            From 1s to 24h. No pod can acquire the key for this long after the release. Use it for a job that must not run again soon. This time is not a
+            lease. It ends by the clocks of the Redis nodes, and the operator copies it to Redis nodes that restart.
           schema: {$ref: "#/components/schemas/Duration"}
           example: 5m
       responses:
@@ -687,8 +706,8 @@ paths:
               properties:
                 leaseDuration:
                   description: |
-                    From 100ms to the maxLeaseDuration of the lock or its node set. The default is the last one. It applies to later renewals as well. A
-                    shorter one moves only your own deadline. If this sidecar vanishes, the key is free as late as before.
+                    From 100ms to the maxLeaseDuration of the lock or its node set. The default is the duration that you last asked for, so a new value applies to later renewals as well. A
+                    shorter value moves only your own deadline. If this sidecar vanishes, other pods still wait for the longer duration.
                   $ref: "#/components/schemas/Duration"
             example: {leaseDuration: 30s}
       responses:
@@ -713,7 +732,7 @@ paths:
       operationId: leaderName
       tags: [drop-ins]
       summary: The pod that holds the pod's first lock of mode Leader
-      description: The API of the leader-elector sidecars. Compare `name` with your own host name.
+      description: This is the API of the leader-elector sidecars. Your pod leads if `name` equals its host name.
       responses:
         "200":
           description: The holder.
@@ -727,7 +746,7 @@ paths:
     get:
       operationId: watchLeaderName
       tags: [drop-ins]
-      summary: The same as server-sent events without a name, at the beginning and on each change
+      summary: The holder's name as unnamed server-sent events, at the beginning and on each change
       responses:
         "200":
           description: The stream; the data of each event is a LeaderName as JSON.
@@ -746,18 +765,18 @@ paths:
       tags: [drop-ins]
       summary: Dapr's TryLock
       description: |
-        The lock, of mode Mutex, is Dapr's store, and the resource id is the key. The call does not wait for a holder that lives. You hold the key
-        until you unlock it or the expiry has passed, also if only the sidecar restarts. If the expiry exceeds the node set's
-        `maxLeaseDuration`, the sidecar takes a lease of that length and renews it.
+        Dapr's store is a lock of mode Mutex, and Dapr's resource id is a key of that lock. The call does not wait for a holder that is alive. You hold the key
+        until you unlock it or the expiry has passed, even if the sidecar restarts meanwhile. If the expiry exceeds the node set's
+        `maxLeaseDuration`, the sidecar takes a lease of `maxLeaseDuration` and renews it.
 
         Unlike in Dapr:
 
         - **A key can be lost before a long expiry, and you are not told.** That happens if the sidecar is dead, frozen or cut off from
           most Redis nodes for `maxLeaseDuration`, one minute by default. If that would do harm, use `acquire` and its fencing token.
         - **After the holder's sidecar has died, a call can take one lease**: the holder's expiry or `maxLeaseDuration`, whichever is
-          shorter. Calls fail at once until that lease should have ended. The next one watches the key, and then succeeds.
-        - If the holder's pod ends in order, the nodes refuse the key until the expiry, as after `keepFor`, but for 24 hours at most.
-        - After an expiry or a death, the next successful call waits for the lock's `lockDelay`, which is 0s by default.
+          shorter. Calls fail at once until that lease should have ended. The next call watches the key for one lease, and then succeeds.
+        - If the holder's pod shuts down normally, the Redis nodes refuse the key until the expiry, as after `keepFor`, but for 24 hours at most.
+        - After an expiry or the death of the holder's sidecar, the next successful call waits for the lock's `lockDelay`, which is 0s by default.
         - All applications that name the lock share its keys. Dapr separates them by app id, so give each application its own lock.
         - The sidecar speaks only HTTP, as curl and Dapr's JavaScript SDK do. The SDKs for Java and Go lock over gRPC.
 
@@ -903,10 +922,10 @@ components:
       in: path
       required: true
       description: |
-        Any text in UTF-8, encoded as in a URL (a slash is %2F), within a request line of 4096 bytes. A key with more than 256 characters
-        stands for `sha256:` and the SHA-256 of its bytes in hex. For that, a space, `%`, `#` and each byte outside printable ASCII count as three.
+        Any text in UTF-8, encoded as in a URL (a slash is %2F). The whole request line must fit into 4096 bytes. The sidecar replaces a key of more than 256 characters
+        with `sha256:` and the SHA-256 of the key's bytes in hex. In that count, a space, `%`, `#` and each byte outside printable ASCII count as three characters.
         Keys are compared byte by byte, so
-        letter case counts, and `ä` differs from `a` with a combining mark. Avoid `.` and `..`, which clients remove from a path.
+        letter case matters, and `ä` differs from `a` with a combining mark. Avoid the keys `.` and `..`, because HTTP clients remove them from a path.
       example: order-7
       schema: {type: string, minLength: 1}
     LeaseId:
@@ -933,7 +952,7 @@ components:
       in: header
       description: |
         Up to 128 fencing tokens, separated by commas, under which the worker still works or is stopping. In mode Leader, a worker that
-        names one gets no other term.
+        sends a token here gets no new term.
       schema: {type: string}
   responses:
     LockState:
@@ -999,12 +1018,12 @@ components:
         application/problem+json:
           schema: {$ref: "#/components/schemas/Problem"}
     NoQuorum:
-      description: Too few Redis nodes voted, or the sidecar stops. The problem says which nodes did not vote, and why.
+      description: Too few Redis nodes voted, or the sidecar is stopping. The problem says which Redis nodes did not vote, and why.
       content:
         application/problem+json:
           schema: {$ref: "#/components/schemas/Problem"}
     Stopping:
-      description: The sidecar stops, because its pod ends.
+      description: The sidecar is stopping, because its pod is ending.
       content:
         application/problem+json:
           schema: {$ref: "#/components/schemas/Problem"}
@@ -1014,7 +1033,7 @@ components:
         application/problem+json:
           schema: {$ref: "#/components/schemas/DaprProblem"}
     UnknownLock:
-      description: This pod has no such lock, or it has another mode. The problem says which locks there are.
+      description: This pod has no such lock, or the lock has another mode. The problem lists the pod's locks.
       content:
         application/problem+json:
           schema: {$ref: "#/components/schemas/Problem"}
@@ -1058,7 +1077,7 @@ components:
           exclusiveMaximum: 9007199254740992
         validForMs:
           type: integer
-          description: How long no other pod can hold the lock, or your slot of it, unless you or your pod end first. At most 10000, and 0 if this pod does not hold it.
+          description: How long no other pod can hold the lock, or your slot of it, unless you resign or your pod ends first. At most 10000, and 0 if this pod does not hold the lock.
           minimum: 0
         handingOver:
           type: boolean
@@ -1068,7 +1087,7 @@ components:
           oneOf:
             - $ref: "#/components/schemas/Holder"
             - type: "null"
-          description: The pod that holds the lock, as far as this pod knows. One of them if there are several.
+          description: The pod that holds the lock, as far as this pod knows. If the lock has several holders, this is one of them.
         quorum: {$ref: "#/components/schemas/Quorum"}
         waitedMs:
           type: integer
@@ -1085,7 +1104,7 @@ components:
       properties:
         polls:
           type: array
-          description: null stands for `ended`, and for a poll that did not run. Repeat such a poll with `GET /v1/locks/{lock}`, which gives the reason.
+          description: An entry is null for `ended`, and for a poll that the sidecar did not run. Repeat such a poll with `GET /v1/locks/{lock}`, whose response gives the reason.
           items:
             oneOf:
               - $ref: "#/components/schemas/Poll"
@@ -1113,13 +1132,13 @@ components:
         state:
           type: string
           enum: [Serving, NoQuorum, Stopping, OtherShardCount]
-          description: With OtherShardCount this pod takes no shard, because a pod with another number of shards lives.
+          description: With OtherShardCount, this pod takes no shard, because a running pod uses a different number of shards.
         message:
           type: string
           description: Why this pod has no shard. Only with OtherShardCount, or with Serving while `shards` is empty.
         held:
           type: boolean
-          description: Always false, so that no program takes its shards for leadership.
+          description: Always false, so that a program which expects a Leader lock does not take this pod for the leader.
         of:
           type: integer
           minimum: 2
@@ -1135,7 +1154,7 @@ components:
         leaving:
           type: array
           items: {$ref: "#/components/schemas/Shard"}
-          description: Shards that are yours until their `validForMs` has passed, which is extended only for a worker that is still stopping. Finish them, and begin nothing new.
+          description: Shards that are moving to another pod. They are yours until their `validForMs` has passed, which is extended only for a worker that is still stopping. Finish their work, and begin nothing new.
         quorum: {$ref: "#/components/schemas/Quorum"}
         shard:
           type: integer
@@ -1162,7 +1181,7 @@ components:
         validForMs:
           type: integer
           minimum: 0
-          description: How long no other pod can own this shard, unless you or your pod end first. At most 10000.
+          description: How long no other pod can own this shard, unless you give it up or your pod ends first. At most 10000.
         shardSelector:
           type: string
           description: |
@@ -1246,7 +1265,7 @@ components:
           description: The token of each key. A long key has its `sha256:` name here. Tokens of two keys are not comparable.
         validForMs:
           type: integer
-          description: The least of all keys.
+          description: The shortest validity of all keys.
         waitedMs: {type: integer}
     KeyState:
       type: object
@@ -1363,8 +1382,8 @@ components:
       type: string
       enum: [released, expired, lost, max-hold, fewer-holders, abandoned, stopped, restarted]
       description: |
-        Why you do not hold the key any more. `expired`: the application did not renew it in time. `lost`: too few Redis nodes did.
-        `restarted`: the sidecar restarted, and the key belonged to a stream, or you did not ask for it in time.
+        Why you do not hold the key any more. `expired`: the application did not renew the key in time. `lost`: too few Redis nodes renewed it.
+        `restarted`: the sidecar restarted, and either the key belonged to a stream, or you did not use its `leaseId` in time.
     LeaderName:
       type: object
       additionalProperties: false
@@ -1418,7 +1437,7 @@ components:
             - type: "null"
         key:
           type: string
-          description: Only if the request named several keys. The one that was refused.
+          description: The key that was refused. Present only if the request named several keys.
         retryAfterMs:
           type: integer
           minimum: 1
