@@ -47,10 +47,12 @@ spec:
             description: "The desired state. Every field has a default."
             properties:
               appHealth:
-                description: "A health check of the application. A pod campaigns after\
-                  \ the check has succeeded, and hands over when it fails. With holdfast.dev/start:\
-                  \ WhenHeld, a pod campaigns at once, and after a refused connection,\
-                  \ failures do not count until the next success. Only for mode Leader."
+                description: "A health check of the application. A pod tries to get\
+                  \ the lock only after the check has succeeded, and hands over when\
+                  \ the check fails. With holdfast.dev/start: WhenHeld, a pod tries\
+                  \ at once, because its application has not started yet. If the check's\
+                  \ connection is refused in such a pod, failures do not count until\
+                  \ the next success. Only for mode Leader."
                 properties:
                   failureThreshold:
                     default: 3
@@ -185,8 +187,9 @@ spec:
                     \ <= duration('10m'))"
               lockDelay:
                 default: "0s"
-                description: "Extra time without a holder after the last one vanished,\
-                  \ became unhealthy, or ended with its pod before its validity."
+                description: "How much longer the next holder waits if the last holder\
+                  \ vanished, became unhealthy, or ended with its pod before its validity\
+                  \ had passed."
                 maxLength: 24
                 type: "string"
                 x-kubernetes-validations:
@@ -209,10 +212,11 @@ spec:
                   rule: "!self.matches('^(0|(([0-9]+[.]?[0-9]*|[.][0-9]+)(ns|us|µ\
                     s|ms|s|m|h))+)$') || (duration(self) >= duration('1s'))"
               maxLeaseDuration:
-                description: "The longest lease that a caller gets for a key. By default\
-                  \ that is maxLeaseDuration of the node set, and all locks of the\
-                  \ namespace then wait for so long after a restart of most Redis\
-                  \ nodes. Only for mode Mutex."
+                description: "The longest lease that a caller gets for a key. The\
+                  \ default is maxLeaseDuration of the node set. If most nodes of\
+                  \ the cluster's Redis restart empty, all locks of the namespace\
+                  \ wait for this long, so set it no higher than your callers need.\
+                  \ Only for mode Mutex."
                 maxLength: 24
                 type: "string"
                 x-kubernetes-validations:
@@ -236,16 +240,16 @@ spec:
                 - message: "mode never changes; make a new lock"
                   rule: "self == oldSelf"
               nodeSet:
-                description: "The RedisNodeSet of the lock's namespace whose nodes\
-                  \ vote on the lock. Leave it out to use the cluster's Redis. It\
-                  \ never changes. To move the lock, delete it and apply it again."
+                description: "The RedisNodeSet of the lock's namespace whose Redis\
+                  \ nodes vote on the lock. Leave it out to use the cluster's Redis.\
+                  \ It never changes. To move the lock, delete it and apply it again."
                 maxLength: 40
                 minLength: 1
                 type: "string"
                 x-kubernetes-validations:
                 - message: "nodeSet never changes, because running pods keep voting\
-                    \ on the old nodes; delete the lock and apply it again to move\
-                    \ it"
+                    \ on the old Redis nodes; to move the lock, delete it and apply\
+                    \ it again"
                   rule: "self == oldSelf"
                 - message: "leave nodeSet out to use the cluster's Redis; it names\
                     \ a RedisNodeSet of the lock's own namespace"
@@ -257,9 +261,9 @@ spec:
               prefer:
                 description: "Labels of the pods that should hold the lock, the best\
                   \ first. A pod has the rank of the first entry that it fully matches.\
-                  \ Other pods come last, and are never excluded. The lock moves back\
-                  \ to a better pod that has been ready for 5 minutes. Only for mode\
-                  \ Leader with one holder."
+                  \ Pods that match no entry come last, but can still hold the lock.\
+                  \ The lock moves back to a better pod that has been ready for 5\
+                  \ minutes. Only for mode Leader with one holder."
                 items:
                   additionalProperties:
                     maxLength: 317
@@ -283,16 +287,17 @@ spec:
                   rule: "self.all(labels, labels.all(name, labels[name].matches('^([A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?$')))"
               shards:
                 description: "How many shards the pods divide among them. Choose about\
-                  \ four for each pod. Another number pauses the lock for some seconds,\
-                  \ and restarts no pod. Required in mode Shards, and only for it."
+                  \ four for each pod. If you change the number, the lock pauses for\
+                  \ some seconds, and no pod restarts. Required in mode Shards, and\
+                  \ not allowed in other modes."
                 format: "int64"
                 maximum: 64.0
                 minimum: 2.0
                 type: "integer"
               suspend:
                 description: "Pauses the lock: its holders hand over, and no pod acquires\
-                  \ it until you remove this field. The condition Suspended says when\
-                  \ that is certain. Not for mode Mutex."
+                  \ it until you remove this field. The condition Suspended is True\
+                  \ when it is certain that no pod holds the lock. Not for mode Mutex."
                 type: "boolean"
             type: "object"
             x-kubernetes-validations:
@@ -300,16 +305,16 @@ spec:
               rule: "self.mode == 'Leader' || !has(self.exposure) || (self.exposure.readinessGate\
                 \ != 'Holder' && !has(self.exposure.service))"
             - message: "nodeSet cannot be added or removed, because running pods keep\
-                \ voting on the old nodes; delete the lock and apply it again to move\
-                \ it"
+                \ voting on the old Redis nodes; to move the lock, delete it and apply\
+                \ it again"
               rule: "has(self.nodeSet) == has(oldSelf.nodeSet)"
             - message: "appHealth is only for locks of mode Leader; remove it"
               rule: "!has(self.appHealth) || self.mode == 'Leader'"
             - message: "suspend is only for locks of mode Leader or Shards; remove\
                 \ it, and stop the callers of this lock instead"
               rule: "!has(self.suspend) || !self.suspend || self.mode != 'Mutex'"
-            - message: "mode Shards needs shards; take 4 times as many as you will\
-                \ ever have pods, such as shards: 16"
+            - message: "mode Shards needs shards; take 4 times as many shards as you\
+                \ have pods, such as shards: 16"
               rule: "has(self.shards) || !has(self.mode) || self.mode != 'Shards'"
             - message: "shards is only for locks of mode Shards; set mode: Shards\
                 \ in a new lock, or remove it"
@@ -335,8 +340,8 @@ spec:
             description: "The observed state, written by the operator."
             properties:
               barred:
-                description: "True from a pause until every Redis node has confirmed\
-                  \ its end. Otherwise absent."
+                description: "True from the beginning of a pause until every Redis\
+                  \ node has confirmed that the pause is over. Otherwise absent."
                 type: "boolean"
               candidates:
                 description: "How many pods of the lock have a running sidecar, including\
@@ -349,13 +354,13 @@ spec:
                 maxLength: 63
                 type: "string"
               clusters:
-                description: "The clusters that share the lock, as its nodes show\
-                  \ them. Absent while too few Redis nodes respond."
+                description: "The clusters that share the lock, as its Redis nodes\
+                  \ show them. Absent while too few Redis nodes respond."
                 items:
                   properties:
                     candidates:
-                      description: "How many of its pods hold the lock or could take\
-                        \ it over."
+                      description: "How many pods of that cluster hold the lock or\
+                        \ could take it over."
                       format: "int64"
                       type: "integer"
                     name:
@@ -363,17 +368,18 @@ spec:
                       maxLength: 63
                       type: "string"
                     suspended:
-                      description: "True if the lock has spec.suspend there, which\
-                        \ pauses it in all clusters."
+                      description: "True if the lock has spec.suspend in that cluster,\
+                        \ which pauses it in all clusters."
                       type: "boolean"
                   type: "object"
                 maxItems: 9
                 type: "array"
               conditions:
-                description: "Ready, NodeSetReady and Held. With spec.suspend, also\
-                  \ Suspended. With spec.prefer, also Preferred. Across clusters,\
-                  \ also StandbyReady. With the annotation holdfast.dev/hand-over,\
-                  \ also HandedOver."
+                description: "Every lock has Ready, NodeSetReady and Held. Degraded\
+                  \ appears while a holder does not work, Redis contradicts a pod,\
+                  \ or a WhenHeld pod runs without the lock. A lock also has Suspended\
+                  \ with spec.suspend, Preferred with spec.prefer, StandbyReady if\
+                  \ clusters share it, and HandedOver with the annotation holdfast.dev/hand-over."
                 items:
                   properties:
                     lastTransitionTime:
@@ -423,13 +429,13 @@ spec:
               heldBy:
                 description: "The names of the pods that hold the lock, for kubectl\
                   \ get. A pod of another cluster is pod.cluster. In mode Shards,\
-                  \ each with its number of shards."
+                  \ each name comes with the pod's number of shards."
                 maxLength: 2048
                 type: "string"
               history:
                 description: "The last 20 terms, newest last. A lock with many holders\
-                  \ keeps all terms that still run, and 10 that have ended; in mode\
-                  \ Shards, 32. Absent in mode Mutex."
+                  \ keeps all terms that still run, and 10 that have ended. In mode\
+                  \ Shards, it keeps 32 that have ended. Absent in mode Mutex."
                 items:
                   properties:
                     ended:
@@ -439,11 +445,11 @@ spec:
                       maxLength: 64
                       type: "string"
                     fencingToken:
-                      description: "Its fencing token."
+                      description: "The term's fencing token."
                       format: "int64"
                       type: "integer"
                     message:
-                      description: "More about the end, for people."
+                      description: "A sentence for people about why the term ended."
                       maxLength: 256
                       type: "string"
                     pod:
@@ -457,8 +463,8 @@ spec:
                       maxLength: 64
                       type: "string"
                     slot:
-                      description: "Its slot or shard, from 0. Absent if the lock\
-                        \ had one holder."
+                      description: "The term's slot or shard, from 0. Absent if the\
+                        \ lock had one holder."
                       format: "int64"
                       type: "integer"
                     until:
@@ -470,8 +476,8 @@ spec:
                 maxItems: 96
                 type: "array"
               holder:
-                description: "The first of holders, or the holder in another cluster.\
-                  \ Absent if no pod holds the lock, and in mode Shards."
+                description: "The first entry of holders, or the holder in another\
+                  \ cluster. Absent if no pod holds the lock, and in mode Shards."
                 properties:
                   cluster:
                     description: "The pod's cluster. Absent unless clusters share\
@@ -545,8 +551,8 @@ spec:
                 type: "integer"
               shards:
                 description: "The number of shards that the pods divide. It differs\
-                  \ from spec.shards while pods with an older number live. Only in\
-                  \ mode Shards."
+                  \ from spec.shards while pods that use an earlier number still run.\
+                  \ Only in mode Shards."
                 format: "int64"
                 type: "integer"
               transitions:

@@ -46,9 +46,9 @@ spec:
                 properties:
                   clusters:
                     description: "The clusters that share the locks of this set, by\
-                      \ the chart's clusterName. Apply the same set in each, with\
-                      \ the same namespace and name. Do not list witness sites. Remove\
-                      \ a cluster that is gone for good."
+                      \ the chart's clusterName. Apply the same set in each cluster,\
+                      \ with the same namespace and name. Do not list witness sites.\
+                      \ Remove a cluster that is gone for good."
                     items:
                       maxLength: 317
                       type: "string"
@@ -63,22 +63,22 @@ spec:
                       rule: "self.all(name, self.exists_one(other, other == name))"
                   credentialsSecret:
                     description: "A Secret with the keys username, password and, for\
-                      \ TLS, ca.crt. To run a node with TLS, the operator also needs\
-                      \ ca.key."
+                      \ TLS, ca.crt. If the operator runs a Redis node with TLS, the\
+                      \ Secret also needs ca.key."
                     maxLength: 253
                     minLength: 1
                     type: "string"
                   durable:
                     description: "Whether each Redis node keeps everything through\
                       \ a restart: appendonly yes, appendfsync always, and a volume.\
-                      \ It then votes again at once. Holdfast can check only appendonly.\
-                      \ A set with storage is durable anyway if the operators run\
-                      \ all its nodes."
+                      \ A durable Redis node votes again at once after a restart.\
+                      \ Holdfast can check only appendonly. A set with storage is\
+                      \ always durable if the operators run all its Redis nodes."
                     type: "boolean"
                   endpoints:
-                    description: "The nodes as host:port, without redis://. List 1,\
-                      \ 3, 5, 7 or 9. Each must be a server of its own. Write either\
-                      \ this or nodes."
+                    description: "The Redis nodes as host:port, without redis://.\
+                      \ List 1, 3, 5, 7 or 9. Each must be a separate server. Set\
+                      \ either endpoints or nodes."
                     items:
                       maxLength: 317
                       type: "string"
@@ -89,7 +89,7 @@ spec:
                     - message: "list 1, 3, 5, 7 or 9 endpoints"
                       rule: "size(self) in [1, 3, 5, 7, 9]"
                     - message: "endpoints never changes, because running sidecars\
-                        \ stay on the old nodes; make a new node set"
+                        \ stay on the old Redis nodes; make a new node set"
                       rule: "self == oldSelf"
                     - message: "write an endpoint as host:port, without redis://;\
                         \ instead of rediss://, set external.tls to Enabled"
@@ -113,8 +113,8 @@ spec:
                       rule: "oldSelf.hasValue() || self.all(e, e.matches('://|[@,;[:space:]]')\
                         \ || e.matches(r'^([A-Za-z0-9._-]+|\\[[A-Za-z0-9.:%_-]+\\\
                         ]|[0-9A-Fa-f]*:[0-9A-Fa-f:]*:[0-9A-Fa-f.]+):0*([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5])$'))"
-                    - message: "an endpoint is listed twice; each node must be a server\
-                        \ of its own"
+                    - message: "an endpoint is listed twice; each Redis node must\
+                        \ be a separate server"
                       optionalOldSelf: true
                       rule: "oldSelf.hasValue() || self.all(e, self.exists_one(other,\
                         \ other == e))"
@@ -122,12 +122,13 @@ spec:
                     additionalProperties:
                       properties:
                         address:
-                          description: "Where all clusters reach the node, as host:port."
+                          description: "Where all clusters reach the Redis node, as\
+                            \ host:port."
                           maxLength: 317
                           type: "string"
                           x-kubernetes-validations:
                           - message: "an address never changes, because running sidecars\
-                              \ stay on the old nodes; make a new node set"
+                              \ stay on the old Redis nodes; make a new node set"
                             rule: "self == oldSelf"
                           - message: "write an address as host:port, without redis://;\
                               \ instead of rediss://, set external.tls to Enabled"
@@ -143,7 +144,7 @@ spec:
                         run:
                           default: false
                           description: "Whether the operator of the cluster with this\
-                            \ name runs the node. Otherwise somebody else does."
+                            \ name runs the Redis node. If false, you run it yourself."
                           type: "boolean"
                           x-kubernetes-validations:
                           - message: "run never changes; make a new node set"
@@ -152,8 +153,8 @@ spec:
                           additionalProperties:
                             maxLength: 317
                             type: "string"
-                          description: "Annotations of the node's Service, for a cloud's\
-                            \ load balancer or for ExternalDNS."
+                          description: "Annotations of the Redis node's Service, for\
+                            \ a cloud's load balancer or for ExternalDNS."
                           maxProperties: 20
                           type: "object"
                           x-kubernetes-validations:
@@ -161,9 +162,9 @@ spec:
                             rule: "self.all(name, size(name) <= 317)"
                         serviceType:
                           default: "LoadBalancer"
-                          description: "The type of the node's Service. The address\
-                            \ has the port of a LoadBalancer, or the nodePort of a\
-                            \ NodePort."
+                          description: "The type of the Redis node's Service. The\
+                            \ port in address becomes the port of a LoadBalancer,\
+                            \ or the nodePort of a NodePort."
                           enum:
                           - "LoadBalancer"
                           - "NodePort"
@@ -172,13 +173,13 @@ spec:
                       - "address"
                       type: "object"
                       x-kubernetes-validations:
-                      - message: "only a node that the operator runs has a Service;\
+                      - message: "only a Redis node that the operator runs has a Service;\
                           \ add run: true, or remove serviceType and serviceAnnotations"
                         rule: "self.run || !has(self.serviceAnnotations) && self.serviceType\
                           \ == 'LoadBalancer'"
-                    description: "Instead of endpoints: 1, 3, 5, 7 or 9 nodes, each\
-                      \ under the clusterName of its cluster. Each must be a server\
-                      \ of its own. It needs clusters."
+                    description: "Instead of endpoints: 1, 3, 5, 7 or 9 Redis nodes,\
+                      \ each under the clusterName of its cluster. Each must be a\
+                      \ separate server. If you set nodes, also set clusters."
                     maxProperties: 9
                     minProperties: 1
                     type: "object"
@@ -191,15 +192,15 @@ spec:
                     - message: "the names of nodes never change; make a new node set"
                       rule: "size(self) == size(oldSelf) && self.all(name, name in\
                         \ oldSelf)"
-                    - message: "an address is listed twice; each node must be a server\
-                        \ of its own"
+                    - message: "an address is listed twice; each Redis node must be\
+                        \ a separate server"
                       rule: "self.all(a, self.exists_one(b, self[a].address == self[b].address))"
                     - message: "a name has at most 317 characters"
                       rule: "self.all(name, size(name) <= 317)"
                   tls:
                     default: "Off"
-                    description: "Whether connections to the nodes use TLS: Enabled\
-                      \ or Disabled. \"On\" and \"Off\" are their older names."
+                    description: "Whether connections to the Redis nodes use TLS:\
+                      \ Enabled or Disabled. \"On\" and \"Off\" are their older names."
                     enum:
                     - "Disabled"
                     - "Enabled"
@@ -216,12 +217,12 @@ spec:
                 - message: "nodes needs clusters; list the clusters whose pods use\
                     \ the locks"
                   rule: "!has(self.nodes) || has(self.clusters)"
-                - message: "a node that the operator runs needs credentialsSecret;\
+                - message: "a Redis node that the operator runs needs credentialsSecret;\
                     \ name a Secret with username and password"
                   rule: "has(self.credentialsSecret) || !(has(self.nodes) && self.nodes.exists(n,\
                     \ self.nodes[n].run))"
-                - message: "tls never changes if the operator runs a node; make a\
-                    \ new node set"
+                - message: "tls never changes if the operator runs a Redis node; make\
+                    \ a new node set"
                   rule: "(self.tls in ['Enabled', 'On']) == (oldSelf.tls in ['Enabled',\
                     \ 'On']) || !(has(self.nodes) && self.nodes.exists(n, self.nodes[n].run))"
                 - message: "clusters cannot be added or removed, because a shared\
@@ -255,7 +256,8 @@ spec:
               maxLeaseDuration:
                 default: "1m"
                 description: "The longest lease on this node set, from 1s to 10m.\
-                  \ A node that may have lost data cannot vote for at least this long."
+                  \ A Redis node that may have lost data cannot vote for at least\
+                  \ this long."
                 maxLength: 24
                 type: "string"
                 x-kubernetes-validations:
@@ -271,8 +273,9 @@ spec:
                     s|ms|s|m|h))+)$') || (duration(self) == duration(oldSelf))"
               nodes:
                 default: 3
-                description: "How many independent masters: 1, 3, 5, 7 or 9. One tolerates\
-                  \ no failure, three tolerate one."
+                description: "How many Redis nodes the set has: 1, 3, 5, 7 or 9. Each\
+                  \ is an independent master. A set of one tolerates no failure, and\
+                  \ a set of three tolerates one."
                 format: "int64"
                 type: "integer"
                 x-kubernetes-validations:
@@ -380,8 +383,8 @@ spec:
                     type: "array"
                 type: "object"
               storage:
-                description: "A volume for each Redis node. Without it, a node that\
-                  \ restarts loses its data and goes into quarantine."
+                description: "A volume for each Redis node. Without it, a Redis node\
+                  \ that restarts loses its data and goes into quarantine."
                 properties:
                   size:
                     description: "The volume's size, such as 1Gi."
@@ -411,8 +414,8 @@ spec:
                   rule: "self == oldSelf"
               tls:
                 default: "Off"
-                description: "Whether connections to the nodes use TLS: Enabled or\
-                  \ Disabled. \"On\" and \"Off\" are their older names."
+                description: "Whether connections to the Redis nodes use TLS: Enabled\
+                  \ or Disabled. \"On\" and \"Off\" are their older names."
                 enum:
                 - "Disabled"
                 - "Enabled"
@@ -421,7 +424,7 @@ spec:
                 type: "string"
                 x-kubernetes-validations:
                 - message: "tls never changes, because running pods could not reach\
-                    \ the nodes; make a new node set"
+                    \ the Redis nodes; make a new node set"
                   rule: "(self in ['Enabled', 'On']) == (oldSelf in ['Enabled', 'On'])"
             type: "object"
             x-kubernetes-validations:
@@ -432,13 +435,13 @@ spec:
             - message: "external nodes bring their own storage; remove storage"
               rule: "!has(self.external) || !has(self.storage) || (has(self.external.nodes)\
                 \ && self.external.nodes.exists(n, self.external.nodes[n].run))"
-            - message: "a node that the operator runs is durable only with a volume;\
-                \ add storage, or remove external.durable"
+            - message: "a Redis node that the operator runs is durable only with a\
+                \ volume; add storage, or remove external.durable"
               rule: "!has(self.external) || !has(self.external.durable) || !self.external.durable\
                 \ || has(self.storage) || !(has(self.external.nodes) && self.external.nodes.exists(n,\
                 \ self.external.nodes[n].run))"
-            - message: "nodes that the operators run with storage are durable; remove\
-                \ external.durable"
+            - message: "Redis nodes that the operators run with storage are durable;\
+                \ remove external.durable"
               rule: "!has(self.external) || !has(self.external.durable) || self.external.durable\
                 \ || !has(self.storage) || !has(self.external.nodes) || self.external.nodes.exists(n,\
                 \ !self.external.nodes[n].run)"
@@ -452,7 +455,9 @@ spec:
               conditions:
                 description: "Ready, Bootstrapped, QuorumAvailable, AllNodesVoting,\
                   \ UpToDate, NodesSpread and InUse. The cluster's Redis also has\
-                  \ CapacitySufficient, and a set with external.clusters has ClustersAgree."
+                  \ CapacitySufficient, and a set with external.clusters has ClustersAgree.\
+                  \ If this cluster's operator runs an entry of external.nodes, the\
+                  \ set also has LocalNodeReady."
                 items:
                   properties:
                     lastTransitionTime:
@@ -486,7 +491,7 @@ spec:
                 - "type"
                 x-kubernetes-list-type: "map"
               nodes:
-                description: "The nodes, in order."
+                description: "The Redis nodes, in order."
                 items:
                   properties:
                     address:
@@ -495,20 +500,20 @@ spec:
                       type: "string"
                     clusterIP:
                       description: "The IP address that sidecars use while DNS gives\
-                        \ no response. Not for external nodes."
+                        \ no response. Absent for external Redis nodes."
                       maxLength: 317
                       type: "string"
                     name:
-                      description: "The node's StatefulSet. For an external node,\
-                        \ its position in endpoints, from 0."
+                      description: "The Redis node's StatefulSet. For an external\
+                        \ Redis node, its position in endpoints, from 0."
                       maxLength: 317
                       type: "string"
                     reason:
-                      description: "Why the node does not vote."
+                      description: "Why the Redis node does not vote."
                       maxLength: 32768
                       type: "string"
                     state:
-                      description: "Whether the node votes."
+                      description: "Whether the Redis node votes."
                       enum:
                       - "Quarantined"
                       - "Unreachable"
@@ -526,12 +531,13 @@ spec:
                 format: "int64"
                 type: "integer"
               quorumExpectedAt:
-                description: "While locks wait for a quarantine, when the last of\
-                  \ them will probably have a quorum again. Not for external nodes."
+                description: "When all locks will probably have a quorum again. Present\
+                  \ only while locks wait for a quarantine, and never for external\
+                  \ Redis nodes."
                 maxLength: 317
                 type: "string"
               voting:
-                description: "How many nodes vote now."
+                description: "How many Redis nodes vote now."
                 format: "int64"
                 type: "integer"
             type: "object"

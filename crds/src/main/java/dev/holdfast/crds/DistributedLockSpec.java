@@ -29,9 +29,8 @@ import org.jspecify.annotations.Nullable;
         message = "exposure is only for locks of mode Leader; remove it")
 @ValidationRule(
         value = "has(self.nodeSet) == has(oldSelf.nodeSet)",
-        message =
-                "nodeSet cannot be added or removed, because running pods keep voting on the old nodes; delete the lock and"
-                        + " apply it again to move it")
+        message = "nodeSet cannot be added or removed, because running pods keep voting on the old Redis nodes;"
+                + " to move the lock, delete it and apply it again")
 @ValidationRule(
         value = "!has(self.appHealth) || self.mode == 'Leader'",
         message = "appHealth is only for locks of mode Leader; remove it")
@@ -41,7 +40,7 @@ import org.jspecify.annotations.Nullable;
                 "suspend is only for locks of mode Leader or Shards; remove it, and stop the callers of this lock instead")
 @ValidationRule(
         value = "has(self.shards) || !has(self.mode) || self.mode != 'Shards'",
-        message = "mode Shards needs shards; take 4 times as many as you will ever have pods, such as shards: 16")
+        message = "mode Shards needs shards; take 4 times as many shards as you have pods, such as shards: 16")
 @ValidationRule(
         value = "self.mode == 'Shards' || !has(self.shards)",
         message = "shards is only for locks of mode Shards; set mode: Shards in a new lock, or remove it")
@@ -79,14 +78,13 @@ public record DistributedLockSpec(
         int holders,
 
         @JsonPropertyDescription(
-                "The RedisNodeSet of the lock's namespace whose nodes vote on the lock. Leave it out to use the"
-                        + " cluster's Redis. It never changes. To move the lock, delete it and apply it again.")
+                "The RedisNodeSet of the lock's namespace whose Redis nodes vote on the lock. Leave it out"
+                        + " to use the cluster's Redis. It never changes. To move the lock, delete it and apply it again.")
         @Size(min = 1, max = 40)
         @ValidationRule(
                 value = "self == oldSelf",
-                message =
-                        "nodeSet never changes, because running pods keep voting on the old nodes; delete the lock and"
-                                + " apply it again to move it")
+                message = "nodeSet never changes, because running pods keep voting on the old Redis nodes;"
+                        + " to move the lock, delete it and apply it again")
         @ValidationRule(
                 value = "self != '" + PodContract.CLUSTER_NODE_SET + "'",
                 message =
@@ -111,7 +109,8 @@ public record DistributedLockSpec(
         Duration leaseDuration,
 
         @JsonPropertyDescription(
-                "Extra time without a holder after the last one vanished, became unhealthy, or ended with its pod before its validity.")
+                "How much longer the next holder waits if the last holder vanished, became unhealthy, or ended with"
+                        + " its pod before its validity had passed.")
         @SchemaFrom(type = String.class)
         @DurationField
         @ValidationRule(value = "duration(self) <= duration('10m')", message = "lockDelay must be at most 10m")
@@ -131,21 +130,23 @@ public record DistributedLockSpec(
         Exposure exposure,
 
         @JsonPropertyDescription(
-                "A health check of the application. A pod campaigns after the check has succeeded, and hands over when"
-                        + " it fails. With holdfast.dev/start: WhenHeld, a pod campaigns at once, and after a refused"
-                        + " connection, failures do not count until the next success. Only for mode Leader.")
+                "A health check of the application. A pod tries to get the lock only after the check has"
+                        + " succeeded, and hands over when the check fails. With holdfast.dev/start: WhenHeld, a pod"
+                        + " tries at once, because its application has not started yet. If the check's connection is"
+                        + " refused in such a pod, failures do not count until the next success. Only for mode Leader.")
         @Nullable
         AppHealth appHealth,
 
         @JsonPropertyDescription(
                 "Pauses the lock: its holders hand over, and no pod acquires it until you remove this field. The"
-                        + " condition Suspended says when that is certain. Not for mode Mutex.")
+                        + " condition Suspended is True when it is certain that no pod holds the lock."
+                        + " Not for mode Mutex.")
         @Nullable
         Boolean suspend,
 
-        @JsonPropertyDescription("How many shards the pods divide among them. Choose about four for each pod. Another "
-                + "number pauses the lock for some seconds, and restarts no pod. Required in mode Shards, "
-                + "and only for it.")
+        @JsonPropertyDescription("How many shards the pods divide among them. Choose about four for each pod. If you"
+                + " change the number, the lock pauses for some seconds, and no pod restarts. Required in mode"
+                + " Shards, and not allowed in other modes.")
         @Min(2)
         @Max(LockFile.MOST_SHARDS)
         @Nullable
@@ -153,7 +154,8 @@ public record DistributedLockSpec(
 
         @JsonPropertyDescription(
                 "Labels of the pods that should hold the lock, the best first. A pod has the rank of the "
-                        + "first entry that it fully matches. Other pods come last, and are never excluded. The "
+                        + "first entry that it fully matches. Pods that match no entry come last, but can"
+                        + " still hold the lock. The "
                         + "lock moves back to a better pod that has been ready for 5 minutes. Only for mode Leader "
                         + "with one holder.")
         @Size(max = Preference.MOST_ENTRIES)
@@ -173,8 +175,9 @@ public record DistributedLockSpec(
         List<Map<String, String>> prefer,
 
         @JsonPropertyDescription(
-                "The longest lease that a caller gets for a key. By default that is maxLeaseDuration of the node set, and"
-                        + " all locks of the namespace then wait for so long after a restart of most Redis nodes. Only for"
+                "The longest lease that a caller gets for a key. The default is maxLeaseDuration of the node"
+                        + " set. If most nodes of the cluster's Redis restart empty, all locks of the namespace"
+                        + " wait for this long, so set it no higher than your callers need. Only for"
                         + " mode Mutex.")
         @SchemaFrom(type = String.class)
         @DurationField

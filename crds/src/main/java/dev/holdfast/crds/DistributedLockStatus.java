@@ -12,12 +12,14 @@ import org.jspecify.annotations.Nullable;
 @JsonInclude(JsonInclude.Include.NON_NULL)
 public record DistributedLockStatus(
         @JsonPropertyDescription(
-                "Ready, NodeSetReady and Held. With spec.suspend, also Suspended. With spec.prefer, also Preferred."
-                        + " Across clusters, also StandbyReady. With the annotation holdfast.dev/hand-over, also HandedOver.")
+                "Every lock has Ready, NodeSetReady and Held. Degraded appears while a holder does not work, Redis"
+                        + " contradicts a pod, or a WhenHeld pod runs without the lock. A lock also has Suspended with"
+                        + " spec.suspend, Preferred with spec.prefer, StandbyReady if clusters share it, and HandedOver"
+                        + " with the annotation holdfast.dev/hand-over.")
         List<Condition> conditions,
 
         @JsonPropertyDescription(
-                "The first of holders, or the holder in another cluster. Absent if no pod holds the lock, and in mode"
+                "The first entry of holders, or the holder in another cluster. Absent if no pod holds the lock, and in mode"
                         + " Shards.")
         @Nullable
         Holder holder,
@@ -31,7 +33,7 @@ public record DistributedLockStatus(
 
         @JsonPropertyDescription(
                 "The names of the pods that hold the lock, for kubectl get. A pod of another cluster is pod.cluster."
-                        + " In mode Shards, each with its number of shards.")
+                        + " In mode Shards, each name comes with the pod's number of shards.")
         @Size(max = 2048)
         @Nullable
         String heldBy,
@@ -47,12 +49,14 @@ public record DistributedLockStatus(
 
         @JsonPropertyDescription(
                 "The last 20 terms, newest last. A lock with many holders keeps all terms that still run,"
-                        + " and 10 that have ended; in mode Shards, 32. Absent in mode Mutex.")
+                        + " and 10 that have ended. In mode Shards, it keeps 32 that have ended. Absent in mode Mutex.")
         @Size(max = LONGEST_HISTORY)
         @Nullable
         List<Turn> history,
 
-        @JsonPropertyDescription("True from a pause until every Redis node has confirmed its end. Otherwise absent.")
+        @JsonPropertyDescription(
+                "True from the beginning of a pause until every Redis node has confirmed that the pause is over."
+                        + " Otherwise absent.")
         @Nullable
         Boolean barred,
 
@@ -61,8 +65,9 @@ public record DistributedLockStatus(
         @Nullable
         String cluster,
 
-        @JsonPropertyDescription("The clusters that share the lock, as its nodes show them. Absent while too few Redis "
-                + "nodes respond.")
+        @JsonPropertyDescription(
+                "The clusters that share the lock, as its Redis nodes show them. Absent while too few Redis "
+                        + "nodes respond.")
         @Size(max = 9)
         @Nullable
         List<ClusterShare> clusters,
@@ -71,8 +76,8 @@ public record DistributedLockStatus(
         HandOverRequest handOver,
 
         @JsonPropertyDescription(
-                "The number of shards that the pods divide. It differs from spec.shards while pods with an older number"
-                        + " live. Only in mode Shards.")
+                "The number of shards that the pods divide. It differs from spec.shards while pods that use an"
+                        + " earlier number still run. Only in mode Shards.")
         @Nullable
         Integer shards) {
 
@@ -155,10 +160,11 @@ public record DistributedLockStatus(
             @JsonPropertyDescription("The cluster's name.") @Size(max = 63)
             String name,
 
-            @JsonPropertyDescription("How many of its pods hold the lock or could take it over.")
+            @JsonPropertyDescription("How many pods of that cluster hold the lock or could take it over.")
             int candidates,
 
-            @JsonPropertyDescription("True if the lock has spec.suspend there, which pauses it in all clusters.")
+            @JsonPropertyDescription(
+                    "True if the lock has spec.suspend in that cluster, which pauses it in all clusters.")
             @Nullable
             Boolean suspended) {}
 
@@ -205,10 +211,11 @@ public record DistributedLockStatus(
             @Size(max = 320)
             String pod,
 
-            @JsonPropertyDescription("Its slot or shard, from 0. Absent if the lock had one holder.") @Nullable
+            @JsonPropertyDescription("The term's slot or shard, from 0. Absent if the lock had one holder.") @Nullable
             Integer slot,
 
-            @JsonPropertyDescription("Its fencing token.") long fencingToken,
+            @JsonPropertyDescription("The term's fencing token.")
+            long fencingToken,
 
             @JsonPropertyDescription("When the pod acquired the lock, by the clock of its Kubernetes node.")
             @Size(max = 64)
@@ -226,7 +233,7 @@ public record DistributedLockStatus(
             @Nullable
             String ended,
 
-            @JsonPropertyDescription("More about the end, for people.") @Size(max = 256) @Nullable
+            @JsonPropertyDescription("A sentence for people about why the term ended.") @Size(max = 256) @Nullable
             String message) {
 
         /** The operator has each lock in several caches, and turns repeat their texts. So they share them. */

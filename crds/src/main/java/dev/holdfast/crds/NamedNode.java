@@ -14,14 +14,14 @@ import java.util.Map;
 @ValidationRule(
         value = "self.run || !has(self.serviceAnnotations) && self.serviceType == 'LoadBalancer'",
         message =
-                "only a node that the operator runs has a Service; add run: true, or remove serviceType and serviceAnnotations")
+                "only a Redis node that the operator runs has a Service; add run: true, or remove serviceType and serviceAnnotations")
 public record NamedNode(
-        @JsonPropertyDescription("Where all clusters reach the node, as host:port.")
+        @JsonPropertyDescription("Where all clusters reach the Redis node, as host:port.")
         @Required
         @ValidationRule(
                 value = "self == oldSelf",
                 message =
-                        "an address never changes, because running sidecars stay on the old nodes; make a new node set")
+                        "an address never changes, because running sidecars stay on the old Redis nodes; make a new node set")
         @ValidationRule(
                 value = "!self.contains('://')",
                 message =
@@ -37,17 +37,19 @@ public record NamedNode(
         String address,
 
         @JsonPropertyDescription(
-                "Whether the operator of the cluster with this name runs the node. Otherwise somebody else does.")
+                "Whether the operator of the cluster with this name runs the Redis node. If false, you run it yourself.")
         @Default("false")
         @ValidationRule(value = "self == oldSelf", message = "run never changes; make a new node set")
         boolean run,
 
         @JsonPropertyDescription(
-                "The type of the node's Service. The address has the port of a LoadBalancer, or the nodePort of a NodePort.")
+                "The type of the Redis node's Service. The port in address becomes the port of a LoadBalancer, or the"
+                        + " nodePort of a NodePort.")
         @Default("LoadBalancer")
         ServiceType serviceType,
 
-        @JsonPropertyDescription("Annotations of the node's Service, for a cloud's load balancer or for ExternalDNS.")
+        @JsonPropertyDescription(
+                "Annotations of the Redis node's Service, for a cloud's load balancer or for ExternalDNS.")
         @Size(max = 20)
         Map<String, String> serviceAnnotations) {
 

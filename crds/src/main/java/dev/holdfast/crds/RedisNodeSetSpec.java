@@ -31,18 +31,19 @@ import org.jspecify.annotations.Nullable;
         value = "!has(self.external) || !has(self.external.durable) || !self.external.durable || has(self.storage) || !"
                 + RedisNodeSetSpec.RUNS_ANY,
         message =
-                "a node that the operator runs is durable only with a volume; add storage, or remove external.durable")
+                "a Redis node that the operator runs is durable only with a volume; add storage, or remove external.durable")
 @ValidationRule(
         value = "!has(self.external) || !has(self.external.durable) || self.external.durable || !has(self.storage)"
                 + " || !has(self.external.nodes) || self.external.nodes.exists(n, !self.external.nodes[n].run)",
-        message = "nodes that the operators run with storage are durable; remove external.durable")
+        message = "Redis nodes that the operators run with storage are durable; remove external.durable")
 @ValidationRule(
         value =
                 "!has(self.external) || !has(self.external.clusters) || duration(self.maxLeaseDuration) >= duration('15s')",
         message = "with external.clusters, maxLeaseDuration must be at least 15s")
 public record RedisNodeSetSpec(
         @JsonPropertyDescription(
-                "How many independent masters: 1, 3, 5, 7 or 9. One tolerates no failure, three tolerate one.")
+                "How many Redis nodes the set has: 1, 3, 5, 7 or 9. Each is an independent master. A set of one"
+                        + " tolerates no failure, and a set of three tolerates one.")
         @Default("3")
         @ValidationRule(value = "self in [1, 3, 5, 7, 9]", message = "nodes must be 1, 3, 5, 7 or 9")
         @ValidationRule(value = "self == oldSelf", message = "nodes never changes; make a new node set")
@@ -68,8 +69,8 @@ public record RedisNodeSetSpec(
         List<PullSecret> imagePullSecrets,
 
         @JsonPropertyDescription(
-                "The longest lease on this node set, from 1s to 10m. A node that may have lost data cannot vote for at"
-                        + " least this long.")
+                "The longest lease on this node set, from 1s to 10m. A Redis node that may have lost data cannot"
+                        + " vote for at least this long.")
         @SchemaFrom(type = String.class)
         @DurationField
         @ValidationRule(
@@ -81,8 +82,8 @@ public record RedisNodeSetSpec(
         Duration maxLeaseDuration,
 
         @JsonPropertyDescription(
-                "A volume for each Redis node. Without it, a node that restarts loses its data and goes "
-                        + "into quarantine.")
+                "A volume for each Redis node. Without it, a Redis node that restarts loses its data and"
+                        + " goes into quarantine.")
         @ValidationRule(value = "self == oldSelf", message = "storage never changes; make a new node set")
         @Nullable
         Storage storage,
@@ -94,7 +95,8 @@ public record RedisNodeSetSpec(
         @Default("Off")
         @ValidationRule(
                 value = "(self in ['Enabled', 'On']) == (oldSelf in ['Enabled', 'On'])",
-                message = "tls never changes, because running pods could not reach the nodes; make a new node set")
+                message =
+                        "tls never changes, because running pods could not reach the Redis nodes; make a new node set")
         Tls tls,
 
         @JsonPropertyDescription("Where Redis nodes may run.")
@@ -108,7 +110,7 @@ public record RedisNodeSetSpec(
             "(has(self.external.nodes) && self.external.nodes.exists(n, self.external.nodes[n].run))";
 
     private static final String TLS_DESCRIPTION =
-            "Whether connections to the nodes use TLS: Enabled or Disabled. \"On\" and \"Off\" are their older names.";
+            "Whether connections to the Redis nodes use TLS: Enabled or Disabled. \"On\" and \"Off\" are their older names.";
 
     /** Checked first, because isQuantity('1e-999999999') keeps the API server busy for minutes. */
     private static final String IS_BOUNDED = ".matches('^[0-9.]{1,16}([eE][-+]?[0-9]{1,2}|[a-zA-Z]{0,2})$')";
@@ -281,10 +283,11 @@ public record RedisNodeSetSpec(
             message = "nodes needs clusters; list the clusters whose pods use the locks")
     @ValidationRule(
             value = "has(self.credentialsSecret) || !" + External.RUNS_ANY,
-            message = "a node that the operator runs needs credentialsSecret; name a Secret with username and password")
+            message =
+                    "a Redis node that the operator runs needs credentialsSecret; name a Secret with username and password")
     @ValidationRule(
             value = "(self.tls in ['Enabled', 'On']) == (oldSelf.tls in ['Enabled', 'On']) || !" + External.RUNS_ANY,
-            message = "tls never changes if the operator runs a node; make a new node set")
+            message = "tls never changes if the operator runs a Redis node; make a new node set")
     @ValidationRule(
             value = "has(self.clusters) == has(oldSelf.clusters)",
             message = "clusters cannot be added or removed, because a shared set has other keys; make a new node set")
@@ -293,14 +296,14 @@ public record RedisNodeSetSpec(
             message = "durable never changes; make a new node set")
     public record External(
             @JsonPropertyDescription(
-                    "The nodes as host:port, without redis://. List 1, 3, 5, 7 or 9. Each must be a server of"
-                            + " its own. Write either this or nodes.")
+                    "The Redis nodes as host:port, without redis://. List 1, 3, 5, 7 or 9. Each must be a"
+                            + " separate server. Set either endpoints or nodes.")
             @Size(min = 1, max = 9)
             @ValidationRule(value = "size(self) in [1, 3, 5, 7, 9]", message = "list 1, 3, 5, 7 or 9 endpoints")
             @ValidationRule(
                     value = "self == oldSelf",
                     message =
-                            "endpoints never changes, because running sidecars stay on the old nodes; make a new node set")
+                            "endpoints never changes, because running sidecars stay on the old Redis nodes; make a new node set")
             @ValidationRule(
                     value = EACH_NEW + "!e.contains('://'))",
                     optionalOldSelf = true,
@@ -328,11 +331,12 @@ public record RedisNodeSetSpec(
             @ValidationRule(
                     value = EACH_NEW + "self.exists_one(other, other == e))",
                     optionalOldSelf = true,
-                    message = "an endpoint is listed twice; each node must be a server of its own")
+                    message = "an endpoint is listed twice; each Redis node must be a separate server")
             List<String> endpoints,
 
             @JsonPropertyDescription(
-                    "A Secret with the keys username, password and, for TLS, ca.crt. To run a node with TLS, the operator also needs ca.key.")
+                    "A Secret with the keys username, password and, for TLS, ca.crt. If the operator runs a"
+                            + " Redis node with TLS, the Secret also needs ca.key.")
             @Size(min = 1, max = 253)
             @Nullable
             String credentialsSecret,
@@ -341,8 +345,8 @@ public record RedisNodeSetSpec(
             Tls tls,
 
             @JsonPropertyDescription(
-                    "The clusters that share the locks of this set, by the chart's clusterName. Apply the "
-                            + "same set in each, with the same namespace and name. Do not list witness sites. Remove a "
+                    "The clusters that share the locks of this set, by the chart's clusterName. Apply the"
+                            + " same set in each cluster, with the same namespace and name. Do not list witness sites. Remove a "
                             + "cluster that is gone for good.")
             @Size(min = 1, max = 9)
             @ValidationRule(
@@ -355,14 +359,15 @@ public record RedisNodeSetSpec(
 
             @JsonPropertyDescription(
                     "Whether each Redis node keeps everything through a restart: appendonly yes, appendfsync "
-                            + "always, and a volume. It then votes again at once. Holdfast can check only appendonly. A"
-                            + " set with storage is durable anyway if the operators run all its nodes.")
+                            + "always, and a volume. A durable Redis node votes again at once after a restart."
+                            + " Holdfast can check only appendonly. A set with storage is always durable if the"
+                            + " operators run all its Redis nodes.")
             @Nullable
             Boolean durable,
 
             @JsonPropertyDescription(
-                    "Instead of endpoints: 1, 3, 5, 7 or 9 nodes, each under the clusterName of its cluster. "
-                            + "Each must be a server of its own. It needs clusters.")
+                    "Instead of endpoints: 1, 3, 5, 7 or 9 Redis nodes, each under the clusterName of its"
+                            + " cluster. Each must be a separate server. If you set nodes, also set clusters.")
             @Size(min = 1, max = 9)
             @ValidationRule(value = "size(self) in [1, 3, 5, 7, 9]", message = "list 1, 3, 5, 7 or 9 nodes")
             @ValidationRule(
@@ -374,7 +379,7 @@ public record RedisNodeSetSpec(
                     message = "the names of nodes never change; make a new node set")
             @ValidationRule(
                     value = "self.all(a, self.exists_one(b, self[a].address == self[b].address))",
-                    message = "an address is listed twice; each node must be a server of its own")
+                    message = "an address is listed twice; each Redis node must be a separate server")
             Map<String, NamedNode> nodes) {
 
         static final String RUNS_ANY = "(has(self.nodes) && self.nodes.exists(n, self.nodes[n].run))";

@@ -12,13 +12,15 @@ import org.jspecify.annotations.Nullable;
 public record RedisNodeSetStatus(
         @JsonPropertyDescription(
                 "Ready, Bootstrapped, QuorumAvailable, AllNodesVoting, UpToDate, NodesSpread and InUse. The cluster's Redis"
-                        + " also has CapacitySufficient, and a set with external.clusters has ClustersAgree.")
+                        + " also has CapacitySufficient, and a set with external.clusters has ClustersAgree."
+                        + " If this cluster's operator runs an entry of external.nodes, the set also has LocalNodeReady.")
         List<Condition> conditions,
 
-        @JsonPropertyDescription("The nodes, in order.") @Size(max = 9)
+        @JsonPropertyDescription("The Redis nodes, in order.") @Size(max = 9)
         List<Node> nodes,
 
-        @JsonPropertyDescription("How many nodes vote now.") int voting,
+        @JsonPropertyDescription("How many Redis nodes vote now.")
+        int voting,
 
         @JsonPropertyDescription("How many votes a lease needs.")
         int quorum,
@@ -27,7 +29,8 @@ public record RedisNodeSetStatus(
         long observedGeneration,
 
         @JsonPropertyDescription(
-                "While locks wait for a quarantine, when the last of them will probably have a quorum again. Not for external nodes.")
+                "When all locks will probably have a quorum again. Present only while locks wait for a quarantine, and"
+                        + " never for external Redis nodes.")
         @Nullable
         String quorumExpectedAt) {
 
@@ -53,20 +56,21 @@ public record RedisNodeSetStatus(
     /** One node. */
     @JsonInclude(JsonInclude.Include.NON_NULL)
     public record Node(
-            @JsonPropertyDescription("The node's StatefulSet. For an external node, its position in endpoints, from 0.")
+            @JsonPropertyDescription(
+                    "The Redis node's StatefulSet. For an external Redis node, its position in endpoints, from 0.")
             String name,
 
             @JsonPropertyDescription("The address that sidecars connect to.")
             String address,
 
-            @JsonPropertyDescription("Whether the node votes.")
+            @JsonPropertyDescription("Whether the Redis node votes.")
             State state,
 
-            @JsonPropertyDescription("Why the node does not vote.") @Size(max = 32_768) @Nullable
+            @JsonPropertyDescription("Why the Redis node does not vote.") @Size(max = 32_768) @Nullable
             String reason,
 
             @JsonPropertyDescription(
-                    "The IP address that sidecars use while DNS gives no response. Not for external nodes.")
+                    "The IP address that sidecars use while DNS gives no response. Absent for external Redis nodes.")
             @Nullable
             String clusterIP) {
 
