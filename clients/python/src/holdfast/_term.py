@@ -103,7 +103,7 @@ class Term:
 
     def update(self, grant: Json, sent_at: float) -> None:
         """Applies a response. A grant without time or with another token ends the term."""
-        self.is_held()  # After a stall, that is the reason, whatever the sidecar says.
+        self.is_held()  # Check the local deadline first, so that a stall is reported as the cause.
         if grant.get("fencingToken", 0) != self.token or not grant.get("validForMs"):
             self.stop(grant.get("detail", "this pod no longer holds the lock"))
             self.validity.end()
