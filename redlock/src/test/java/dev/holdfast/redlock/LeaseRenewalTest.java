@@ -14,13 +14,13 @@ class LeaseRenewalTest {
     private static final Duration LEASE = Duration.ofSeconds(12);
     private static final Duration BEFORE_SECOND_ROUND = Duration.ofMillis(7900);
 
-    private final FakeNodes nodes = new FakeNodes(LEASE);
+    private final VirtualNodes nodes = VirtualNodes.withFixedLatency();
     private final List<Request> requests = new ArrayList<>();
 
     @BeforeEach
     void acquire() {
-        ask(nodes.client("holder"), Lock.named("payments", LEASE), Duration.ZERO);
-        nodes.time.pass(FakeNodes.ROUND_TRIP.multipliedBy(20));
+        ask(nodes.client("holder", LEASE), Lock.named("payments", LEASE), Duration.ZERO);
+        nodes.pass(VirtualNodes.ROUND_TRIP.multipliedBy(20));
         nodes.server(0).onCall(requests::addAll);
     }
 
@@ -28,7 +28,7 @@ class LeaseRenewalTest {
     void renewalThatHasTimedOutIsRepeated() {
         nodes.server(0).reachable(false);
 
-        nodes.time.pass(BEFORE_SECOND_ROUND);
+        nodes.pass(BEFORE_SECOND_ROUND);
 
         assertThat(requests).filteredOn(Request.Renew.class::isInstance).hasSize(3);
     }
@@ -37,7 +37,7 @@ class LeaseRenewalTest {
     void renewalWhoseReplyIsStillAwaitedIsNot() {
         nodes.delayRequests(true);
 
-        nodes.time.pass(BEFORE_SECOND_ROUND);
+        nodes.pass(BEFORE_SECOND_ROUND);
 
         assertThat(requests).filteredOn(Request.Renew.class::isInstance).hasSize(1);
     }

@@ -4,6 +4,7 @@ import static dev.holdfast.redlock.Asking.ask;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
@@ -17,7 +18,7 @@ class ManyKeysTest {
     private static final Duration LEASE = Duration.ofSeconds(30);
     private static final Duration SECOND = Duration.ofSeconds(1);
 
-    private final FakeNodes nodes = new FakeNodes(LEASE);
+    private final VirtualNodes nodes = VirtualNodes.withFixedLatency();
 
     private static List<Lock> keys(int count) {
         return IntStream.range(0, count)
@@ -26,18 +27,19 @@ class ManyKeysTest {
     }
 
     private int requestsIn(Duration time) {
-        int before = nodes.server(2).requests();
-        nodes.time.pass(time);
-        return nodes.server(2).requests() - before;
+        List<Request> sent = new ArrayList<>();
+        nodes.server(2).onCall(sent::addAll);
+        nodes.pass(time);
+        return sent.size();
     }
 
     @Test
     void unreachableNodeGetsFewReleasesAgain() {
-        Redlock client = nodes.client("a");
+        Redlock client = nodes.client("a", LEASE);
         nodes.server(2).reachable(false);
         for (Lock key : keys(3000)) {
             CompletableFuture<Acquisition> acquired = ask(client, key, Duration.ZERO);
-            nodes.time.pass(FakeNodes.ROUND_TRIP.multipliedBy(3));
+            nodes.pass(VirtualNodes.ROUND_TRIP.multipliedBy(3));
             ((Acquisition.Acquired) acquired.join()).lease().release();
         }
 
@@ -46,25 +48,25 @@ class ManyKeysTest {
 
     @Test
     void unreachableNodeDoesNotKeepOthersFromGettingReleasesAgain() {
-        Redlock client = nodes.client("a");
+        Redlock client = nodes.client("a", LEASE);
         List<Lock> keys = keys(3000);
         List<Lease> leases = acquired(client, keys);
         nodes.server(2).reachable(false);
         leases.subList(0, 2900).forEach(Lease::release);
-        nodes.time.pass(FakeNodes.ROUND_TRIP);
+        nodes.pass(VirtualNodes.ROUND_TRIP);
         nodes.server(1).reachable(false);
         leases.subList(2900, 3000).forEach(Lease::release);
-        nodes.time.pass(FakeNodes.ROUND_TRIP);
+        nodes.pass(VirtualNodes.ROUND_TRIP);
         nodes.server(1).reachable(true);
-        nodes.time.pass(SECOND);
+        nodes.pass(SECOND);
 
-        assertThat(acquired(nodes.client("b"), keys.subList(2900, 3000))).hasSize(100);
+        assertThat(acquired(nodes.client("b", LEASE), keys.subList(2900, 3000))).hasSize(100);
     }
 
     private List<Lease> acquired(Redlock client, List<Lock> keys) {
         List<CompletableFuture<Acquisition>> asked =
                 keys.stream().map(key -> ask(client, key, Duration.ZERO)).toList();
-        nodes.time.pass(SECOND);
+        nodes.pass(SECOND);
         return asked.stream()
                 .map(CompletableFuture::join)
                 .filter(Acquisition.Acquired.class::isInstance)
@@ -76,13 +78,13 @@ class ManyKeysTest {
     @Test
     void lateWaiterAcquiresSoonAfterTheOthersHaveGivenUp() {
         Lock lock = Lock.named("payments", Duration.ofSeconds(10));
-        CompletableFuture<Acquisition> held = ask(nodes.client("holder"), lock, Duration.ZERO);
+        CompletableFuture<Acquisition> held = ask(nodes.client("holder", LEASE), lock, Duration.ZERO);
         queueUp(clients(100), lock, Duration.ofSeconds(5));
-        nodes.time.pass(SECOND);
-        CompletableFuture<Acquisition> late = ask(nodes.client("late"), lock, Contender.FOREVER);
-        nodes.time.pass(Duration.ofSeconds(5));
+        nodes.pass(SECOND);
+        CompletableFuture<Acquisition> late = ask(nodes.client("late", LEASE), lock, Contender.FOREVER);
+        nodes.pass(Duration.ofSeconds(5));
         ((Acquisition.Acquired) held.join()).lease().release();
-        nodes.time.pass(Duration.ofMillis(300));
+        nodes.pass(Duration.ofMillis(300));
 
         assertThat(late).isCompleted();
     }
@@ -97,9 +99,9 @@ class ManyKeysTest {
                                 key.name(), "x.1@crashed", 1, LEASE.toMillis(), 0, Request.Witness.NOTHING, "", 5));
             }
         }
-        Redlock client = nodes.client("a");
+        Redlock client = nodes.client("a", LEASE);
         keys.forEach(key -> ask(client, key, Duration.ZERO));
-        nodes.time.pass(LEASE.plusSeconds(1));
+        nodes.pass(LEASE.plusSeconds(1));
 
         assertThat(acquired(client, keys)).hasSize(2000);
     }
@@ -108,18 +110,18 @@ class ManyKeysTest {
     @Test
     void laterWaitersPollRarely() {
         Lock lock = Lock.named("payments", LEASE);
-        ask(nodes.client("holder"), lock, Duration.ZERO);
+        ask(nodes.client("holder", LEASE), lock, Duration.ZERO);
         List<Redlock> clients = clients(500 / Line.FRONT);
         int idle = requestsIn(LEASE);
         queueUp(clients, lock, Contender.FOREVER);
-        nodes.time.pass(LEASE);
+        nodes.pass(LEASE);
 
         // Each of the first waiters polls about eight times in this time.
         assertThat(requestsIn(LEASE) - idle).isLessThan(500 * 4);
     }
 
     private List<Redlock> clients(int count) {
-        return IntStream.range(0, count).mapToObj(i -> nodes.client("p" + i)).toList();
+        return IntStream.range(0, count).mapToObj(i -> nodes.client("p" + i, LEASE)).toList();
     }
 
     /** Each client gets as many waiters as it puts into the queue on the nodes. */

@@ -20,39 +20,39 @@ class ManyWaitersTest {
 
     private static final Duration LEASE = Duration.ofSeconds(10);
     private static final Duration SECOND = Duration.ofSeconds(1);
-    private static final Duration MOMENT = FakeNodes.ROUND_TRIP.multipliedBy(3);
+    private static final Duration MOMENT = VirtualNodes.ROUND_TRIP.multipliedBy(3);
     private static final Lock KEY = Lock.key("orders/1", LEASE);
 
-    private final FakeNodes nodes = new FakeNodes(LEASE);
+    private final VirtualNodes nodes = VirtualNodes.withFixedLatency();
 
     @ParameterizedTest
     @ValueSource(ints = {1, 5})
     void tenTimesTheWaitersCostTenTimesAsMuch(int processes) {
-        int few = workToServe(100, processes);
+        long few = workToServe(100, processes);
 
         assertThat(workToServe(1000, processes)).isLessThan(12 * few);
     }
 
-    private static int workToServe(int waiters, int processes) {
-        FakeNodes own = new FakeNodes(LEASE);
+    private static long workToServe(int waiters, int processes) {
+        VirtualNodes own = VirtualNodes.withFixedLatency();
         List<Redlock> clients =
-                IntStream.range(0, processes).mapToObj(i -> own.client("p" + i)).toList();
+                IntStream.range(0, processes).mapToObj(i -> own.client("p" + i, LEASE)).toList();
         Lease first = held(own, "holder");
         List<CompletableFuture<Void>> served = IntStream.range(0, waiters)
                 .mapToObj(i -> ask(clients.get(i % processes), KEY, Contender.FOREVER)
                         .thenAccept(result -> lease(result).release()))
                 .toList();
-        own.time.pass(MOMENT);
+        own.pass(MOMENT);
         first.release();
-        own.time.pass(Duration.ofMillis(10L * waiters));
+        own.pass(Duration.ofMillis(10L * waiters));
         assertThat(served).allMatch(CompletableFuture::isDone);
-        return own.server(0).work();
+        return own.requests() + own.notifications() + own.waitersCounted();
     }
 
     @Test
     void waitersOfSeveralProcessesAcquireInTheOrderOfTheirArrival() {
         Lease first = held(nodes, "holder");
-        List<Redlock> clients = List.of(nodes.client("a"), nodes.client("b"), nodes.client("c"));
+        List<Redlock> clients = List.of(nodes.client("a", LEASE), nodes.client("b", LEASE), nodes.client("c", LEASE));
         List<Integer> served = new ArrayList<>();
         for (int i = 0; i < 120; i++) {
             int number = i;
@@ -60,12 +60,12 @@ class ManyWaitersTest {
             Redlock client = clients.get(i < 60 ? i / 30 : i % 3);
             ask(client, KEY, Contender.FOREVER).thenAccept(result -> {
                 served.add(number);
-                nodes.time.after(MOMENT.toNanos(), lease(result)::release);
+                nodes.after(MOMENT.toNanos(), lease(result)::release);
             });
-            nodes.time.pass(MOMENT);
+            nodes.pass(MOMENT);
         }
         first.release();
-        nodes.time.pass(SECOND.multipliedBy(2));
+        nodes.pass(SECOND.multipliedBy(2));
 
         assertThat(served).hasSize(120).isSorted();
     }
@@ -73,15 +73,15 @@ class ManyWaitersTest {
     /** None of them is at the front for as long as the lease. */
     @Test
     void waitersThatGiveUpOneAfterTheOtherTakeOverFromACrashedHolder() {
-        Redlock holder = nodes.client("holder");
+        Redlock holder = nodes.client("holder", LEASE);
         ask(holder, KEY, Duration.ZERO);
-        Redlock client = nodes.client("a");
+        Redlock client = nodes.client("a", LEASE);
         List<CompletableFuture<Acquisition>> asked = IntStream.rangeClosed(1, 300)
                 .mapToObj(i -> ask(client, KEY, Duration.ofMillis(100L * i)))
                 .toList();
-        nodes.time.pass(LEASE.dividedBy(2));
+        nodes.pass(LEASE.dividedBy(2));
         holder.close();
-        nodes.time.pass(LEASE);
+        nodes.pass(LEASE);
 
         assertThat(asked)
                 .filteredOn(CompletableFuture::isDone)
@@ -91,21 +91,21 @@ class ManyWaitersTest {
     @Test
     void lastWaiterKnowsThePresentHolder() {
         Lease first = held(nodes, "first");
-        ask(nodes.client("second"), KEY, Contender.FOREVER);
-        nodes.time.pass(MOMENT);
-        Redlock client = nodes.client("a");
+        ask(nodes.client("second", LEASE), KEY, Contender.FOREVER);
+        nodes.pass(MOMENT);
+        Redlock client = nodes.client("a", LEASE);
         IntStream.range(0, 20).forEach(_ -> ask(client, KEY, Contender.FOREVER));
         CompletableFuture<Acquisition> result = new CompletableFuture<>();
         Contender last = client.contend(KEY, SECOND, result::complete);
         last.start();
-        nodes.time.pass(MOMENT);
+        nodes.pass(MOMENT);
         assertThat(last.holder()).map(Acquisition.Holder::pod).hasValue("first");
 
         first.release();
-        nodes.time.pass(SECOND.dividedBy(2));
+        nodes.pass(SECOND.dividedBy(2));
         assertThat(last.holder()).map(Acquisition.Holder::pod).hasValue("second");
 
-        nodes.time.pass(SECOND);
+        nodes.pass(SECOND);
         assertThat(result)
                 .isCompletedWithValueMatching(refusal -> refusal instanceof Acquisition.HeldByAnother held
                         && held.holder().pod().equals("second"));
@@ -114,13 +114,13 @@ class ManyWaitersTest {
     @Test
     void waitersForAVanishedHolderAllNoticeItsNextRenewal() {
         held(nodes, "holder");
-        Redlock client = nodes.client("a");
+        Redlock client = nodes.client("a", LEASE);
         IntStream.range(0, 20).forEach(_ -> ask(client, KEY, Contender.FOREVER));
         List<CompletableFuture<Acquisition>> asked = new ArrayList<>();
         // Half of them come just before the renewal, which is due after a third of the lease.
         for (Duration pause : List.of(LEASE.dividedBy(3).minusMillis(10), Duration.ofMillis(200))) {
             IntStream.range(0, 50).forEach(_ -> asked.add(ask(client, KEY, Contender.WHILE_VANISHED)));
-            nodes.time.pass(pause);
+            nodes.pass(pause);
         }
 
         assertThat(asked).allMatch(result -> result.getNow(null) instanceof Acquisition.HeldByAnother);
@@ -135,7 +135,7 @@ class ManyWaitersTest {
     @MethodSource("seeds")
     void atMostOneHoldsAndNoWaiterIsForgotten(long seed) {
         Random random = new Random(seed);
-        List<Redlock> clients = List.of(nodes.client("a"), nodes.client("b"), nodes.client("crashes"));
+        List<Redlock> clients = List.of(nodes.client("a", LEASE), nodes.client("b", LEASE), nodes.client("crashes", LEASE));
         List<Lease> leases = new ArrayList<>();
         List<CompletableFuture<Acquisition>> asked = new ArrayList<>();
         List<CompletableFuture<Void>> checks = new ArrayList<>();
@@ -150,7 +150,7 @@ class ManyWaitersTest {
                             .noneMatch(Lease::isHeld)
                             .allMatch(old -> old.fencingToken() < lease.fencingToken());
                     leases.add(lease);
-                    nodes.time.after(random.nextLong(SECOND.toNanos() / 3), lease::release);
+                    nodes.after(random.nextLong(SECOND.toNanos() / 3), lease::release);
                 }
             }));
             if (random.nextInt(5) == 0) {
@@ -162,18 +162,18 @@ class ManyWaitersTest {
             if (i == 100) {
                 clients.getLast().close();
             }
-            nodes.time.pass(Duration.ofNanos(random.nextLong(50_000_000)));
+            nodes.pass(Duration.ofNanos(random.nextLong(50_000_000)));
         }
         IntStream.range(0, 3).forEach(node -> nodes.server(node).reachable(true));
-        nodes.time.pass(LEASE.multipliedBy(6));
+        nodes.pass(LEASE.multipliedBy(6));
 
         assertThat(checks).allSatisfy(check -> assertThat(check).isCompleted());
         assertThat(leases).hasSizeGreaterThan(15);
     }
 
-    private static Lease held(FakeNodes on, String holder) {
-        CompletableFuture<Acquisition> result = ask(on.client(holder), KEY, Duration.ZERO);
-        on.time.pass(MOMENT);
+    private static Lease held(VirtualNodes on, String holder) {
+        CompletableFuture<Acquisition> result = ask(on.client(holder, LEASE), KEY, Duration.ZERO);
+        on.pass(MOMENT);
         return lease(result.join());
     }
 

@@ -19,18 +19,18 @@ class OutageTest {
     private static final Duration SECOND = Duration.ofSeconds(1);
     private static final Lock LOCK = Lock.named("payments", LEASE);
 
-    private final FakeNodes nodes = new FakeNodes(LEASE);
+    private final VirtualNodes nodes = VirtualNodes.withFixedLatency();
 
     @Test
     void waiterAcquiresWithinASecondOnceAQuorumIsReachable() {
         nodes.server(0).reachable(false);
         nodes.server(1).reachable(false);
-        CompletableFuture<Acquisition> waiting = ask(nodes.client("a"), LOCK, Contender.FOREVER);
-        nodes.time.pass(Duration.ofSeconds(90));
+        CompletableFuture<Acquisition> waiting = ask(nodes.client("a", LEASE), LOCK, Contender.FOREVER);
+        nodes.pass(Duration.ofSeconds(90));
         assertThat(waiting).isNotDone();
 
         nodes.server(0).reachable(true);
-        nodes.time.pass(SECOND);
+        nodes.pass(SECOND);
 
         assertThat(waiting).isCompletedWithValueMatching(Acquisition.Acquired.class::isInstance);
     }
@@ -38,18 +38,18 @@ class OutageTest {
     /** A request that is queued already must not take releases to the nodes. */
     @Test
     void leaseOfAClosedEngineBlocksTheLock() {
-        Redlock closed = nodes.client("a");
+        Redlock closed = nodes.client("a", LEASE);
         ask(closed, LOCK, Duration.ZERO);
-        nodes.time.pass(SECOND);
+        nodes.pass(SECOND);
 
         Engine engine = closed.contenders().engine;
         engine.run(() -> {
             engine.ask(0, new Request.Observe(LOCK.name(), "", 0), _ -> {});
             closed.close();
         });
-        nodes.time.pass(SECOND);
-        CompletableFuture<Acquisition> next = ask(nodes.client("b"), LOCK, Duration.ZERO);
-        nodes.time.pass(SECOND);
+        nodes.pass(SECOND);
+        CompletableFuture<Acquisition> next = ask(nodes.client("b", LEASE), LOCK, Duration.ZERO);
+        nodes.pass(SECOND);
 
         assertThat(next).isCompletedWithValueMatching(Acquisition.HeldByAnother.class::isInstance);
     }
@@ -62,20 +62,20 @@ class OutageTest {
                     .write(new Request.Acquire(
                             LOCK.name(), "x.1@crashed", 1, LEASE.toMillis(), 0, Request.Witness.NOTHING, "", 5));
         }
-        Redlock client = nodes.client("a");
+        Redlock client = nodes.client("a", LEASE);
         CompletableFuture<Acquisition> waiting = ask(client, LOCK, Contender.FOREVER);
-        nodes.time.pass(SECOND);
+        nodes.pass(SECOND);
         for (int slot = 0; slot < 3; slot++) {
             nodes.server(slot).forgetAll();
         }
         while (client.nodeStatus().stream().anyMatch(node -> node.state() == NodeStatus.State.VOTING)) {
-            nodes.time.pass(Duration.ofMillis(100));
+            nodes.pass(Duration.ofMillis(100));
         }
         Duration quarantine = LEASE.multipliedBy(105).dividedBy(100);
 
-        nodes.time.pass(quarantine.minusMillis(200));
+        nodes.pass(quarantine.minusMillis(200));
         assertThat(waiting).isNotDone();
-        nodes.time.pass(SECOND);
+        nodes.pass(SECOND);
 
         assertThat(waiting).isCompletedWithValueMatching(Acquisition.Acquired.class::isInstance);
     }

@@ -17,26 +17,28 @@ class OverdueHolderTest {
 
     private static final Duration LEASE = Duration.ofSeconds(10);
     private static final Lock LOCK = Lock.key("nightly", LEASE);
-    private static final Duration ROUND_TRIPS = FakeNodes.ROUND_TRIP.multipliedBy(20);
+    private static final Duration ROUND_TRIPS = VirtualNodes.ROUND_TRIP.multipliedBy(20);
 
-    private final FakeNodes nodes = new FakeNodes(LEASE);
-    private final Redlock holder = nodes.client("holder");
+    private final VirtualNodes nodes = VirtualNodes.withFixedLatency();
+    private final Redlock holder = nodes.client("holder", LEASE);
 
     /** Renews as a client of the sidecar does, in addition to the engine's own renewals. */
     private Lease holdFor(int seconds) {
         CompletableFuture<Acquisition> asked = ask(holder, LOCK, Duration.ZERO);
-        nodes.time.pass(ROUND_TRIPS);
+        nodes.pass(ROUND_TRIPS);
         Lease lease = ((Acquisition.Acquired) asked.join()).lease();
         for (int second = 0; second < seconds; second++) {
-            nodes.time.pass(Duration.ofSeconds(1));
+            nodes.pass(Duration.ofSeconds(1));
             lease.renew(LEASE);
         }
-        nodes.time.pass(ROUND_TRIPS);
+        nodes.pass(ROUND_TRIPS);
         return lease;
     }
 
     private CompletableFuture<Acquisition> tryWithSkew(int seconds) {
-        return ask(nodes.client("caller" + seconds, Duration.ofSeconds(seconds)), LOCK, Contender.WHILE_OVERDUE);
+        VirtualProcess process = new VirtualProcess(nodes);
+        process.advanceWallClock(Duration.ofSeconds(seconds));
+        return ask(nodes.client("caller" + seconds, LEASE, process), LOCK, Contender.WHILE_OVERDUE);
     }
 
     @ParameterizedTest
@@ -45,7 +47,7 @@ class OverdueHolderTest {
         holdFor(100);
 
         CompletableFuture<Acquisition> asked = tryWithSkew(skew);
-        nodes.time.pass(FakeNodes.ROUND_TRIP);
+        nodes.pass(VirtualNodes.ROUND_TRIP);
 
         assertThat(asked).isCompletedWithValueMatching(Acquisition.HeldByAnother.class::isInstance);
     }
@@ -56,9 +58,9 @@ class OverdueHolderTest {
         for (int round = 0; round < 60; round++) {
             Lease lease = holdFor(random.nextInt(5));
             CompletableFuture<Acquisition> asked = tryWithSkew(random.nextInt(-60, 60));
-            nodes.time.pass(Duration.ofMillis(random.nextInt(1 << random.nextInt(13))));
+            nodes.pass(Duration.ofMillis(random.nextInt(1 << random.nextInt(13))));
             lease.release();
-            nodes.time.pass(ROUND_TRIPS);
+            nodes.pass(ROUND_TRIPS);
 
             assertThat(asked)
                     .as("round " + round)
@@ -71,10 +73,10 @@ class OverdueHolderTest {
     void callerGetsTheLockOfACrashedHolder(int skew) {
         holdFor(100);
         holder.close();
-        nodes.time.pass(LEASE.plusSeconds(1));
+        nodes.pass(LEASE.plusSeconds(1));
 
         CompletableFuture<Acquisition> asked = tryWithSkew(skew);
-        nodes.time.pass(LEASE.plus(ROUND_TRIPS));
+        nodes.pass(LEASE.plus(ROUND_TRIPS));
 
         assertThat(asked).isCompletedWithValueMatching(Acquisition.Acquired.class::isInstance);
     }
@@ -83,11 +85,11 @@ class OverdueHolderTest {
     void oneOfSeveralCallersSucceedsACrashedHolder() {
         holdFor(1);
         holder.close();
-        nodes.time.pass(LEASE.multipliedBy(2));
+        nodes.pass(LEASE.multipliedBy(2));
 
         List<CompletableFuture<Acquisition>> asked =
                 IntStream.range(0, 3).mapToObj(this::tryWithSkew).toList();
-        nodes.time.pass(LEASE.plusSeconds(1));
+        nodes.pass(LEASE.plusSeconds(1));
 
         assertThat(asked).allMatch(CompletableFuture::isDone);
         assertThat(asked.stream().map(CompletableFuture::join).filter(Acquisition.Acquired.class::isInstance))
@@ -103,7 +105,7 @@ class OverdueHolderTest {
         nodes.server(1).write(rival);
         CompletableFuture<Acquisition> asked = tryWithSkew(0);
 
-        nodes.time.pass(LEASE.plusSeconds(3));
+        nodes.pass(LEASE.plusSeconds(3));
 
         assertThat(asked).isCompletedWithValueMatching(Acquisition.Acquired.class::isInstance);
     }

@@ -18,15 +18,15 @@ class PromiseTest {
 
     private static final Duration LEASE = Duration.ofSeconds(30);
     private static final Duration SECOND = Duration.ofSeconds(1);
-    private static final Duration ROUND_TRIPS = FakeNodes.ROUND_TRIP.multipliedBy(10);
+    private static final Duration ROUND_TRIPS = VirtualNodes.ROUND_TRIP.multipliedBy(10);
 
-    private final FakeNodes nodes = new FakeNodes(LEASE);
+    private final VirtualNodes nodes = VirtualNodes.withFixedLatency();
     private final List<LeaseEvent> events = new ArrayList<>();
 
     private Lease acquire(Optional<Duration> maxHold) {
         Lock lock = new Lock("payments", LEASE, Duration.ZERO, maxHold, true);
-        CompletableFuture<Acquisition> acquisition = ask(nodes.client("a"), lock, Duration.ZERO, events::add);
-        nodes.time.pass(ROUND_TRIPS);
+        CompletableFuture<Acquisition> acquisition = ask(nodes.client("a", LEASE), lock, Duration.ZERO, events::add);
+        nodes.pass(ROUND_TRIPS);
         return acquired(acquisition);
     }
 
@@ -37,20 +37,20 @@ class PromiseTest {
 
     @Test
     void noPromiseReachesBeyondTheAnnouncedEnd() {
-        Redlock client = nodes.client("a");
+        Redlock client = nodes.client("a", LEASE);
         CompletableFuture<Acquisition> acquisition = ask(client, Lock.named("payments", LEASE), Duration.ZERO);
-        nodes.time.pass(ROUND_TRIPS);
+        nodes.pass(ROUND_TRIPS);
         Lease lease = acquired(acquisition);
 
         client.promiseNoMoreThan(Duration.ofSeconds(40));
         assertThat(lease.promise(SECOND)).isEqualTo(SECOND);
-        nodes.time.pass(Duration.ofSeconds(37));
+        nodes.pass(Duration.ofSeconds(37));
         client.promiseNoMoreThan(Duration.ofSeconds(40));
         assertThat(lease.promise()).isEqualTo(Duration.ofSeconds(3));
         CompletableFuture<Void> kept = lease.stopPromising();
-        nodes.time.pass(Duration.ofSeconds(3).minus(ROUND_TRIPS));
+        nodes.pass(Duration.ofSeconds(3).minus(ROUND_TRIPS));
         assertThat(kept).isNotDone();
-        nodes.time.pass(ROUND_TRIPS.multipliedBy(2));
+        nodes.pass(ROUND_TRIPS.multipliedBy(2));
 
         assertThat(kept).isDone();
         assertThat(lease.isHeld()).isTrue();
@@ -62,10 +62,10 @@ class PromiseTest {
 
         assertThat(lease.promise()).isPositive().isEqualTo(lease.validFor());
         assertThat(lease.promise(SECOND)).isEqualTo(SECOND);
-        nodes.time.pass(Duration.ofSeconds(55));
+        nodes.pass(Duration.ofSeconds(55));
         assertThat(lease.promise()).isBetween(Duration.ofSeconds(4), Duration.ofSeconds(5));
         assertThat(lease.validFor()).isGreaterThan(Duration.ofSeconds(10));
-        nodes.time.pass(Duration.ofSeconds(5));
+        nodes.pass(Duration.ofSeconds(5));
         assertThat(lease.isHeld()).isTrue();
         assertThat(lease.promise()).isZero();
     }
@@ -74,7 +74,7 @@ class PromiseTest {
     void handoverWaitsForTheLastPromiseButNotForLaterRequests() {
         Lease lease = acquire(Optional.empty());
         lease.promise(Duration.ofSeconds(10));
-        nodes.time.pass(SECOND);
+        nodes.pass(SECOND);
         lease.promise(Duration.ofSeconds(2));
 
         CompletableFuture<Void> kept = lease.stopPromising();
@@ -83,7 +83,7 @@ class PromiseTest {
         for (int left = 9; left > 0; left--) {
             assertThat(lease.promise()).isEqualTo(Duration.ofSeconds(left));
             assertThat(kept).isNotDone();
-            nodes.time.pass(SECOND);
+            nodes.pass(SECOND);
         }
         assertThat(kept).isCompleted();
         assertThat(lease.promise()).isZero();
@@ -99,10 +99,10 @@ class PromiseTest {
 
         CompletableFuture<Void> kept = lease.stopPromising();
 
-        nodes.time.pass(LEASE.minusMillis(10));
+        nodes.pass(LEASE.minusMillis(10));
         assertThat(kept).isNotDone();
         assertThat(lease.isHeld()).isTrue();
-        nodes.time.pass(SECOND);
+        nodes.pass(SECOND);
         assertThat(kept).isCompleted();
         assertThat(lease.promiseAll(LEASE)).isFalse();
     }
@@ -121,13 +121,13 @@ class PromiseTest {
         Lease lease = acquire(Optional.of(Duration.ofMinutes(1)));
         lease.promise();
         lease.limit(Optional.of(SECOND));
-        nodes.time.pass(Duration.ofSeconds(2));
+        nodes.pass(Duration.ofSeconds(2));
         assertThat(events).hasSize(1).first().isInstanceOf(LeaseEvent.Overdue.class);
         assertThat(lease.promise()).isZero();
 
         CompletableFuture<Void> kept = lease.stopPromising();
         assertThat(kept).isNotDone();
-        nodes.time.pass(LEASE.multipliedBy(3));
+        nodes.pass(LEASE.multipliedBy(3));
         assertThat(kept).isCompleted();
         lease.release();
 
@@ -143,14 +143,14 @@ class PromiseTest {
         assertThat(untilRelease).isNotDone();
         released.release();
         assertThat(untilRelease).isCompleted();
-        nodes.time.pass(ROUND_TRIPS);
+        nodes.pass(ROUND_TRIPS);
 
         Lease lost = acquire(Optional.empty());
         lost.promise();
         CompletableFuture<Void> untilLoss = lost.stopPromising();
         nodes.server(0).reachable(false);
         nodes.server(1).reachable(false);
-        nodes.time.pass(LEASE);
+        nodes.pass(LEASE);
         assertThat(untilLoss).isCompleted();
         assertThat(lost.ended()).isCompletedWithValue(Ending.LOST);
     }
@@ -158,29 +158,29 @@ class PromiseTest {
     @ParameterizedTest
     @CsvSource({"2, 5, 5", "8, 2, 8"})
     void nextHolderFollowsAnAnnouncedEndWithoutARelease(int promised, int killedIn, int free) {
-        FakePod pod = new FakePod(nodes, SafetyRules.ALL);
+        FakePod pod = new FakePod(nodes, LEASE, SafetyRules.ALL);
         Lock lock = Lock.named("payments", LEASE);
         pod.hold(lock).promise(Duration.ofSeconds(promised));
-        CompletableFuture<Acquisition> next = ask(nodes.client("b"), lock, Contender.FOREVER);
+        CompletableFuture<Acquisition> next = ask(nodes.client("b", LEASE), lock, Contender.FOREVER);
 
         pod.redlock.expireAfter(Duration.ofSeconds(killedIn));
         pod.kill();
 
-        nodes.time.pass(Duration.ofSeconds(free));
+        nodes.pass(Duration.ofSeconds(free));
         assertThat(next).isNotDone();
-        nodes.time.pass(Duration.ofMillis(1500));
+        nodes.pass(Duration.ofMillis(1500));
         assertThat(next).isDone();
     }
 
     @Test
     void announcedEndIsNoRiskAndLeavesTimeForARelease() {
-        Redlock client = nodes.client("a");
+        Redlock client = nodes.client("a", LEASE);
         CompletableFuture<Acquisition> acquisition =
                 ask(client, Lock.named("payments", LEASE), Duration.ZERO, events::add);
-        nodes.time.pass(ROUND_TRIPS);
+        nodes.pass(ROUND_TRIPS);
 
         client.expireAfter(LEASE.multipliedBy(2));
-        nodes.time.pass(LEASE.multipliedBy(2));
+        nodes.pass(LEASE.multipliedBy(2));
         assertThat(acquired(acquisition).promiseAll(SECOND)).isFalse();
         acquired(acquisition).release();
 

@@ -16,13 +16,13 @@ class QuarantineTest {
     private static final Reply VOTES = new Reply.Admitted("run", "generation", 1);
     private static final Reply NO_VOTE = new Reply.NoVote("not admitted");
 
-    private final FakeTime time = new FakeTime();
+    private final VirtualNodes time = VirtualNodes.withFixedLatency();
     private final List<FakeNode> nodes = Stream.generate(FakeNode::new).limit(3).toList();
     private final Redlock redlock = open(nodes).start();
 
     private Redlock open(List<FakeNode> set) {
         return new Redlock(
-                List.copyOf(set), "pod-0", Duration.ofSeconds(60), time.environment(1), RedlockObserver.NONE);
+                List.copyOf(set), "pod-0", Duration.ofSeconds(60), new VirtualProcess(time), RedlockObserver.NONE);
     }
 
     @Test

@@ -25,11 +25,11 @@ class ResumeTest {
     private static final Duration LONGEST = Duration.ofSeconds(60);
     private static final Lock LOCK = Lock.key("payments", LEASE);
 
-    private final FakeNodes nodes = new FakeNodes(LONGEST);
-    private final FakePod pod = new FakePod(nodes, SafetyRules.ALL);
+    private final VirtualNodes nodes = VirtualNodes.withFixedLatency();
+    private final FakePod pod = new FakePod(nodes, LONGEST, SafetyRules.ALL);
 
     private CompletableFuture<Acquisition> other() {
-        return ask(nodes.client("b"), LOCK, Contender.FOREVER);
+        return ask(nodes.client("b", LONGEST), LOCK, Contender.FOREVER);
     }
 
     private void reachable(boolean now) {
@@ -45,7 +45,7 @@ class ResumeTest {
         Lease lease = first;
         for (int restart = 0; restart < 3; restart++) {
             pod.kill();
-            nodes.time.pass(Duration.ofSeconds(5));
+            nodes.pass(Duration.ofSeconds(5));
             Duration left = lease.validFor();
             pod.restart();
             assertThat(pod.redlock.saved()).containsExactly(new Entry("payments", 0, LEASE, "the last note"));
@@ -53,13 +53,13 @@ class ResumeTest {
             assertThat(lease.validFor()).isEqualTo(left);
             assertThat(lease.fencingToken()).isEqualTo(first.fencingToken());
             assertThat(pod.resume(LOCK)).as("a second time").isEmpty();
-            nodes.time.pass(LEASE.multipliedBy(2));
+            nodes.pass(LEASE.multipliedBy(2));
         }
 
         assertThat(lease.isHeld()).isTrue();
         assertThat(other).isNotDone();
         lease.release();
-        nodes.time.pass(ROUND_TRIPS);
+        nodes.pass(ROUND_TRIPS);
         assertThat(other).isDone();
     }
 
@@ -67,7 +67,7 @@ class ResumeTest {
     void leaseThatHasLapsedStaysLapsed() {
         Duration validFor = pod.hold(LOCK).validFor();
         pod.kill();
-        nodes.time.pass(validFor);
+        nodes.pass(validFor);
 
         pod.restart();
 
@@ -94,7 +94,7 @@ class ResumeTest {
         Lease released = pod.hold(LOCK);
         stopped.stopSaving();
         stopped.save("again");
-        nodes.time.pass(LEASE);
+        nodes.pass(LEASE);
 
         pod.kill();
         released.release();
@@ -123,9 +123,9 @@ class ResumeTest {
 
         CompletableFuture<Void> kept = lease.stopPromising();
 
-        nodes.time.pass(Duration.ofSeconds(30).minus(ROUND_TRIPS));
+        nodes.pass(Duration.ofSeconds(30).minus(ROUND_TRIPS));
         assertThat(kept).isNotDone();
-        nodes.time.pass(ROUND_TRIPS);
+        nodes.pass(ROUND_TRIPS);
         assertThat(kept).isDone();
     }
 
@@ -135,7 +135,7 @@ class ResumeTest {
         first.promise(Duration.ofSeconds(3));
         pod.kill();
         first.stopPromising();
-        nodes.time.pass(SECOND);
+        nodes.pass(SECOND);
 
         pod.restart();
         Lease lease = pod.resume(LOCK).orElseThrow();
@@ -148,7 +148,7 @@ class ResumeTest {
     void maxHoldCountsFromTheFirstAcquisition() {
         Lock lock = new Lock("payments", LEASE, Duration.ZERO, Optional.of(Duration.ofSeconds(20)), false);
         pod.hold(lock);
-        nodes.time.pass(Duration.ofSeconds(18));
+        nodes.pass(Duration.ofSeconds(18));
         pod.restart();
         List<LeaseEvent> events = new ArrayList<>();
 
@@ -164,21 +164,21 @@ class ResumeTest {
                 })
                 .start();
 
-        nodes.time.pass(SECOND);
+        nodes.pass(SECOND);
         assertThat(events).isEmpty();
-        nodes.time.pass(SECOND);
+        nodes.pass(SECOND);
         assertThat(events).singleElement().isInstanceOf(LeaseEvent.Overdue.class);
     }
 
     @Test
     void leaseKeepsItsLength() {
         pod.hold(LOCK).renew(LONGEST);
-        nodes.time.pass(ROUND_TRIPS);
+        nodes.pass(ROUND_TRIPS);
         pod.restart();
         assertThat(pod.redlock.saved()).extracting(Entry::leaseDuration).containsExactly(LONGEST);
 
         Lease lease = pod.resume(LOCK).orElseThrow();
-        nodes.time.pass(LONGEST);
+        nodes.pass(LONGEST);
 
         assertThat(lease.validFor()).isGreaterThan(LEASE);
     }
@@ -187,13 +187,13 @@ class ResumeTest {
     void lastSecondIsEnoughIfTheFirstRenewalFails() {
         Duration validFor = pod.hold(LOCK).validFor();
         pod.kill();
-        nodes.time.pass(validFor.minus(SECOND));
+        nodes.pass(validFor.minus(SECOND));
         reachable(false);
         pod.restart();
 
         Lease lease = pod.resume(LOCK).orElseThrow();
         reachable(true);
-        nodes.time.pass(LEASE);
+        nodes.pass(LEASE);
 
         assertThat(lease.isHeld()).isTrue();
     }
@@ -225,9 +225,9 @@ class ResumeTest {
 
         assertThat(pod.resume(LOCK)).isEmpty();
         CompletableFuture<Acquisition> own = ask(pod.redlock, LOCK, Contender.FOREVER);
-        nodes.time.pass(promised);
+        nodes.pass(promised);
         assertThat(own).isNotDone();
-        nodes.time.pass(LEASE);
+        nodes.pass(LEASE);
         assertThat(own).isDone();
         pod.restart();
         assertThat(pod.redlock.saved()).extracting(Entry::lock).containsExactly("resumed");
@@ -240,11 +240,11 @@ class ResumeTest {
         Lease lease = pod.resume(LOCK).orElseThrow();
         reachable(false);
         lease.release();
-        nodes.time.pass(LEASE.multipliedBy(2));
+        nodes.pass(LEASE.multipliedBy(2));
         reachable(true);
 
         CompletableFuture<Acquisition> again = ask(pod.redlock, LOCK, Contender.FOREVER);
-        nodes.time.pass(SECOND);
+        nodes.pass(SECOND);
 
         assertThat(again).isDone();
     }
@@ -254,16 +254,16 @@ class ResumeTest {
         Lease lease = pod.hold(LOCK);
         pod.kill();
         lease.releaseAndKeep(Duration.ofSeconds(40));
-        nodes.time.pass(Duration.ofSeconds(15));
+        nodes.pass(Duration.ofSeconds(15));
 
         pod.restart();
 
         assertThat(pod.redlock.saved()).isEmpty();
         CompletableFuture<Acquisition> other = other();
-        nodes.time.pass(Duration.ofSeconds(24));
+        nodes.pass(Duration.ofSeconds(24));
         assertThat(other).isNotDone();
         assertThat(pod.directory.read(pod.directory.bytes())).isEmpty();
-        nodes.time.pass(Duration.ofSeconds(2));
+        nodes.pass(Duration.ofSeconds(2));
         assertThat(other).isDone();
     }
 
@@ -272,19 +272,19 @@ class ResumeTest {
         Lease lease = pod.hold(LOCK);
         pod.kill();
         lease.releaseAndKeep(SECOND);
-        nodes.time.pass(SECOND);
+        nodes.pass(SECOND);
 
         pod.restart();
 
         CompletableFuture<Acquisition> other = other();
-        nodes.time.pass(ROUND_TRIPS);
+        nodes.pass(ROUND_TRIPS);
         assertThat(other).isDone();
     }
 
     @Test
     void finishedReleaseLeavesNothing() {
         pod.hold(LOCK).releaseAndKeep(Duration.ofDays(1_000_000));
-        nodes.time.pass(ROUND_TRIPS);
+        nodes.pass(ROUND_TRIPS);
 
         assertThat(pod.directory.read(pod.directory.bytes())).isEmpty();
     }
@@ -302,7 +302,7 @@ class ResumeTest {
         assertThat(first.promiseAll(SECOND)).isFalse();
         first.release();
         CompletableFuture<Acquisition> again = ask(earlier, LOCK, Contender.FOREVER);
-        nodes.time.pass(LEASE.multipliedBy(2));
+        nodes.pass(LEASE.multipliedBy(2));
 
         assertThat(first.ended()).isCompletedWithValue(Ending.LOST);
         assertThat(again).isNotDone();
@@ -316,7 +316,7 @@ class ResumeTest {
         Lease lease = pod.hold(LOCK);
 
         lease.save("é".repeat(SavedLeases.LONGEST_NOTE));
-        nodes.time.pass(LEASE);
+        nodes.pass(LEASE);
 
         assertThat(lease.promise()).isPositive();
         assertThat(pod.directory.problems).singleElement().asString().contains("No space left");
@@ -334,11 +334,11 @@ class ResumeTest {
     @Test
     void renewAllGivesTheNextProcessAWholeLease() {
         Duration whole = pod.hold(LOCK).validFor();
-        nodes.time.pass(Duration.ofSeconds(3));
+        nodes.pass(Duration.ofSeconds(3));
 
         CompletableFuture<Void> renewed = pod.redlock.renewAll();
         assertThat(renewed).isNotDone();
-        nodes.time.pass(ROUND_TRIPS);
+        nodes.pass(ROUND_TRIPS);
         assertThat(renewed).isDone();
         pod.restart();
 
@@ -354,7 +354,7 @@ class ResumeTest {
         FakeExternalNodes.Client list = external.client("idle", a, b, c);
         list.crash();
         list.cutOff.add(b);
-        FakePod holder = new FakePod(external.time, environment -> list.engine("a", environment));
+        FakePod holder = new FakePod(external.time, process -> list.engine("a", process));
         holder.hold(LOCK);
         holder.kill();
         list.cutOff.add(c);

@@ -15,16 +15,16 @@ class SeveralHoldersTest {
 
     private static final Duration LEASE = Duration.ofSeconds(30);
     private static final Lock THREE = Lock.named("reports", LEASE).withHolders(3);
-    private static final Duration ROUND_TRIPS = FakeNodes.ROUND_TRIP.multipliedBy(20);
+    private static final Duration ROUND_TRIPS = VirtualNodes.ROUND_TRIP.multipliedBy(20);
 
-    private final FakeNodes nodes = new FakeNodes(LEASE);
+    private final VirtualNodes nodes = VirtualNodes.withFixedLatency();
 
     private List<CompletableFuture<Acquisition>> askAll(int clients, Duration wait) {
         List<CompletableFuture<Acquisition>> asked = new ArrayList<>();
         for (int i = 0; i < clients; i++) {
-            asked.add(ask(nodes.client("client" + i), THREE, wait));
+            asked.add(ask(nodes.client("client" + i, LEASE), THREE, wait));
         }
-        nodes.time.pass(ROUND_TRIPS);
+        nodes.pass(ROUND_TRIPS);
         return asked;
     }
 
@@ -45,8 +45,8 @@ class SeveralHoldersTest {
         assertThat(held(asked)).extracting(Lease::slot).containsExactlyInAnyOrder(0, 1, 2);
         assertThat(held(asked)).extracting(Lease::lock).containsOnly("reports");
 
-        CompletableFuture<Acquisition> next = ask(nodes.client("late"), THREE, Duration.ZERO);
-        nodes.time.pass(ROUND_TRIPS);
+        CompletableFuture<Acquisition> next = ask(nodes.client("late", LEASE), THREE, Duration.ZERO);
+        nodes.pass(ROUND_TRIPS);
 
         assertThat(next).isCompletedWithValueMatching(Acquisition.HeldByAnother.class::isInstance);
     }
@@ -58,7 +58,7 @@ class SeveralHoldersTest {
 
         Lease released = held(asked).getFirst();
         released.release();
-        nodes.time.pass(ROUND_TRIPS);
+        nodes.pass(ROUND_TRIPS);
 
         assertThat(held(asked)).hasSize(3).doesNotContain(released);
         assertThat(asked.stream().filter(CompletableFuture::isDone)).hasSize(4);
@@ -74,7 +74,7 @@ class SeveralHoldersTest {
         List<CompletableFuture<Acquisition>> asked = askAll(3, Contender.FOREVER);
         assertThat(held(asked)).extracting(Lease::slot).containsExactlyInAnyOrder(0, 2);
 
-        nodes.time.pass(LEASE.plus(ROUND_TRIPS));
+        nodes.pass(LEASE.plus(ROUND_TRIPS));
 
         assertThat(held(asked)).extracting(Lease::slot).containsExactlyInAnyOrder(0, 1, 2);
     }
@@ -88,19 +88,19 @@ class SeveralHoldersTest {
                     .write(new Request.Acquire(
                             two.nameOf(1), "x.1@crashed", 1, LEASE.toMillis(), 0, Request.Witness.NOTHING, "", 5));
         }
-        Redlock poller = nodes.client("poller");
+        Redlock poller = nodes.client("poller", LEASE);
         for (int second = 0; second <= LEASE.toSeconds(); second++) {
             CompletableFuture<Acquisition> polled = ask(poller, two, Duration.ZERO);
-            nodes.time.pass(ROUND_TRIPS);
+            nodes.pass(ROUND_TRIPS);
             held(List.of(polled)).forEach(Lease::release);
-            nodes.time.pass(Duration.ofSeconds(1));
+            nodes.pass(Duration.ofSeconds(1));
         }
-        CompletableFuture<Acquisition> other = ask(nodes.client("other"), two.withHolders(1), Duration.ZERO);
-        nodes.time.pass(ROUND_TRIPS);
+        CompletableFuture<Acquisition> other = ask(nodes.client("other", LEASE), two.withHolders(1), Duration.ZERO);
+        nodes.pass(ROUND_TRIPS);
         assertThat(held(List.of(other))).hasSize(1);
 
         CompletableFuture<Acquisition> polled = ask(poller, two, Duration.ZERO);
-        nodes.time.pass(ROUND_TRIPS);
+        nodes.pass(ROUND_TRIPS);
 
         assertThat(held(List.of(polled))).extracting(Lease::slot).containsExactly(1);
     }
@@ -108,8 +108,8 @@ class SeveralHoldersTest {
     /** This allows the number of holders to be raised while a pod with the old setting holds the lock. */
     @Test
     void contenderConfiguredForOneHolderUsesTheFirstSlot() {
-        CompletableFuture<Acquisition> alone = ask(nodes.client("old"), THREE.withHolders(1), Duration.ZERO);
-        nodes.time.pass(ROUND_TRIPS);
+        CompletableFuture<Acquisition> alone = ask(nodes.client("old", LEASE), THREE.withHolders(1), Duration.ZERO);
+        nodes.pass(ROUND_TRIPS);
 
         List<CompletableFuture<Acquisition>> asked = askAll(3, Duration.ZERO);
 
@@ -122,7 +122,7 @@ class SeveralHoldersTest {
         List<CompletableFuture<Acquisition>> asked = askAll(4, Contender.FOREVER);
         held(asked).forEach(Lease::release);
         asked.forEach(one -> one.cancel(false));
-        nodes.time.pass(ROUND_TRIPS);
+        nodes.pass(ROUND_TRIPS);
 
         assertThat(held(askAll(3, Duration.ZERO))).hasSize(3);
     }

@@ -19,14 +19,15 @@ import org.junit.jupiter.api.Test;
 class SharedRoundsTest {
 
     private static final Duration LEASE = Duration.ofSeconds(12);
+    private static final Duration LONGEST = LEASE.multipliedBy(3);
     private static final Duration PERIOD = LEASE.dividedBy(3);
-    private static final Duration ROUND_TRIPS = FakeNodes.ROUND_TRIP.multipliedBy(20);
+    private static final Duration ROUND_TRIPS = VirtualNodes.ROUND_TRIP.multipliedBy(20);
 
     /** In nanoseconds. A timer is set in thirds of a period, which are rounded up. */
     private static final long ROUNDING = 2;
 
-    private final FakeNodes nodes = new FakeNodes(LEASE.multipliedBy(3));
-    private final Redlock process = nodes.client("process");
+    private final VirtualNodes nodes = VirtualNodes.withFixedLatency();
+    private final Redlock process = nodes.client("process", LONGEST);
     private final Random random = new Random(1);
     private final List<List<Request>> calls = new ArrayList<>();
 
@@ -40,7 +41,7 @@ class SharedRoundsTest {
             for (Request request : requests) {
                 if (request instanceof Request.Acquire || request instanceof Request.Renew) {
                     times.computeIfAbsent(((Request.OnLock) request).lock(), _ -> new ArrayList<>())
-                            .add(nodes.time.now);
+                            .add(nodes.now());
                 }
             }
         });
@@ -63,20 +64,20 @@ class SharedRoundsTest {
     private void askScattered(Redlock client, List<Lock> locks, Duration wait) {
         for (Lock lock : locks) {
             ask(client, lock, wait);
-            nodes.time.pass(Duration.ofNanos(random.nextLong(2 * PERIOD.toNanos() / locks.size())));
+            nodes.pass(Duration.ofNanos(random.nextLong(2 * PERIOD.toNanos() / locks.size())));
         }
     }
 
     private void waitForLocksOfAnother(int count) {
         List<Lock> locks = locks("awaited", count);
-        askScattered(nodes.client("other"), locks, Duration.ZERO);
+        askScattered(nodes.client("other", LONGEST), locks, Duration.ZERO);
         askScattered(process, locks, Contender.FOREVER);
     }
 
     /** How many such requests each call in this time has, without the calls that have none. */
     private List<Long> callsIn(Duration time, Predicate<Request> kind) {
         calls.clear();
-        nodes.time.pass(time);
+        nodes.pass(time);
         return calls.stream()
                 .map(call -> call.stream().filter(kind).count())
                 .filter(count -> count > 0)
@@ -102,7 +103,7 @@ class SharedRoundsTest {
     @Test
     void scatteredLeasesRenewInAFewCalls() {
         askScattered(process, locks("held", 200), Duration.ZERO);
-        nodes.time.pass(PERIOD.multipliedBy(2));
+        nodes.pass(PERIOD.multipliedBy(2));
 
         List<Long> renewals = callsIn(PERIOD, renewalOf("held"));
 
@@ -115,7 +116,7 @@ class SharedRoundsTest {
         waitForLocksOfAnother(1);
         askScattered(process, oddLocks(), Duration.ZERO);
         askScattered(process, locks("held", 60), Duration.ZERO);
-        nodes.time.pass(PERIOD.multipliedBy(30));
+        nodes.pass(PERIOD.multipliedBy(30));
 
         assertThat(callsIn(PERIOD, renewalOf("held"))).hasSizeBetween(1, 6);
     }
@@ -123,7 +124,7 @@ class SharedRoundsTest {
     @Test
     void scatteredWaitersPollInAFewCallsAndNoMoreOften() {
         waitForLocksOfAnother(50);
-        nodes.time.pass(LEASE.multipliedBy(2));
+        nodes.pass(LEASE.multipliedBy(2));
 
         List<Long> polls = callsIn(LEASE.multipliedBy(2), Request.Observe.class::isInstance);
 
@@ -136,7 +137,7 @@ class SharedRoundsTest {
     void pollsJoinRenewals() {
         waitForLocksOfAnother(1);
         askScattered(process, locks("held", 20), Duration.ZERO);
-        nodes.time.pass(LEASE.multipliedBy(3));
+        nodes.pass(LEASE.multipliedBy(3));
 
         assertThat(calls)
                 .anyMatch(call -> call.stream().anyMatch(renewalOf("held"))
@@ -146,9 +147,9 @@ class SharedRoundsTest {
     @Test
     void longerLeaseJoinsTheRoundsOfAShorterOne() {
         ask(process, Lock.named("short", LEASE), Duration.ZERO);
-        nodes.time.pass(PERIOD.dividedBy(2));
+        nodes.pass(PERIOD.dividedBy(2));
         ask(process, Lock.named("long", LEASE.multipliedBy(3)), Duration.ZERO);
-        nodes.time.pass(LEASE.multipliedBy(2));
+        nodes.pass(LEASE.multipliedBy(2));
 
         assertThat(callsIn(LEASE, renewalOf(""))).containsExactlyInAnyOrder(1L, 1L, 2L);
     }
@@ -164,7 +165,7 @@ class SharedRoundsTest {
     void singleLeaseKeepsItsPeriod() {
         Lock lock = Lock.named("held", LEASE);
         ask(process, lock, Duration.ZERO);
-        nodes.time.pass(LEASE.multipliedBy(3));
+        nodes.pass(LEASE.multipliedBy(3));
 
         assertThat(gaps(lock))
                 .isNotEmpty()
@@ -177,14 +178,14 @@ class SharedRoundsTest {
         locks.addAll(locks("held", 12));
         waitForLocksOfAnother(2);
         askScattered(process, locks, Duration.ZERO);
-        nodes.time.pass(PERIOD.multipliedBy(40));
+        nodes.pass(PERIOD.multipliedBy(40));
 
         for (Lock lock : locks) {
             long period = process.check(lock).renewEvery();
             List<Long> at = times.getOrDefault(lock.name(), List.of());
             assertThat(gaps(lock)).isNotEmpty().allMatch(gap -> gap <= period + ROUNDING);
             for (int i = 1; i < at.size(); i++) {
-                long unshared = at.getFirst() + FakeNodes.ROUND_TRIP.toNanos() + i * period;
+                long unshared = at.getFirst() + VirtualNodes.ROUND_TRIP.toNanos() + i * period;
                 assertThat(at.get(i)).isBetween(unshared - period / 4, unshared + i * ROUNDING);
             }
         }
@@ -195,7 +196,7 @@ class SharedRoundsTest {
         Lock lock = Lock.named("longer", LEASE);
         ask(process, Lock.named("held", LEASE), Duration.ZERO);
         CompletableFuture<Acquisition> asked = ask(process, lock, Duration.ZERO);
-        nodes.time.pass(ROUND_TRIPS);
+        nodes.pass(ROUND_TRIPS);
         ((Acquisition.Acquired) asked.join()).lease().renew(LEASE.multipliedBy(3));
 
         assertThat(callsIn(PERIOD.multipliedBy(2), renewalOf("longer"))).isEmpty();
@@ -205,15 +206,15 @@ class SharedRoundsTest {
     void contendersStillTellALiveHolderFromAnOverdueOne() {
         List<Lock> locks = oddLocks();
         askScattered(process, locks, Duration.ZERO);
-        nodes.time.pass(PERIOD.multipliedBy(60));
+        nodes.pass(PERIOD.multipliedBy(60));
         assertThat(tryAll("early", locks))
                 .allSatisfy(asked ->
                         assertThat(asked).isCompletedWithValueMatching(Acquisition.HeldByAnother.class::isInstance));
 
         process.close();
-        nodes.time.pass(LEASE.plus(PERIOD.dividedBy(4)));
+        nodes.pass(LEASE.plus(PERIOD.dividedBy(4)));
         List<CompletableFuture<Acquisition>> late = tryAll("late", locks);
-        nodes.time.pass(LEASE);
+        nodes.pass(LEASE);
 
         assertThat(late)
                 .allSatisfy(asked ->
@@ -221,11 +222,11 @@ class SharedRoundsTest {
     }
 
     private List<CompletableFuture<Acquisition>> tryAll(String name, List<Lock> locks) {
-        Redlock client = nodes.client(name);
+        Redlock client = nodes.client(name, LONGEST);
         List<CompletableFuture<Acquisition>> asked = locks.stream()
                 .map(lock -> ask(client, lock, Contender.WHILE_OVERDUE))
                 .toList();
-        nodes.time.pass(ROUND_TRIPS);
+        nodes.pass(ROUND_TRIPS);
         return asked;
     }
 }

@@ -26,7 +26,7 @@ class StandingTest {
     private static final Duration LONGEST_HEAD_START = Duration.ofMillis(1750);
     private static final Lock LOCK = Lock.named("payments", LEASE);
 
-    private final FakeNodes nodes = new FakeNodes(LEASE);
+    private final VirtualNodes nodes = VirtualNodes.withFixedLatency();
 
     private static final class Candidate implements Contender.Listener {
         final CompletableFuture<Lease> lease = new CompletableFuture<>();
@@ -64,10 +64,10 @@ class StandingTest {
     }
 
     private Candidate candidate(String name, Lock lock, Standing standing) {
-        Candidate candidate = new Candidate(nodes.client(name), lock, standing);
+        Candidate candidate = new Candidate(nodes.client(name, LEASE), lock, standing);
         candidate.stand(standing);
         candidate.contender.start();
-        nodes.time.pass(MOMENT);
+        nodes.pass(MOMENT);
         return candidate;
     }
 
@@ -92,17 +92,17 @@ class StandingTest {
 
         while (!waiting.isEmpty()) {
             waiting.get(random.nextInt(waiting.size())).stand(all[random.nextInt(all.length)]);
-            nodes.time.pass(Duration.ofMillis(2 + random.nextInt(2000)));
+            nodes.pass(Duration.ofMillis(2 + random.nextInt(2000)));
             Standing best = waiting.stream()
                     .map(one -> one.standing)
                     .min(Comparator.naturalOrder())
                     .orElseThrow();
             if (random.nextBoolean()) {
                 holder.lease.join().release();
-                nodes.time.pass(MOMENT);
+                nodes.pass(MOMENT);
             } else {
                 holder.client.close();
-                nodes.time.pass(LEASE.plus(MOMENT));
+                nodes.pass(LEASE.plus(MOMENT));
             }
 
             List<Candidate> holders =
@@ -122,13 +122,13 @@ class StandingTest {
     @Test
     void worseCandidateAcquiresAfterTheHeadStartIfTheBetterOneDoesNot() {
         Lease first = held();
-        nodes.client("asleep").contend(LOCK, Contender.FOREVER, _ -> {}).start(Duration.ofHours(1));
+        nodes.client("asleep", LEASE).contend(LOCK, Contender.FOREVER, _ -> {}).start(Duration.ofHours(1));
         Candidate leaving = candidate("leaving", Standing.LEAVING);
 
         first.release();
-        nodes.time.pass(LONGEST_HEAD_START);
+        nodes.pass(LONGEST_HEAD_START);
         assertThat(leaving.lease).isNotDone();
-        nodes.time.pass(MOMENT);
+        nodes.pass(MOMENT);
 
         assertThat(leaving.lease).isDone();
     }
@@ -139,13 +139,13 @@ class StandingTest {
     void betterCandidateGoesFirstWhenResponsesAreSlow(int millis) {
         Lease first = held();
         Candidate failing = candidate("failing", Standing.FAILING);
-        Candidate works = new Candidate(nodes.client("works"), LOCK, Standing.WORKS);
+        Candidate works = new Candidate(nodes.client("works", LEASE), LOCK, Standing.WORKS);
         works.contender.start(Duration.ofMillis(500));
-        nodes.time.pass(MOMENT);
+        nodes.pass(MOMENT);
         nodes.respondAfter(Duration.ofMillis(millis));
 
         first.release();
-        nodes.time.pass(Duration.ofSeconds(1));
+        nodes.pass(Duration.ofSeconds(1));
 
         assertThat(failing.lease).isNotDone();
         assertThat(works.lease).isDone();
@@ -160,7 +160,7 @@ class StandingTest {
         nodes.server(0).reachable(false);
 
         first.release();
-        nodes.time.pass(responseTime.multipliedBy(2).plus(MOMENT));
+        nodes.pass(responseTime.multipliedBy(2).plus(MOMENT));
 
         assertThat(failing.lease).isDone();
     }
@@ -170,11 +170,11 @@ class StandingTest {
     void waiterWithoutAStandingGoesFirstAndIsNotDelayed() {
         Lease first = held();
         Candidate starting = candidate("starting", Standing.STARTING);
-        CompletableFuture<Acquisition> plain = ask(nodes.client("plain"), LOCK, Contender.FOREVER);
-        nodes.time.pass(MOMENT);
+        CompletableFuture<Acquisition> plain = ask(nodes.client("plain", LEASE), LOCK, Contender.FOREVER);
+        nodes.pass(MOMENT);
 
         first.release();
-        nodes.time.pass(FakeNodes.ROUND_TRIP.multipliedBy(3));
+        nodes.pass(VirtualNodes.ROUND_TRIP.multipliedBy(3));
 
         assertThat(plain).isCompletedWithValueMatching(Acquisition.Acquired.class::isInstance);
         assertThat(starting.lease).isNotDone();
@@ -186,10 +186,10 @@ class StandingTest {
         candidate("works", Standing.WORKS);
         Candidate named = candidate("named", Standing.WORKS);
         named.stand(Standing.FAILING);
-        nodes.time.pass(MOMENT);
+        nodes.pass(MOMENT);
 
         first.release("named", Lease.Departure.IN_ORDER);
-        nodes.time.pass(MOMENT);
+        nodes.pass(MOMENT);
 
         assertThat(named.lease).isDone();
     }
@@ -210,7 +210,7 @@ class StandingTest {
         nodes.server(1).reachable(false);
 
         Candidate starting = candidate("starting", Standing.STARTING);
-        nodes.time.pass(Duration.ofSeconds(2));
+        nodes.pass(Duration.ofSeconds(2));
 
         assertThat(starting.refusals).first().isInstanceOf(Acquisition.NoQuorum.class);
     }
@@ -223,7 +223,7 @@ class StandingTest {
 
         for (Standing own : Standing.values()) {
             CompletableFuture<Boolean> answer = holder.client.isBetterWaiting(LOCK, 0, own);
-            nodes.time.pass(MOMENT);
+            nodes.pass(MOMENT);
             assertThat(answer).as("for %s", own).isCompletedWithValue(waiter.compareTo(own) < 0);
         }
     }

@@ -12,13 +12,14 @@ import org.junit.jupiter.api.Test;
 class VanishedHolderTest {
 
     private static final Duration LEASE = Duration.ofSeconds(30);
+    private static final Duration LONGEST = LEASE.multipliedBy(2);
     private static final Lock LOCK = Lock.named("payments", LEASE);
-    private static final Duration ROUND_TRIPS = FakeNodes.ROUND_TRIP.multipliedBy(20);
+    private static final Duration ROUND_TRIPS = VirtualNodes.ROUND_TRIP.multipliedBy(20);
 
-    private final FakeNodes nodes = new FakeNodes(LEASE.multipliedBy(2));
+    private final VirtualNodes nodes = VirtualNodes.withFixedLatency();
 
     private CompletableFuture<Acquisition> watch(String client) {
-        return ask(nodes.client(client), LOCK, Contender.WHILE_VANISHED);
+        return ask(nodes.client(client, LONGEST), LOCK, Contender.WHILE_VANISHED);
     }
 
     /** Writes the record of a holder that has crashed. */
@@ -43,20 +44,20 @@ class VanishedHolderTest {
     @Test
     void freeLockIsAcquiredAtOnce() {
         CompletableFuture<Acquisition> asked = watch("a");
-        nodes.time.pass(ROUND_TRIPS);
+        nodes.pass(ROUND_TRIPS);
 
         assertAcquired(asked);
     }
 
     @Test
     void contenderIsRefusedAsSoonAsTheHolderRenews() {
-        ask(nodes.client("holder"), LOCK, Duration.ZERO);
-        nodes.time.pass(ROUND_TRIPS);
+        ask(nodes.client("holder", LONGEST), LOCK, Duration.ZERO);
+        nodes.pass(ROUND_TRIPS);
         CompletableFuture<Acquisition> asked = watch("a");
-        nodes.time.pass(Duration.ofSeconds(5));
+        nodes.pass(Duration.ofSeconds(5));
         assertThat(asked).isNotDone();
 
-        nodes.time.pass(LEASE.dividedBy(3).minusSeconds(5));
+        nodes.pass(LEASE.dividedBy(3).minusSeconds(5));
 
         assertHeldBy("holder", asked);
     }
@@ -64,26 +65,26 @@ class VanishedHolderTest {
     @Test
     void processThatOnlyWatchesKnowsWhenTheHolderHasVanished() {
         vanishedHolder(LEASE);
-        Contender watching = nodes.client("a").contend(LOCK, LEASE.multipliedBy(10), _ -> {});
+        Contender watching = nodes.client("a", LONGEST).contend(LOCK, LEASE.multipliedBy(10), _ -> {});
         watching.start(LEASE.multipliedBy(5));
 
-        nodes.time.pass(LEASE.dividedBy(2));
+        nodes.pass(LEASE.dividedBy(2));
         assertThat(watching.isTakeable()).isFalse();
 
-        nodes.time.pass(LEASE);
+        nodes.pass(LEASE);
         assertThat(watching.isTakeable()).isTrue();
         assertThat(watching.holder().map(Acquisition.Holder::pod)).contains("crashed");
     }
 
     @Test
     void holderThatLivesIsNeverOverdue() {
-        ask(nodes.client("holder"), LOCK, Duration.ZERO);
-        Redlock asking = nodes.client("a");
+        ask(nodes.client("holder", LONGEST), LOCK, Duration.ZERO);
+        Redlock asking = nodes.client("a", LONGEST);
 
         for (int i = 0; i < 50; i++) {
-            nodes.time.pass(LEASE.dividedBy(7));
+            nodes.pass(LEASE.dividedBy(7));
             CompletableFuture<Acquisition> asked = ask(asking, LOCK, Contender.WHILE_OVERDUE);
-            nodes.time.pass(ROUND_TRIPS);
+            nodes.pass(ROUND_TRIPS);
 
             assertHeldBy("holder", asked);
         }
@@ -91,20 +92,20 @@ class VanishedHolderTest {
 
     @Test
     void contenderWaitsForACrashedHolderOnlyWhenItIsOverdue() {
-        Redlock crashing = nodes.client("crashed");
+        Redlock crashing = nodes.client("crashed", LONGEST);
         ask(crashing, LOCK, Duration.ZERO);
-        nodes.time.pass(LEASE.multipliedBy(5).plus(ROUND_TRIPS));
+        nodes.pass(LEASE.multipliedBy(5).plus(ROUND_TRIPS));
         crashing.close();
-        nodes.time.pass(LEASE.dividedBy(2));
-        CompletableFuture<Acquisition> early = ask(nodes.client("a"), LOCK, Contender.WHILE_OVERDUE);
-        nodes.time.pass(ROUND_TRIPS);
+        nodes.pass(LEASE.dividedBy(2));
+        CompletableFuture<Acquisition> early = ask(nodes.client("a", LONGEST), LOCK, Contender.WHILE_OVERDUE);
+        nodes.pass(ROUND_TRIPS);
         assertHeldBy("crashed", early);
 
-        nodes.time.pass(LEASE);
-        CompletableFuture<Acquisition> late = ask(nodes.client("b"), LOCK, Contender.WHILE_OVERDUE);
-        nodes.time.pass(LEASE);
+        nodes.pass(LEASE);
+        CompletableFuture<Acquisition> late = ask(nodes.client("b", LONGEST), LOCK, Contender.WHILE_OVERDUE);
+        nodes.pass(LEASE);
         assertThat(late).as("the wall clock must not shorten the watch").isNotDone();
-        nodes.time.pass(ROUND_TRIPS);
+        nodes.pass(ROUND_TRIPS);
 
         assertAcquired(late);
     }
@@ -114,10 +115,10 @@ class VanishedHolderTest {
     void contenderAcquiresWhenTheHoldersLeaseHasExpired() {
         vanishedHolder(LEASE.multipliedBy(2));
         CompletableFuture<Acquisition> asked = watch("a");
-        nodes.time.pass(LEASE.multipliedBy(2));
+        nodes.pass(LEASE.multipliedBy(2));
         assertThat(asked).isNotDone();
 
-        nodes.time.pass(ROUND_TRIPS);
+        nodes.pass(ROUND_TRIPS);
 
         assertAcquired(asked);
     }
@@ -126,10 +127,10 @@ class VanishedHolderTest {
     void regularWaitersAcquireFirst() {
         vanishedHolder(LEASE);
         CompletableFuture<Acquisition> asked = watch("a");
-        CompletableFuture<Acquisition> waiting = ask(nodes.client("b"), LOCK, Contender.FOREVER);
-        nodes.time.pass(LEASE);
+        CompletableFuture<Acquisition> waiting = ask(nodes.client("b", LONGEST), LOCK, Contender.FOREVER);
+        nodes.pass(LEASE);
 
-        nodes.time.pass(ROUND_TRIPS);
+        nodes.pass(ROUND_TRIPS);
 
         assertAcquired(waiting);
         assertHeldBy("b", asked);
@@ -138,17 +139,17 @@ class VanishedHolderTest {
     /** Each earlier place in the queue would delay a waiter by two milliseconds. */
     @Test
     void contenderDoesNotDelayRegularWaiters() {
-        CompletableFuture<Acquisition> held = ask(nodes.client("holder"), LOCK, Duration.ZERO);
-        nodes.time.pass(ROUND_TRIPS);
+        CompletableFuture<Acquisition> held = ask(nodes.client("holder", LONGEST), LOCK, Duration.ZERO);
+        nodes.pass(ROUND_TRIPS);
         for (int i = 0; i < 50; i++) {
             watch("a" + i);
         }
-        nodes.time.pass(ROUND_TRIPS);
-        CompletableFuture<Acquisition> waiting = ask(nodes.client("b"), LOCK, Contender.FOREVER);
-        nodes.time.pass(ROUND_TRIPS);
+        nodes.pass(ROUND_TRIPS);
+        CompletableFuture<Acquisition> waiting = ask(nodes.client("b", LONGEST), LOCK, Contender.FOREVER);
+        nodes.pass(ROUND_TRIPS);
 
         ((Acquisition.Acquired) held.join()).lease().release();
-        nodes.time.pass(FakeNodes.ROUND_TRIP.multipliedBy(3));
+        nodes.pass(VirtualNodes.ROUND_TRIP.multipliedBy(3));
 
         assertAcquired(waiting);
     }
@@ -160,12 +161,12 @@ class VanishedHolderTest {
         nodes.server(2).beginGeneration();
         CompletableFuture<Acquisition> asked = watch("a");
         for (int i = 0; i < 29; i++) {
-            ask(nodes.client("b" + i), LOCK, Duration.ZERO);
-            nodes.time.pass(Duration.ofSeconds(1));
+            ask(nodes.client("b" + i, LONGEST), LOCK, Duration.ZERO);
+            nodes.pass(Duration.ofSeconds(1));
         }
         assertThat(asked).isNotDone();
 
-        nodes.time.pass(Duration.ofSeconds(1).plus(ROUND_TRIPS));
+        nodes.pass(Duration.ofSeconds(1).plus(ROUND_TRIPS));
 
         assertAcquired(asked);
     }
@@ -175,12 +176,12 @@ class VanishedHolderTest {
     void lossDuringLockDelayIsReportedAsNoQuorum() {
         Lock delayed = new Lock(LOCK.name(), LEASE, LEASE.multipliedBy(2), Optional.empty(), true);
         vanishedHolder(LEASE);
-        CompletableFuture<Acquisition> asked = ask(nodes.client("a"), delayed, LEASE.plusSeconds(1));
-        nodes.time.pass(LEASE.plus(ROUND_TRIPS));
+        CompletableFuture<Acquisition> asked = ask(nodes.client("a", LONGEST), delayed, LEASE.plusSeconds(1));
+        nodes.pass(LEASE.plus(ROUND_TRIPS));
         nodes.server(0).reachable(false);
         nodes.server(1).reachable(false);
 
-        nodes.time.pass(LEASE);
+        nodes.pass(LEASE);
 
         assertThat(asked).isCompletedWithValueMatching(Acquisition.NoQuorum.class::isInstance);
     }
@@ -191,7 +192,7 @@ class VanishedHolderTest {
         nodes.server(1).reachable(false);
         CompletableFuture<Acquisition> asked = watch("a");
 
-        nodes.time.pass(Duration.ofSeconds(1));
+        nodes.pass(Duration.ofSeconds(1));
 
         assertThat(asked).isCompletedWithValueMatching(Acquisition.NoQuorum.class::isInstance);
     }

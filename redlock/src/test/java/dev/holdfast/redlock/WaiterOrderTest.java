@@ -27,18 +27,17 @@ class WaiterOrderTest {
     private static final long NOW = 1_790_000_000_000_000L;
     private static final long YEAR = Duration.ofDays(365).toSeconds() * 1_000_000;
 
-    private final FakeNodes nodes = new FakeNodes(LEASE);
+    private final VirtualNodes nodes = VirtualNodes.withFixedLatency();
 
     private final class Candidate {
         final CompletableFuture<Lease> lease = new CompletableFuture<>();
-        final FakeProcess process;
+        final VirtualProcess process = new VirtualProcess(nodes);
         final Redlock client;
         final Contender contender;
         int rank;
 
         Candidate(String name) {
-            this.process = new FakeProcess(nodes.time.environment(name.hashCode()));
-            this.client = nodes.engine(name, process, SafetyRules.ALL).start();
+            this.client = nodes.client(name, LEASE, process);
             this.contender = client.contend(LOCK, Contender.FOREVER, result -> {
                 if (result instanceof Acquisition.Acquired(var acquired)) {
                     lease.complete(acquired);
@@ -60,7 +59,7 @@ class WaiterOrderTest {
         Candidate candidate = new Candidate(name);
         candidate.stand(Standing.WORKS, preference);
         candidate.contender.start();
-        nodes.time.pass(MOMENT);
+        nodes.pass(MOMENT);
         return candidate;
     }
 
@@ -106,18 +105,18 @@ class WaiterOrderTest {
         long deadWaitsUntil = 0; // A dead waiter keeps its place for three polls, and gets its head start.
         while (!waiting.isEmpty()) {
             waiting.get(random.nextInt(waiting.size())).standAnywhere(random);
-            nodes.time.pass(Duration.ofMillis(2 + random.nextInt(2000)));
+            nodes.pass(Duration.ofMillis(2 + random.nextInt(2000)));
             waiting.sort(Comparator.comparingInt(one -> one.rank));
             if (waiting.size() > 1 && random.nextInt(3) == 0) {
                 waiting.removeFirst().process.kill();
-                deadWaitsUntil = nodes.time.now + LEASE.toNanos() * 3 / 8;
+                deadWaitsUntil = nodes.now() + LEASE.toNanos() * 3 / 8;
             }
             if (random.nextBoolean()) {
                 holder.lease.join().release();
-                nodes.time.pass(nodes.time.now <= deadWaitsUntil ? MOMENT.plusMillis(1250) : MOMENT);
+                nodes.pass(nodes.now() <= deadWaitsUntil ? MOMENT.plusMillis(1250) : MOMENT);
             } else {
                 holder.process.kill();
-                nodes.time.pass(LEASE.plus(MOMENT));
+                nodes.pass(LEASE.plus(MOMENT));
             }
 
             List<Candidate> holders =
@@ -144,10 +143,10 @@ class WaiterOrderTest {
 
         holder.lease.join().release();
         if (preference > 0) {
-            nodes.time.pass(Duration.ofMillis(150L * preference));
+            nodes.pass(Duration.ofMillis(150L * preference));
             assertThat(worse.lease).isNotDone();
         }
-        nodes.time.pass(Duration.ofMillis(100L * preference).plus(FakeNodes.ROUND_TRIP.multipliedBy(5)));
+        nodes.pass(Duration.ofMillis(100L * preference).plus(VirtualNodes.ROUND_TRIP.multipliedBy(5)));
 
         assertThat(worse.lease).isDone();
     }
@@ -161,7 +160,7 @@ class WaiterOrderTest {
 
         CompletableFuture<Boolean> thanStarting = holder.client.isBetterWaiting(LOCK, 0, Standing.STARTING);
         CompletableFuture<Boolean> thanWorking = holder.client.isBetterWaiting(LOCK, 0, Standing.WORKS);
-        nodes.time.pass(MOMENT);
+        nodes.pass(MOMENT);
 
         assertThat(thanStarting).isCompletedWithValue(true);
         assertThat(thanWorking).isCompletedWithValue(false);

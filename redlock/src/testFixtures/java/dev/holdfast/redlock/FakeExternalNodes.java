@@ -16,7 +16,7 @@ import java.util.function.Consumer;
 import java.util.stream.IntStream;
 
 /**
- * External servers in memory, which answer after a millisecond of fake time, and real engines that all campaign for one
+ * External servers in memory, which answer after a millisecond of virtual time, and real engines that all campaign for one
  * lock. No member ever counts as in use, because safety must not depend on that.
  */
 final class FakeExternalNodes {
@@ -25,9 +25,11 @@ final class FakeExternalNodes {
 
     private static final Lock LOCK = Lock.named("payments", LEASE);
     private static final Duration STEP = Duration.ofMillis(250);
-    private static final long ROUND_TRIP = 1_000_000;
+    private static final long ROUND_TRIP = VirtualNodes.ROUND_TRIP.toNanos();
 
-    final FakeTime time = new FakeTime();
+    /** Only its clock is used. */
+    final VirtualNodes time = VirtualNodes.withFixedLatency();
+
     private final SafetyRules rules;
     private final NodeRules nodeRules;
     private final List<Client> clients = new ArrayList<>();
@@ -102,7 +104,7 @@ final class FakeExternalNodes {
             this.name = name;
             this.looksAt = list.clone();
             this.votesAt = list.clone();
-            this.redlock = engine(name, time.environment(clients.size()));
+            this.redlock = engine(name, new VirtualProcess(time));
             time.after(0, () -> {
                 redlock.start();
                 campaign();
@@ -187,7 +189,7 @@ final class FakeExternalNodes {
                 return;
             }
             server.external.guard();
-            Reply reply = server.apply(request, time.now / 1_000_000);
+            Reply reply = server.apply(request, time.now() / 1_000_000);
             Optional<Voter> voter = server.external.voter(place, client.votesAt.length);
             time.after(ROUND_TRIP, () -> onReply.accept(reply, voter));
         }

@@ -8,25 +8,24 @@ import java.util.function.Function;
 /** One process after the other, with one directory for saved leases. */
 final class FakePod {
 
-    static final Duration ROUND_TRIPS = FakeNodes.ROUND_TRIP.multipliedBy(10);
+    static final Duration ROUND_TRIPS = VirtualNodes.ROUND_TRIP.multipliedBy(10);
 
     final FakeDirectory directory = new FakeDirectory();
     SavedLeases saved;
     Redlock redlock;
 
-    private final FakeTime time;
-    private final Function<Environment, Redlock> engines;
-    private FakeProcess process;
-    private int processes = 100;
+    private final VirtualNodes world;
+    private final Function<VirtualProcess, Redlock> engines;
+    private VirtualProcess process;
 
-    FakePod(FakeNodes nodes, SafetyRules rules) {
-        this(nodes.time, environment -> nodes.engine("a", environment, rules));
+    FakePod(VirtualNodes nodes, Duration longestLease, SafetyRules rules) {
+        this(nodes, started -> nodes.engine("a", longestLease, started, rules));
     }
 
-    FakePod(FakeTime time, Function<Environment, Redlock> engines) {
-        this.time = time;
+    FakePod(VirtualNodes world, Function<VirtualProcess, Redlock> engines) {
+        this.world = world;
         this.engines = engines;
-        this.process = new FakeProcess(time.environment(processes));
+        this.process = new VirtualProcess(world);
         this.saved = directory.open();
         this.redlock = engines.apply(process).keepIn(saved, "set").start();
     }
@@ -40,7 +39,7 @@ final class FakePod {
         restart(engines, "set");
     }
 
-    void restart(Function<Environment, Redlock> engine, String nodeSet) {
+    void restart(Function<VirtualProcess, Redlock> engine, String nodeSet) {
         kill();
         startBeside(engine, nodeSet);
     }
@@ -50,8 +49,8 @@ final class FakePod {
         startBeside(engines, "set");
     }
 
-    private void startBeside(Function<Environment, Redlock> engine, String nodeSet) {
-        process = new FakeProcess(time.environment(++processes));
+    private void startBeside(Function<VirtualProcess, Redlock> engine, String nodeSet) {
+        process = new VirtualProcess(world);
         saved = directory.open();
         redlock = engine.apply(process).keepIn(saved, nodeSet).start();
     }
@@ -59,7 +58,7 @@ final class FakePod {
     /** Acquires a free lock, and saves the lease. */
     Lease hold(Lock lock) {
         CompletableFuture<Acquisition> result = Asking.ask(redlock, lock, Duration.ZERO);
-        time.pass(ROUND_TRIPS);
+        world.pass(ROUND_TRIPS);
         Lease lease = ((Acquisition.Acquired) result.getNow(new Acquisition.Cancelled())).lease();
         lease.save("note");
         return lease;

@@ -32,13 +32,13 @@ final class RestartSchedules {
             "an announced expiry outlasts a restart",
             schedule -> schedule.announcesItsEndAndPromises(true));
 
-    private final FakeNodes nodes = new FakeNodes(LONGEST);
+    private final VirtualNodes nodes = VirtualNodes.withFixedLatency();
     private final SafetyRules rules;
     private final FakePod pod;
 
     private RestartSchedules(SafetyRules rules) {
         this.rules = rules;
-        this.pod = new FakePod(nodes, rules);
+        this.pod = new FakePod(nodes, LONGEST, rules);
     }
 
     static boolean has(String rule) {
@@ -50,17 +50,17 @@ final class RestartSchedules {
         return BY_RULE.getOrDefault(rule, _ -> null).apply(new RestartSchedules(rules));
     }
 
-    private static boolean isAcquiredWithin(Duration time, FakeNodes on) {
-        CompletableFuture<Acquisition> result = ask(on.client("b"), LOCK, Contender.FOREVER);
-        on.time.pass(time);
+    private static boolean isAcquiredWithin(Duration time, VirtualNodes on) {
+        CompletableFuture<Acquisition> result = ask(on.client("b", LONGEST), LOCK, Contender.FOREVER);
+        on.pass(time);
         return result.isDone();
     }
 
     private @Nullable String nextProcessHasOtherNodes() {
         pod.hold(LOCK);
-        FakeNodes others = new FakeNodes(LONGEST);
+        VirtualNodes others = VirtualNodes.withFixedLatency();
         boolean otherHolds = isAcquiredWithin(FakePod.ROUND_TRIPS, others);
-        pod.restart(environment -> others.engine("a", environment, rules), "another set");
+        pod.restart(process -> others.engine("a", LONGEST, process, rules), "another set");
         return otherHolds && pod.resume(LOCK).filter(Lease::isHeld).isPresent() ? TWO_HOLDERS : null;
     }
 
@@ -77,7 +77,7 @@ final class RestartSchedules {
         }
         nodes.delayRequests(false);
         lease.renew(LONGEST);
-        nodes.time.pass(FakePod.ROUND_TRIPS);
+        nodes.pass(FakePod.ROUND_TRIPS);
         Duration promised = lease.promise();
         pod.kill();
         nodes.deliverDelayed();

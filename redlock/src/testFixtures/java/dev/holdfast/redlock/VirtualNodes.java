@@ -14,12 +14,18 @@ import java.util.stream.Stream;
 
 /**
  * Three admitted nodes in virtual time, for many processes and many locks. One seed decides everything. Nodes can be full
- * or restart, and the network can mistreat requests on rosters. {@link Simulation} has the faults that concern a single lock.
+ * or restart, and the network can delay requests, or mistreat those on rosters. {@link Simulation} has the random faults that
+ * concern a single lock.
  */
 public final class VirtualNodes {
 
-    /** In nanoseconds. A message takes from half this time to all of it. */
+    /** How long each request and its response take {@link #withFixedLatency}. */
+    static final Duration ROUND_TRIP = Duration.ofMillis(1);
+
+    /** In nanoseconds. Without a fixed latency, a message takes from half this time to all of it. */
     private static final long ONE_WAY = 700_000;
+
+    private static final int MOST_SKEW_MICROS = 100_000;
 
     private static final long LATEST_ENTRY = Duration.ofSeconds(3).toNanos();
 
@@ -27,11 +33,34 @@ public final class VirtualNodes {
 
     private final EventQueue events = new EventQueue();
     private final List<Server> servers = Stream.generate(Server::new).limit(3).toList();
+    private final boolean hasFixedLatency;
+    private final List<Runnable> delayedRequests = new ArrayList<>();
+    private boolean delaysRequests;
+    private long responseDelay;
     private long now;
     private double rosterFaults;
 
+    /** The latency of each message is random, and the wall clock of each process is a little off. */
     public VirtualNodes(long seed) {
+        this(seed, false);
+    }
+
+    private VirtualNodes(long seed, boolean hasFixedLatency) {
         this.random = new Random(new SimRandom(seed).nextLong());
+        this.hasFixedLatency = hasFixedLatency;
+    }
+
+    /**
+     * For tests that assert exact times or calls. Each message takes half a {@link #ROUND_TRIP}, all wall clocks agree, and
+     * requests leave only when the engine flushes them.
+     */
+    static VirtualNodes withFixedLatency() {
+        return new VirtualNodes(1, true);
+    }
+
+    /** By how many microseconds the wall clock of a new process is ahead. */
+    long nextSkew() {
+        return hasFixedLatency ? 0 : random.nextInt(MOST_SKEW_MICROS);
     }
 
     /** In nanoseconds. */
@@ -50,6 +79,11 @@ public final class VirtualNodes {
             events.remove().run();
         }
         now = until;
+    }
+
+    /** A client that has started, in a process of its own. */
+    Redlock client(String name, Duration longestLease) {
+        return client(name, longestLease, new VirtualProcess(this));
     }
 
     /** A client that has started. */
@@ -85,6 +119,25 @@ public final class VirtualNodes {
         return new Redlock(links, name, longestLease, process, RedlockObserver.NONE, rules, Membership.ONE_CLUSTER);
     }
 
+    Server server(int node) {
+        return servers.get(node);
+    }
+
+    /** Whether new requests stay in the network until {@link #deliverDelayed}. They get no response. */
+    void delayRequests(boolean delays) {
+        delaysRequests = delays;
+    }
+
+    void deliverDelayed() {
+        delayedRequests.forEach(Runnable::run);
+        delayedRequests.clear();
+    }
+
+    /** From now on, each request and its response take this long {@link #withFixedLatency}. Notifications stay fast. */
+    void respondAfter(Duration roundTrip) {
+        responseDelay = roundTrip.minus(ROUND_TRIP).toNanos();
+    }
+
     /** This share of the requests on rosters is late or lost, each node by itself, and as many notifications are lost. */
     public void mistreatRosters(double share) {
         rosterFaults = share;
@@ -101,7 +154,7 @@ public final class VirtualNodes {
         server.state.wipe();
         server.state.restart("at " + now);
         server.downUntil = now + down.toNanos();
-        after(down.toNanos(), () -> server.onReturn.forEach(Runnable::run));
+        after(down.toNanos(), () -> server.onConnection.forEach(Runnable::run));
     }
 
     /** Bars the slots of one lock on all nodes, by the steps of {@code LockBar}. A new object only waits again. */
@@ -156,26 +209,62 @@ public final class VirtualNodes {
         return servers.getFirst().notifications;
     }
 
+    /** How many waiters the first node has counted for its responses to polls. */
+    long waitersCounted() {
+        return servers.getFirst().waitersCounted;
+    }
+
     private boolean isMistreated() {
         return rosterFaults > 0 && random.nextDouble() < rosterFaults;
     }
 
     private record Subscriber(Link link, Runnable missed, Consumer<Reply.Observed> observer) {}
 
-    private final class Server {
+    private record Unsent(Request request, Consumer<Reply> reply) {}
+
+    /** One node, which all processes share. */
+    final class Server {
         private final NodeState state = new NodeState(NodeRules.ALL, "1", this::publish);
         private final Map<String, List<Subscriber>> subscribers = new HashMap<>();
-        private final List<Runnable> onReturn = new ArrayList<>();
+        private final List<Runnable> onConnection = new ArrayList<>();
+        private Consumer<List<Request>> onCall = _ -> {};
+        private boolean isReachable = true;
         private long downUntil;
         private boolean isFull;
         private long requests;
         private long notifications;
+        private long waitersCounted;
 
-        Server() {
+        private Server() {
+            beginGeneration();
+        }
+
+        /** Admits the node, without a quarantine. */
+        void beginGeneration() {
             state.beginGeneration("first", false);
         }
 
-        Reply apply(Request request) {
+        void forgetAll() {
+            state.wipe();
+        }
+
+        /** Carries out a request that no process has sent. */
+        void write(Request request) {
+            state.apply(request, now / 1_000_000);
+        }
+
+        /** While the node is unreachable, each new request to it times out. */
+        void reachable(boolean is) {
+            isReachable = is;
+            onConnection.forEach(Runnable::run);
+        }
+
+        /** Shows the requests that a process sends together {@link #withFixedLatency}, even if they never arrive. */
+        void onCall(Consumer<List<Request>> observer) {
+            onCall = observer;
+        }
+
+        private Reply apply(Request request) {
             requests++;
             long millis = now / 1_000_000;
             if (now < downUntil) {
@@ -209,6 +298,7 @@ public final class VirtualNodes {
         private final Server server;
         private final VirtualProcess process;
         private final List<Subscriber> subscribed = new ArrayList<>();
+        private final List<Unsent> unsent = new ArrayList<>();
         private long lastToServer;
         private long lastToClient;
 
@@ -223,7 +313,8 @@ public final class VirtualNodes {
         }
 
         private long arrival(long last) {
-            return Math.max(last, now + random.nextLong(ONE_WAY / 2, ONE_WAY));
+            long latency = hasFixedLatency ? ROUND_TRIP.toNanos() / 2 : random.nextLong(ONE_WAY / 2, ONE_WAY);
+            return Math.max(last, now + latency);
         }
 
         private void toClient(Runnable message) {
@@ -233,7 +324,29 @@ public final class VirtualNodes {
 
         @Override
         public void send(Request request, Consumer<Reply> reply) {
-            if (!process.isConnected() || (request instanceof Request.Enlist && !process.reachesRosters())) {
+            if (hasFixedLatency) {
+                unsent.add(new Unsent(request, reply));
+            } else {
+                transmit(request, reply);
+            }
+        }
+
+        @Override
+        public void flush() {
+            if (!unsent.isEmpty()) {
+                List<Unsent> call = List.copyOf(unsent);
+                unsent.clear();
+                server.onCall.accept(call.stream().map(Unsent::request).toList());
+                call.forEach(each -> transmit(each.request, each.reply));
+            }
+        }
+
+        private void transmit(Request request, Consumer<Reply> reply) {
+            if (delaysRequests) {
+                delayedRequests.add(() -> server.apply(request));
+            } else if (!server.isReachable
+                    || !process.isConnected()
+                    || (request instanceof Request.Enlist && !process.reachesRosters())) {
                 timeOut(request, reply);
             } else if (request instanceof Request.Enlist && isMistreated()) {
                 mistreat(request, reply);
@@ -241,7 +354,9 @@ public final class VirtualNodes {
                 lastToServer = arrival(lastToServer);
                 events.add(lastToServer, () -> {
                     Reply answer = server.apply(request);
-                    toClient(() -> reply.accept(answer));
+                    server.waitersCounted += answer instanceof Reply.Observed observed ? observed.rank() : 0;
+                    Runnable respond = () -> reply.accept(answer);
+                    toClient(responseDelay == 0 ? respond : () -> process.after(responseDelay, respond));
                 });
             }
         }
@@ -271,7 +386,7 @@ public final class VirtualNodes {
             all.add(subscriber);
             subscribed.add(subscriber);
             if (process.isConnected()) {
-                process.after(2 * ONE_WAY, missed);
+                process.after(hasFixedLatency ? ROUND_TRIP.toNanos() : 2 * ONE_WAY, missed);
             }
             return () -> {
                 all.remove(subscriber);
@@ -282,16 +397,13 @@ public final class VirtualNodes {
         @Override
         public void observe(Runnable changed) {
             process.onConnection(changed);
-            server.onReturn.add(() -> process.run(changed));
+            server.onConnection.add(() -> process.run(changed));
         }
 
         @Override
         public String address() {
             return "virtual";
         }
-
-        @Override
-        public void flush() {}
 
         @Override
         public void close() {}

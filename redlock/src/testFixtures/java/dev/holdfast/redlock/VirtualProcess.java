@@ -6,11 +6,10 @@ import java.util.List;
 import java.util.concurrent.Executor;
 import java.util.random.RandomGenerator;
 
-/** A process in the time of {@link VirtualNodes}. It can be killed, frozen and cut off. Its wall clock is a little off. */
+/** A process in the time of {@link VirtualNodes}. It can be killed, frozen and cut off. */
 public final class VirtualProcess implements Environment {
 
     private static final long EPOCH = 1_790_000_000_000_000L;
-    private static final int MOST_SKEW_MICROS = 100_000;
 
     private final VirtualNodes world;
     private long skew;
@@ -23,13 +22,14 @@ public final class VirtualProcess implements Environment {
 
     public VirtualProcess(VirtualNodes world) {
         this.world = world;
-        this.skew = world.random.nextInt(MOST_SKEW_MICROS);
+        this.skew = world.nextSkew();
     }
 
     void advanceWallClock(Duration by) {
         skew += by.toNanos() / 1000;
     }
 
+    /** Calls on the objects of a killed process still return, but no task of its engine runs. */
     public void kill() {
         isAlive = false;
     }
@@ -74,6 +74,13 @@ public final class VirtualProcess implements Environment {
             backlog.add(task);
         } else if (isAlive) {
             task.run();
+        }
+    }
+
+    @Override
+    public void work(Runnable tasks) {
+        if (isAlive) {
+            tasks.run();
         }
     }
 
