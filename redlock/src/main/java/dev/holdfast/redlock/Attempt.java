@@ -43,7 +43,7 @@ final class Attempt {
     private final RedlockObserver observer;
     private final Claim claim;
     private final LeaseTiming timing;
-    private final RecordWatch witness;
+    private final RecordWatch watch;
     private final Tick watchedSince;
     private final String waiter;
     private final BiConsumer<Lease, Boolean> onAcquired;
@@ -69,7 +69,7 @@ final class Attempt {
     Attempt(
             Contenders contenders,
             Claim claim,
-            RecordWatch witness,
+            RecordWatch watch,
             Tick watchedSince,
             String waiter,
             BiConsumer<Lease, Boolean> onAcquired,
@@ -78,7 +78,7 @@ final class Attempt {
         this.observer = contenders.observer;
         this.claim = claim;
         this.timing = claim.timing;
-        this.witness = witness;
+        this.watch = watch;
         this.watchedSince = watchedSince;
         this.waiter = waiter;
         this.onAcquired = onAcquired;
@@ -92,7 +92,7 @@ final class Attempt {
     void start() {
         long hint = engine.newHint();
         for (int node = 0; node < votes.length; node++) {
-            ask(node, claim.acquire(witness.proof(node, startedAt), waiter, hint), startedAt);
+            ask(node, claim.acquire(watch.proof(node, startedAt), waiter, hint), startedAt);
         }
     }
 
@@ -126,7 +126,7 @@ final class Attempt {
             case Reply.Held held -> {
                 heldByOthers++;
                 votes[node] = Vote.NONE;
-                witness.saw(node, held.record(), held.number(), now);
+                watch.saw(node, held.record(), held.number(), now);
                 claim.releaseLeftover(node, held.record());
             }
             case Reply.NoVote(var reason) -> fault(node, Vote.NONE, reason);
@@ -148,7 +148,7 @@ final class Attempt {
 
     private void fault(int node, Vote vote, String reason) {
         votes[node] = vote;
-        witness.gaveNoVote(node);
+        watch.gaveNoVote(node);
         faults.add(new NodeFault(engine.address(node), reason));
     }
 
@@ -163,7 +163,7 @@ final class Attempt {
             // A replaced server must not be among those that store the token.
             if (!claim.sawReplaced() && engine.rules.acquiredInTime(timing, startedAt, now, remaining)) {
                 decided = true;
-                Lease acquired = new Lease(engine, observer, new LeaseState(engine, claim, token), witness);
+                Lease acquired = new Lease(engine, observer, new LeaseState(engine, claim, token), watch);
                 lease = acquired;
                 onAcquired.accept(acquired, dirty);
             } else {
@@ -225,17 +225,17 @@ final class Attempt {
         if (heldByOthers == 0) {
             return new Acquisition.Contended(Duration.ZERO);
         }
-        long takeable = witness.untilTakeable(waiter, watchedSince, now);
+        long takeable = watch.untilTakeable(waiter, watchedSince, now);
         Duration retryAfter = Duration.ofNanos(takeable == Long.MAX_VALUE ? timing.lease() : takeable);
-        return refusal(engine, witness, watchedSince, retryAfter)
+        return refusal(engine, watch, watchedSince, retryAfter)
                 .orElseGet(() -> new Acquisition.Contended(retryAfter));
     }
 
     /** Why the lock is not available, if the nodes have shown a reason since {@code from}. */
-    static Optional<Acquisition> refusal(Engine engine, RecordWatch witness, Tick from, Duration retryAfter) {
+    static Optional<Acquisition> refusal(Engine engine, RecordWatch watch, Tick from, Duration retryAfter) {
         Optional<Acquisition> held =
-                witness.holder(from).map(holder -> new Acquisition.HeldByAnother(holder, retryAfter));
-        long kept = witness.keptMillis(from, engine.environment.wallMicros() / 1000);
+                watch.holder(from).map(holder -> new Acquisition.HeldByAnother(holder, retryAfter));
+        long kept = watch.keptMillis(from, engine.environment.wallMicros() / 1000);
         return held.isPresent() || kept == 0 || retryAfter.isZero()
                 ? held
                 : Optional.of(new Acquisition.Kept(Duration.ofMillis(kept)));

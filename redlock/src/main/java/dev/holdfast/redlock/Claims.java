@@ -35,12 +35,12 @@ final class Claims {
     private final AtomicLong ids = new AtomicLong();
     private final CompletableFuture<Void> drained = new CompletableFuture<>();
 
-    private volatile Optional<Shelf> shelf = Optional.empty();
+    private volatile Optional<EngineLeases> engineLeases = Optional.empty();
 
     // Only tasks use these fields.
     private final Set<String> unreleased = new HashSet<>();
     /** Attempts whose holder vanished. A node that still shows one missed its release, and gets another release. */
-    private final Map<String, Boolean> vanished = new Latest<>(1024);
+    private final Map<String, Boolean> vanished = new LruMap<>(1024);
     /** Attempts of earlier processes that are this one's now. An application may still rely on their other attempts. */
     private final Set<String> adopted = new HashSet<>(0);
     /** Attempts that the next process may have resumed. */
@@ -63,12 +63,12 @@ final class Claims {
     // Any thread may call these methods.
 
     /** Where leases are saved; empty if they are not. */
-    Optional<Shelf> shelf() {
-        return shelf;
+    Optional<EngineLeases> engineLeases() {
+        return engineLeases;
     }
 
-    void keepIn(Shelf saved) {
-        shelf = Optional.of(saved);
+    void keepIn(EngineLeases saved) {
+        engineLeases = Optional.of(saved);
     }
 
     private String newId() {

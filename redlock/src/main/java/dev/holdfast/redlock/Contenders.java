@@ -19,7 +19,7 @@ final class Contenders {
     private final Set<Runnable> ends = new HashSet<>();
 
     /** As many as there are keys that callers may try in turn, because a try needs what the last one has seen. */
-    private final Map<String, RecordWatch> witnesses = new Latest<>(8192);
+    private final Map<String, RecordWatch> watches = new LruMap<>(8192);
 
     /** Makes each waiter poll a node. By the waiters' ids, which is their order in the queues. */
     private final Map<String, IntConsumer> polls = new TreeMap<>();
@@ -45,16 +45,16 @@ final class Contenders {
         List.copyOf(ends).forEach(Runnable::run);
     }
 
-    /** The witness of earlier contenders for this lock, or else the given one. */
-    RecordWatch witness(String lock, RecordWatch otherwise) {
-        return witnesses.getOrDefault(lock, otherwise);
+    /** What earlier contenders have seen of this lock, or else the given watch. */
+    RecordWatch earlierWatch(String lock, RecordWatch otherwise) {
+        return watches.getOrDefault(lock, otherwise);
     }
 
-    void remember(String lock, RecordWatch witness) {
-        if (witness.isAnyTaken()) {
-            witnesses.put(lock, witness);
+    void remember(String lock, RecordWatch watch) {
+        if (watch.isAnyTaken()) {
+            watches.put(lock, watch);
         } else {
-            witnesses.remove(lock);
+            watches.remove(lock);
         }
     }
 
@@ -65,17 +65,17 @@ final class Contenders {
             int at = node;
             engine.ask(node, new Request.Observe(lock, "", 0), reply -> {
                 if (reply instanceof Reply.Observed seen) {
-                    RecordWatch witness = witness(lock, first);
-                    witness.saw(at, seen.record(), seen.number(), engine.now());
-                    remember(lock, witness);
+                    RecordWatch watch = earlierWatch(lock, first);
+                    watch.saw(at, seen.record(), seen.number(), engine.now());
+                    remember(lock, watch);
                 }
             });
         }
     }
 
     /** The line in which others wait already, or else a new one that begins with what this waiter has seen. */
-    Line line(Line.Entrance key, RecordWatch witness, Tick since) {
-        return lines.computeIfAbsent(key, _ -> new Line(witness, since));
+    Line line(Line.Entrance key, RecordWatch watch, Tick since) {
+        return lines.computeIfAbsent(key, _ -> new Line(watch, since));
     }
 
     void forget(Line.Entrance key) {

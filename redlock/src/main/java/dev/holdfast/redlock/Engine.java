@@ -29,7 +29,7 @@ final class Engine {
     /** Absent unless the nodes are external. */
     final Optional<Servers> servers;
 
-    final Horizon horizon = new Horizon();
+    final ValidityLimit validityLimit = new ValidityLimit();
 
     final ProcessEnd processEnd = new ProcessEnd();
     final Retries retries = new Retries();

@@ -30,12 +30,12 @@ public final class Lease implements AutoCloseable {
     private Consumer<LeaseEvent> listener = _ -> {};
     private boolean reported;
 
-    Lease(Engine engine, RedlockObserver observer, LeaseState state, RecordWatch witness) {
+    Lease(Engine engine, RedlockObserver observer, LeaseState state, RecordWatch watch) {
         this.engine = engine;
         this.observer = observer;
         this.claim = state.claim;
         this.state = state;
-        this.renewal = new LeaseRenewal(engine, state, witness, new RenewalOwner());
+        this.renewal = new LeaseRenewal(engine, state, watch, new RenewalOwner());
     }
 
     /** The lock's name. */
@@ -146,7 +146,7 @@ public final class Lease implements AutoCloseable {
             throw new IllegalArgumentException(
                     "the note has " + note.length() + " characters; use " + SavedLeases.LONGEST_NOTE + " at most");
         }
-        claim.claims.shelf().ifPresent(shelf -> state.save(shelf, note, () -> renew(leaseDuration())));
+        claim.claims.engineLeases().ifPresent(leases -> state.save(leases, note, () -> renew(leaseDuration())));
     }
 
     /**

@@ -19,7 +19,7 @@ final class LeaseRenewal {
     private final Engine engine;
     private final LeaseState state;
     private final Claim claim;
-    private final RecordWatch witness;
+    private final RecordWatch watch;
     private final Owner owner;
     private final SharedRounds.Seat seat;
     private final Runnable announceExpiry = this::announceExpiry;
@@ -50,11 +50,11 @@ final class LeaseRenewal {
         void onLapsed();
     }
 
-    LeaseRenewal(Engine engine, LeaseState state, RecordWatch witness, Owner owner) {
+    LeaseRenewal(Engine engine, LeaseState state, RecordWatch watch, Owner owner) {
         this.engine = engine;
         this.state = state;
         this.claim = state.claim;
-        this.witness = witness;
+        this.watch = watch;
         this.owner = owner;
         this.roundAt = state.heldSince();
         this.unanswered = new int[engine.nodes()];
@@ -240,7 +240,7 @@ final class LeaseRenewal {
         nodes.stream()
                 .forEach(node -> engine.ask(
                         node,
-                        claim.renew(witness.proof(node, round.sent), state.token, leaseMillis),
+                        claim.renew(watch.proof(node, round.sent), state.token, leaseMillis),
                         reply -> round.onReply(node, reply)));
     }
 
@@ -287,7 +287,7 @@ final class LeaseRenewal {
                 when stored.equals(Reply.NoVote.STORED) && engine.rules.mayExtend(claim.remainingOn(node, now)) ->
                     renewed += acknowledge(node, sent, now, sentWith) ? 1 : 0;
                 case Reply.Held held -> {
-                    witness.saw(node, held.record(), held.number(), now);
+                    watch.saw(node, held.record(), held.number(), now);
                     claim.releaseLeftover(node, held.record());
                     missed(node, "another holder has the lock");
                 }

@@ -175,7 +175,7 @@ final class LeaseState {
 
     private long certainFor(Tick now, Duration atMost) {
         long left = isOver() ? 0 : Math.min(remaining(now), untilMaxHold(now));
-        return engine.horizon.bound(now, Math.min(left, NANOSECONDS.convert(atMost)));
+        return engine.validityLimit.bound(now, Math.min(left, NANOSECONDS.convert(atMost)));
     }
 
     synchronized boolean promiseAll(Tick until) {
@@ -201,13 +201,13 @@ final class LeaseState {
         return claim.acknowledge(node, sent, now, asked, all -> write(promises, all, Optional.empty()));
     }
 
-    /** @param renew for {@link Shelf#renewAll} */
-    synchronized void save(Shelf shelf, String newNote, Supplier<CompletableFuture<?>> renew) {
+    /** @param renew for {@link EngineLeases#renewAll} */
+    synchronized void save(EngineLeases leases, String newNote, Supplier<CompletableFuture<?>> renew) {
         if (isResumable) {
-            LeaseFile.Place own = place == null ? shelf.newPlace() : place;
+            LeaseFile.Place own = place == null ? leases.newPlace() : place;
             place = own;
             note = newNote;
-            shelf.add(own, renew);
+            leases.add(own, renew);
             write(promises, claim.acknowledged(), Optional.empty());
         }
     }
@@ -249,7 +249,7 @@ final class LeaseState {
         LeaseFile.Place own = isResumable ? place : null;
         isResumable = false;
         if (own != null) {
-            claim.claims.shelf().orElseThrow().remove(own);
+            claim.claims.engineLeases().orElseThrow().remove(own);
         }
         return own;
     }
@@ -261,7 +261,7 @@ final class LeaseState {
             return !isLeftBehind();
         }
         SavedLease state = new SavedLease(
-                claim.claims.shelf().orElseThrow().nodes,
+                claim.claims.engineLeases().orElseThrow().nodes,
                 claim.lock.name(),
                 claim.slot,
                 claim.lock.permanent(),

@@ -20,10 +20,10 @@ final class Line {
     static final int FRONT = 4;
 
     /**
-     * Those at the front keep it up to date. With a witness of its own, each would begin to watch a crashed holder only
+     * The waiters at the front keep it up to date. With its own watch, each waiter would begin to time a crashed holder only
      * at the front, and might give up before the lease is over.
      */
-    final RecordWatch witness;
+    final RecordWatch watch;
 
     private final Tick since;
     private final SequencedSet<Waiter> behind = new LinkedHashSet<>(0);
@@ -31,8 +31,8 @@ final class Line {
     private volatile Optional<Holder> holder = Optional.empty();
 
     /** @param since when the first waiter began to contend */
-    Line(RecordWatch witness, Tick since) {
-        this.witness = witness;
+    Line(RecordWatch watch, Tick since) {
+        this.watch = watch;
         this.since = since;
     }
 
@@ -75,10 +75,10 @@ final class Line {
         return atFront == 0;
     }
 
-    /** The witness has seen something. */
+    /** The watch has seen something. */
     void observed() {
         if (!behind.isEmpty()) {
-            holder = witness.holder(since);
+            holder = watch.holder(since);
         }
     }
 

@@ -314,7 +314,7 @@ final class Membership {
     /** @param recordedAt since when this process knows that a voter records the member, by its place and generation */
     private record Candidate(Member member, Tick lostAt, Map<String, Tick> recordedAt) {
         Candidate(Member member, Tick lostAt) {
-            this(member, lostAt, new Latest<>(64));
+            this(member, lostAt, new LruMap<>(64));
         }
     }
 

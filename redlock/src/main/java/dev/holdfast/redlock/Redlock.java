@@ -118,9 +118,9 @@ public final class Redlock implements AutoCloseable {
     /** Begins to poll the nodes' status, and to admit nodes again after a loss of memory. Call once. */
     public Redlock start() {
         quarantine.start();
-        claims.shelf()
-                .ifPresent(shelf -> engine.run(
-                        () -> shelf.takeReleases().forEach(left -> Resumption.finishRelease(engine, claims, left))));
+        claims.engineLeases()
+                .ifPresent(leases -> engine.run(
+                        () -> leases.takeReleases().forEach(left -> Resumption.finishRelease(engine, claims, left))));
         return this;
     }
 
@@ -132,7 +132,7 @@ public final class Redlock implements AutoCloseable {
      * @param nodeSet the set's uid
      */
     public Redlock keepIn(SavedLeases saved, String nodeSet) {
-        claims.keepIn(new Shelf(saved, engine, nodeSet, claims.holder));
+        claims.keepIn(new EngineLeases(saved, engine, nodeSet, claims.holder));
         return this;
     }
 
@@ -144,7 +144,7 @@ public final class Redlock implements AutoCloseable {
 
     /** The leases that an earlier process left for this node set, until they are resumed or dropped. */
     public List<SavedLeases.Entry> saved() {
-        return claims.shelf().map(Shelf::entries).orElse(List.of());
+        return claims.engineLeases().map(EngineLeases::entries).orElse(List.of());
     }
 
     /**
@@ -165,7 +165,7 @@ public final class Redlock implements AutoCloseable {
 
     /** Forgets the saved leases that no contender has begun to resume. They expire on the nodes. */
     public void dropSaved() {
-        claims.shelf().ifPresent(shelf -> engine.run(shelf::drop));
+        claims.engineLeases().ifPresent(leases -> engine.run(leases::drop));
     }
 
     /**
@@ -174,7 +174,7 @@ public final class Redlock implements AutoCloseable {
      * @return completes when each renewal has succeeded or failed, within about half a second
      */
     public CompletableFuture<Void> renewAll() {
-        return claims.shelf().map(Shelf::renewAll).orElseGet(() -> CompletableFuture.completedFuture(null));
+        return claims.engineLeases().map(EngineLeases::renewAll).orElseGet(() -> CompletableFuture.completedFuture(null));
     }
 
     /**
@@ -248,7 +248,7 @@ public final class Redlock implements AutoCloseable {
      * promises stay, renewals go on, and a later call can only bring the moment nearer.
      */
     public void promiseNoMoreThan(Duration time) {
-        engine.horizon.bringNearer(now(), NANOSECONDS.convert(time));
+        engine.validityLimit.bringNearer(now(), NANOSECONDS.convert(time));
     }
 
     /**
@@ -278,21 +278,21 @@ public final class Redlock implements AutoCloseable {
         CompletableFuture<Inspection> result = new CompletableFuture<>();
         engine.run(() -> {
             Tick startedAt = now();
-            RecordWatch witness = new RecordWatch(engine.rules, engine.nodes());
+            RecordWatch watch = new RecordWatch(engine.rules, engine.nodes());
             List<NodeFault> faults = new ArrayList<>(0);
             int[] awaited = {engine.nodes()};
             for (int node = 0; node < engine.nodes(); node++) {
                 int at = node;
                 engine.ask(node, new Request.Observe(lock.nameOf(slot), "", 0), reply -> {
                     switch (reply) {
-                        case Reply.Observed seen -> witness.saw(at, seen.record(), seen.number(), now());
+                        case Reply.Observed seen -> watch.saw(at, seen.record(), seen.number(), now());
                         case Reply.NoVote(var reason) -> faults.add(new NodeFault(engine.address(at), reason));
                         case Reply.Unreachable(var reason) -> faults.add(new NodeFault(engine.address(at), reason));
                         default -> throw new IllegalStateException("not an answer to an observation: " + reply);
                     }
                     // Waits for all answers, or a lock whose nodes answer late would look free.
                     if (--awaited[0] == 0) {
-                        Inspection seen = inspection(witness, startedAt, faults);
+                        Inspection seen = inspection(watch, startedAt, faults);
                         engine.callBack(() -> result.complete(seen));
                     }
                 });
@@ -301,13 +301,13 @@ public final class Redlock implements AutoCloseable {
         return result;
     }
 
-    private Inspection inspection(RecordWatch witness, Tick from, List<NodeFault> faults) {
+    private Inspection inspection(RecordWatch watch, Tick from, List<NodeFault> faults) {
         int votes = engine.nodes() - faults.size();
         if (votes < engine.quorum) {
             return new Inspection.Unknown(new Acquisition.NoQuorum(votes, engine.quorum, List.copyOf(faults)));
         }
-        Duration until = Duration.ofNanos(witness.untilTakeable("", from, now()));
-        return switch (Attempt.refusal(engine, witness, from, until).orElse(null)) {
+        Duration until = Duration.ofNanos(watch.untilTakeable("", from, now()));
+        return switch (Attempt.refusal(engine, watch, from, until).orElse(null)) {
             case Acquisition.HeldByAnother held -> new Inspection.HeldBy(held.holder());
             case Acquisition.Kept(var left) -> new Inspection.Kept(left);
             case null, default -> new Inspection.Free();

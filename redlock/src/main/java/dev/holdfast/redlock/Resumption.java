@@ -44,9 +44,9 @@ final class Resumption {
             if (!hasResult) {
                 lease = contenders
                         .claims
-                        .shelf()
+                        .engineLeases()
                         .filter(_ -> contenders.claims.mayAcquire())
-                        .flatMap(shelf -> shelf.take(lock.name(), slot))
+                        .flatMap(leases -> leases.take(lock.name(), slot))
                         .flatMap(this::resume)
                         .orElse(null);
                 finish();

@@ -114,7 +114,7 @@ final class Servers {
         private String run = "";
 
         private @Nullable Tick reachedAt;
-        private final Map<String, Boolean> earlierRuns = new Latest<>(16);
+        private final Map<String, Boolean> earlierRuns = new LruMap<>(16);
         /** When an earlier process answered again. Then it has not ended, as it would in a restart. */
         private @Nullable Tick returnedAt;
 

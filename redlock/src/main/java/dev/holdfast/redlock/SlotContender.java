@@ -41,7 +41,7 @@ final class SlotContender {
     private final boolean onlyIfOverdue;
     private final long arrivedAt;
     private final WaitQueue queue;
-    private RecordWatch witness;
+    private RecordWatch watch;
     private State state = State.NEW;
     private long wait;
     private @Nullable Lease lease;
@@ -105,7 +105,7 @@ final class SlotContender {
             case Patience.For _, Patience.Forever _ -> claims.newWaiterId(arrivedAt);
             case Patience.WhileVanished _ -> claims.newLastWaiterId();
         };
-        this.witness = new RecordWatch(engine.rules, engine.nodes());
+        this.watch = new RecordWatch(engine.rules, engine.nodes());
         this.startedAt = startedAt;
         this.backOffSince = startedAt;
         this.queue = new WaitQueue(contenders, lock, name, timing, waiterId, onlyFromVanished, this::onObserved);
@@ -166,7 +166,7 @@ final class SlotContender {
             finish(new Acquisition.Cancelled());
             return;
         }
-        witness = contenders.witness(name, witness);
+        watch = contenders.earlierWatch(name, watch);
         if (!onlyFromVanished && wait > 0 && wait < Long.MAX_VALUE) {
             waitEnd = engine.after(wait, this::onWaitedLongEnough);
         }
@@ -186,7 +186,7 @@ final class SlotContender {
     /** Too few nodes may have answered the first look. Only an attempt tells the listener why. */
     private void attemptIfUnanswered() {
         if (state == State.WAITING
-                && witness.untilTakeable(queue.waiterId(), startedAt, engine.now()) == Long.MAX_VALUE) {
+                && watch.untilTakeable(queue.waiterId(), startedAt, engine.now()) == Long.MAX_VALUE) {
             attempt();
         }
     }
@@ -202,7 +202,7 @@ final class SlotContender {
         }
         Claim claim = new Claim(engine, claims, lock, slot, timing);
         String waiter = queue.isJoined() ? queue.waiterId() : "";
-        new Attempt(contenders, claim, witness, startedAt, waiter, this::onAcquired, this::onRefused).start();
+        new Attempt(contenders, claim, watch, startedAt, waiter, this::onAcquired, this::onRefused).start();
     }
 
     private void onAcquired(Lease acquired, boolean dirty) {
@@ -255,7 +255,7 @@ final class SlotContender {
         }
         lastRefusal = why;
         // If the nodes voted in vain, the lock still looks free, and the next attempt would follow at once.
-        boolean looksFree = witness.untilTakeable(queue.waiterId(), startedAt, engine.now()) == 0;
+        boolean looksFree = watch.untilTakeable(queue.waiterId(), startedAt, engine.now()) == 0;
         if (why instanceof Acquisition.Contended || (why instanceof Acquisition.NoQuorum && looksFree)) {
             backOff(roundTrip);
         } else {
@@ -282,16 +282,16 @@ final class SlotContender {
             return;
         }
         state = State.WAITING;
-        RecordWatch shared = queue.enter(witness, startedAt);
+        RecordWatch shared = queue.enter(watch, startedAt);
         if (!onlyFromVanished) { // Otherwise it must notice each sign of life since its own first attempt.
-            witness = shared;
+            watch = shared;
         }
         evaluate();
     }
 
     /** Limits the wait to the rest of the holder's lease and one poll. Does not wait if too few nodes answer. */
     private void boundWait(Tick now) {
-        long until = witness.untilTakeable(queue.waiterId(), startedAt, now);
+        long until = watch.untilTakeable(queue.waiterId(), startedAt, now);
         if (until == Long.MAX_VALUE && onlyIfOverdue && lastRefusal instanceof Acquisition.Contended) {
             until = timing.lease(); // Two contenders have split the votes of two nodes, and one of them must win.
         }
@@ -303,14 +303,14 @@ final class SlotContender {
 
     /** Whether a node showed a renewal, or a quorum showed another attempt. Fewer nodes may show a failed attempt. */
     private boolean sawLiveHolder() {
-        Optional<String> holding = witness.holdingAttempt(startedAt);
+        Optional<String> holding = watch.holdingAttempt(startedAt);
         watched = watched.or(() -> holding);
-        return witness.sawRenewal(startedAt) || (holding.isPresent() && !holding.equals(watched));
+        return watch.sawRenewal(startedAt) || (holding.isPresent() && !holding.equals(watched));
     }
 
     /** Only the first sight of a holder counts. A clock that is behind would later make a crashed one seem in time. */
     private boolean isInTime() {
-        return onlyIfOverdue && watched.isEmpty() && witness.isInTime(startedAt, engine.environment.wallMicros());
+        return onlyIfOverdue && watched.isEmpty() && watch.isInTime(startedAt, engine.environment.wallMicros());
     }
 
     /**
@@ -321,12 +321,12 @@ final class SlotContender {
         if (watched.isEmpty() || hasOutlastedHolder) {
             return false;
         }
-        hasOutlastedHolder = witness.holdingAttempt(startedAt).equals(watched);
+        hasOutlastedHolder = watch.holdingAttempt(startedAt).equals(watched);
         return !hasOutlastedHolder;
     }
 
     private boolean isKept() {
-        return witness.keptMillis(startedAt, engine.environment.wallMicros() / 1000) > 0;
+        return watch.keptMillis(startedAt, engine.environment.wallMicros() / 1000) > 0;
     }
 
     /** Tries to acquire the lock, or sets the time of the next evaluation. */
@@ -336,9 +336,9 @@ final class SlotContender {
         }
         cancelNext();
         Tick now = engine.now();
-        long until = witness.untilTakeable(queue.waiterId(), startedAt, now);
+        long until = watch.untilTakeable(queue.waiterId(), startedAt, now);
         if (onlyFromVanished && until > 0 && (isInTime() || sawLiveHolder() || isKept())) {
-            finish(Attempt.refusal(engine, witness, startedAt, Duration.ofNanos(until))
+            finish(Attempt.refusal(engine, watch, startedAt, Duration.ofNanos(until))
                     .orElse(lastRefusal));
             return;
         }
@@ -359,7 +359,7 @@ final class SlotContender {
             }
             return;
         }
-        if (queue.onlyPolls() && !witness.isReservedFor(queue.waiterId())) {
+        if (queue.onlyPolls() && !watch.isReservedFor(queue.waiterId())) {
             takeableSince = null;
             return; // It polls again when it has subscribed.
         }
@@ -368,7 +368,7 @@ final class SlotContender {
         }
         Tick since = takeableSince == null ? now : takeableSince;
         takeableSince = since;
-        long turn = (witness.isReservedFor(queue.waiterId()) ? 0 : queue.untilTurn()) - now.leastSince(since);
+        long turn = (watch.isReservedFor(queue.waiterId()) ? 0 : queue.untilTurn()) - now.leastSince(since);
         long stayBack = backOff - now.leastSince(backOffSince);
         if ((!standingDown || stayBack <= 0) && sawHolder && freeSince == null) {
             freeSince = now;
@@ -397,8 +397,8 @@ final class SlotContender {
 
     private void onObserved(int node, Reply.Observed observed) {
         claims.releaseLeftover(node, lock, slot, observed.record());
-        witness.saw(node, observed.record(), observed.number(), engine.now());
-        Optional<Holder> now = witness.holder(startedAt);
+        watch.saw(node, observed.record(), observed.number(), engine.now());
+        Optional<Holder> now = watch.holder(startedAt);
         if (!now.equals(holder) && state != State.OVER && state != State.ACQUIRED) {
             holder = now;
             callListener(() -> listener.onHolder(now));
@@ -410,11 +410,11 @@ final class SlotContender {
     private void onWaitedLongEnough() {
         if (state == State.WAITING) {
             Tick now = engine.now();
-            Duration until = Duration.ofNanos(witness.untilTakeable(queue.waiterId(), startedAt, now));
+            Duration until = Duration.ofNanos(watch.untilTakeable(queue.waiterId(), startedAt, now));
             finish(
                     until.equals(Patience.FOREVER)
                             ? lastRefusal
-                            : Attempt.refusal(engine, witness, startedAt, until).orElse(lastRefusal));
+                            : Attempt.refusal(engine, watch, startedAt, until).orElse(lastRefusal));
         }
     }
 
@@ -440,8 +440,8 @@ final class SlotContender {
         }
         if (!isAcquired) {
             contenders.unregister(end);
-            if (hasLooked) { // Otherwise an empty witness would replace what earlier contenders saw.
-                contenders.remember(name, witness);
+            if (hasLooked) { // Otherwise an empty watch would replace what earlier contenders saw.
+                contenders.remember(name, watch);
             }
         }
         if (delayed != null) {

@@ -164,18 +164,18 @@ final class WaitQueue implements Line.Waiter {
     /**
      * Begins to wait, unless the waiter waits already.
      *
-     * @param witness what the waiter has seen since it began to contend
-     * @return the witness of the waiter's line
+     * @param watch what the waiter has seen since it began to contend
+     * @return the {@link RecordWatch} that this process's waiters share
      */
-    RecordWatch enter(RecordWatch witness, Tick since) {
+    RecordWatch enter(RecordWatch watch, Tick since) {
         Line in = line;
         if (in == null) {
-            in = contenders.line(new Line.Entrance(name, comesLast), witness, since);
+            in = contenders.line(new Line.Entrance(name, comesLast), watch, since);
             in.enter(this);
             line = in;
             engine.outside(() -> contenders.observer.joinedQueue(lock.name()));
         }
-        return in.witness;
+        return in.watch;
     }
 
     /** Polls all nodes now, and each again when its notifications begin, so that no change is missed in between. */

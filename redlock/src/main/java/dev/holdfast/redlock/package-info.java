@@ -17,7 +17,7 @@
  *   <li>{@code SharedRounds} puts renewals and polls into one task. {@code Engine} runs tasks and timers, and asks the
  *       nodes. {@code Quarantine} decides which nodes may vote, and {@code Membership} which servers make up a set of
  *       external nodes.
- *   <li>{@code SavedLeases} keeps each {@code SavedLease} in a {@code LeaseFile}, for the next process. A {@code Shelf}
+ *   <li>{@code SavedLeases} keeps each {@code SavedLease} in a {@code LeaseFile}, for the next process. {@code EngineLeases}
  *       is the part of one engine.
  *   <li>A {@code RecordWatch} watches another holder's record. A {@code Claim} is one attempt's identity on the nodes, and
  *       {@code Claims} knows which of them are not released yet.

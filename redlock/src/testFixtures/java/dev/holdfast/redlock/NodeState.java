@@ -309,11 +309,11 @@ final class NodeState {
         boolean isOutdated =
                 ask.departure() == Departure.IN_ORDER && at.dirty && !clearVanished(ask.lock(), ask.token(), now);
         boolean dirty = isOutdated || rules.isDirtyAfter(ask.departure(), at.dirty);
-        String heir = ask.successor().isEmpty() ? "" : newestPlace(ask.lock(), ask.successor(), now);
-        if (heir.isEmpty()) {
+        String successor = ask.successor().isEmpty() ? "" : newestPlace(ask.lock(), ask.successor(), now);
+        if (successor.isEmpty()) {
             store(ask, at.number, "-", LockRecord.FREE, 0, 0, dirty, ask.keepMillis(), now);
         } else {
-            String reserved = "~" + heir;
+            String reserved = "~" + successor;
             store(ask, at.number, "-", reserved, ask.operation(), ask.reserveMillis(), dirty, ask.keepMillis(), now);
         }
         return new Reply.Done();

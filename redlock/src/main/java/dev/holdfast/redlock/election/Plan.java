@@ -86,40 +86,40 @@ final class Plan {
     }
 
     /** Who gets each shard if its owner goes. The shards of one owner spread over the other pods. */
-    List<String> heirs() {
-        return names(firstHeirs());
+    List<String> standbys() {
+        return names(firstStandbys());
     }
 
-    /** Who gets each shard if its owner's machine goes with the heir on it. {@link #NOBODY} for all other shards. */
-    List<String> secondHeirs() {
-        int[] first = firstHeirs();
-        return names(heirsAmong(
+    /** Who gets each shard if its owner's machine goes with the standby on it. {@link #NOBODY} for all other shards. */
+    List<String> secondStandbys() {
+        int[] first = firstStandbys();
+        return names(standbysAmong(
                 shard -> first[shard] != NONE && shareMachine(first[shard], owners[shard]),
                 (owner, other) -> !shareMachine(owner, other)));
     }
 
-    private int[] firstHeirs() {
-        return heirsAmong(this::isOwned, (owner, other) -> !other.equals(owner));
+    private int[] firstStandbys() {
+        return standbysAmong(this::isOwned, (owner, other) -> !other.equals(owner));
     }
 
     private boolean shareMachine(int one, int other) {
         return members.get(one).machine.equals(members.get(other).machine);
     }
 
-    private int[] heirsAmong(IntPredicate needsHeir, BiPredicate<Integer, Integer> survives) {
+    private int[] standbysAmong(IntPredicate needsStandby, BiPredicate<Integer, Integer> survives) {
         int[][] without = new int[members.size()][];
-        int[] heirs = new int[owners.length];
-        Arrays.fill(heirs, NONE);
+        int[] standbys = new int[owners.length];
+        Arrays.fill(standbys, NONE);
         for (int shard = 0; shard < owners.length; shard++) {
             int owner = owners[shard];
-            if (needsHeir.test(shard)) {
+            if (needsStandby.test(shard)) {
                 if (without[owner] == null) {
                     without[owner] = new Deal(other -> survives.test(owner, other)).shards();
                 }
-                heirs[shard] = without[owner][shard];
+                standbys[shard] = without[owner][shard];
             }
         }
-        return heirs;
+        return standbys;
     }
 
     private List<String> names(int[] dealt) {

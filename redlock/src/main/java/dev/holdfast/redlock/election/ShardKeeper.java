@@ -46,10 +46,10 @@ final class ShardKeeper {
     private final CompletableFuture<Void> gone = new CompletableFuture<>();
     private volatile Participation participation = new Participation.Absent();
 
-    /** One for each shard of the number that is in force. */
+    /** One election per shard, for the current shard count. */
     private volatile List<Election> elections;
 
-    /** Those of the number that this pod changes to, as soon as it has left the roster. */
+    /** The elections for the new shard count, which this pod changes to as soon as it has left the roster. */
     private @Nullable List<Election> resized;
 
     private volatile boolean isSuspended;
@@ -209,7 +209,7 @@ final class ShardKeeper {
             onHoldings();
         }
         if (wasPresent && !isPresent(now)) {
-            // Heirs must see this before the shards arrive, or they would pass on what looks like a surplus.
+            // Standbys must see this before the shards arrive, or they would pass on what looks like a surplus.
             lookedAt = null;
             schedule();
         }

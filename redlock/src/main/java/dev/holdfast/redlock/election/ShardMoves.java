@@ -27,7 +27,7 @@ final class ShardMoves {
     /** To whom this pod hands each shard, until the roster shows an owner. */
     private final String[] successors;
 
-    /** When the plan last gave each shard to this pod, or made it an heir. */
+    /** When the plan last gave each shard to this pod, or made it a standby. */
     private final @Nullable Tick[] calledAt;
 
     /** Takes over the shards that are held already, and leaves all others alone. */
@@ -95,8 +95,8 @@ final class ShardMoves {
      * Follows the plan, as a member.
      *
      * @param levels whether shards move from fuller pods to emptier ones
-     * @param lingers in nanoseconds, how long it takes until a dead owner shows in the roster. A former heir waits on for
-     *     that long, because a new heir would have to watch the owner for a whole lease again
+     * @param lingers in nanoseconds, how long it takes until a dead owner shows in the roster. A former standby waits on for
+     *     that long, because a new standby would have to watch the owner for a whole lease again
      */
     void follow(RosterEntry own, List<RosterEntry> others, boolean levels, Tick now, long lingers) {
         List<RosterEntry> members = new ArrayList<>(others);
@@ -104,15 +104,15 @@ final class ShardMoves {
         List<String> owners = owners(members);
         Plan plan = new Plan(sharers(members), owners);
         List<String> planned = levels ? levelled(plan, members) : plan.filled();
-        // The heirs of the levelled state wait in time for a pod that stops right after the last move.
+        // The standbys of the levelled state wait in time for a pod that stops right after the last move.
         Plan next = levels ? new Plan(sharers(members), planned) : plan;
-        List<String> heirs = next.heirs();
-        List<String> secondHeirs = next.secondHeirs();
+        List<String> standbys = next.standbys();
+        List<String> secondStandbys = next.secondStandbys();
         for (int shard = 0; shard < wanted.length; shard++) {
-            boolean isHeir =
-                    heirs.get(shard).equals(own.pod()) || secondHeirs.get(shard).equals(own.pod());
+            boolean isStandby =
+                    standbys.get(shard).equals(own.pod()) || secondStandbys.get(shard).equals(own.pod());
             if (planned.get(shard).equals(own.pod())
-                    || (isHeir && owners.get(shard).equals(planned.get(shard)))) {
+                    || (isStandby && owners.get(shard).equals(planned.get(shard)))) {
                 calledAt[shard] = now;
             }
             if (plan.isOwned(shard)) {
@@ -136,7 +136,7 @@ final class ShardMoves {
         return offset < 0 ? plan.levelled() : plan.roundRobin(offset);
     }
 
-    /** A shard leaves only for a pod that waits for it already. Otherwise an heir would take it, and pass it on. */
+    /** A shard leaves only for a pod that waits for it already. Otherwise a standby would take it, and pass it on. */
     private void handToWaiting(int shard, String planned, List<RosterEntry> others) {
         if (others.stream().anyMatch(other -> other.pod().equals(planned) && other.awaits(shard))) {
             giveUp(shard, Reason.HANDED_OVER, planned);
@@ -152,7 +152,7 @@ final class ShardMoves {
         }
     }
 
-    /** Hands all shards to their heirs. Without a name, the pod that has waited longest would get most of them. */
+    /** Hands all shards to their standbys. Without a name, the pod that has waited longest would get most of them. */
     void leave(List<RosterEntry> others, Reason reason) {
         List<String> owners = owners(others);
         for (int shard = 0; shard < wanted.length; shard++) {

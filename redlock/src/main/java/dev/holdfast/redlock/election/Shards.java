@@ -26,7 +26,7 @@ import java.util.stream.IntStream;
  *   <li>Each process writes into a roster on the nodes what it owns, and computes the same plan from it.
  *   <li>Owners keep their shards, and a shard without one goes to the process with the fewest.
  *   <li>When the same processes have been there for five seconds, the fullest ones hand some over.
- *   <li>Each shard has an heir that waits for it, so a crash costs one lease at most, and a stop a few round trips.
+ *   <li>Each shard has a standby that waits for it, so a crash costs one lease at most, and a stop a few round trips.
  * </ol>
  */
 public final class Shards implements AutoCloseable {
@@ -70,8 +70,8 @@ public final class Shards implements AutoCloseable {
      * Shards that take no part yet.
      *
      * @param count from 2 to {@link #MOST}
-     * @param machine on which this process runs; empty if unknown. A shard whose heir is on its owner's machine gets a
-     *     second heir
+     * @param machine on which this process runs; empty if unknown. A shard whose standby is on its owner's machine gets a
+     *     second standby
      * @param environment that of {@code redlock}
      * @throws IllegalArgumentException for another count, or if the lock's lease duration does not fit the node set
      */
@@ -91,7 +91,7 @@ public final class Shards implements AutoCloseable {
         this.settings = lock;
         this.electionOf = electionOf;
         this.roster = redlock.roster(lock);
-        // A hash keeps the entry short. Two machines with the same one only cause a needless second heir.
+        // A hash keeps the entry short. Two machines with the same one only cause a needless second standby.
         String place = Integer.toHexString((machine.isEmpty() ? redlock.holder() : machine).hashCode());
         this.keeper = new ShardKeeper(
                 environment,
@@ -272,7 +272,7 @@ public final class Shards implements AutoCloseable {
     }
 
     /**
-     * Leaves the roster for good, and names the heir of each shard. Call it before you stop or close an election.
+     * Leaves the roster for good, and names the standby of each shard. Call it before you stop or close an election.
      *
      * @return completes when no shard is held, and the roster says so or does not answer. Never before {@link #start}
      */

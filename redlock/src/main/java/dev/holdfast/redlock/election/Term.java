@@ -124,7 +124,7 @@ final class Term {
                 .orElse(Duration.ZERO);
     }
 
-    /** How long the hand-over may still wait for the worker. If an older version has begun it, it counts from the first call. */
+    /** How long the hand-over may still wait for the worker. Older sidecars saved no start time, so the first call sets it. */
     synchronized Duration handOverLeft(Tick now) {
         if (leavingSince == null) {
             leavingSince = now;

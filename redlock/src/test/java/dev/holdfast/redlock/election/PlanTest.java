@@ -141,7 +141,7 @@ class PlanTest {
     }
 
     private static List<List<String>> all(Plan plan) {
-        return List.of(plan.filled(), plan.levelled(), plan.heirs(), plan.secondHeirs());
+        return List.of(plan.filled(), plan.levelled(), plan.standbys(), plan.secondStandbys());
     }
 
     @Test
@@ -157,24 +157,24 @@ class PlanTest {
     }
 
     @Test
-    void heirIsThePodThatGetsTheShardWhenItsOwnerHasGone() {
+    void standbyIsThePodThatGetsTheShardWhenItsOwnerHasGone() {
         forAll(false, any -> {
             List<Sharer> rest = new ArrayList<>(any.members);
             String gone = rest.remove(any.random.nextInt(rest.size())).pod();
             List<String> after = new Plan(rest, any.owners).filled();
-            List<String> heirs = any.plan().heirs();
+            List<String> standbys = any.plan().standbys();
 
             any.shards()
                     .filter(shard -> any.owners.get(shard).equals(gone))
-                    .forEach(shard -> assertThat(heirs.get(shard)).isEqualTo(after.get(shard)));
+                    .forEach(shard -> assertThat(standbys.get(shard)).isEqualTo(after.get(shard)));
         });
     }
 
     @Test
-    void eachShardHasExactlyOneHeirOnAnotherMachineIfThereIsOne() {
+    void eachShardHasExactlyOneStandbyOnAnotherMachineIfThereIsOne() {
         forAll(true, any -> {
-            List<String> first = any.plan().heirs();
-            List<String> second = any.plan().secondHeirs();
+            List<String> first = any.plan().standbys();
+            List<String> second = any.plan().secondStandbys();
 
             any.shards().filter(shard -> any.isMember(any.owners.get(shard))).forEach(shard -> {
                 String machine = any.member(any.owners.get(shard)).machine();

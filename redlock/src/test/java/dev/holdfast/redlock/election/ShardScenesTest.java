@@ -160,7 +160,7 @@ class ShardScenesTest {
         assertAtMost(58 / 64.0, NO_GAP);
     }
 
-    /** Heirs stop too, so a shard may move several times. */
+    /** Standbys stop too, so a shard may move several times. */
     @Test
     @Tag("thorough")
     void fromFiftyPodsToThreeWithinTwoSeconds() {
@@ -202,7 +202,7 @@ class ShardScenesTest {
             shuffled(run).getFirst().kill();
             awaitEven(run, WITHIN_THE_LEASE.plus(LEVELLING));
         });
-        // Six shards at most. Three of them have a second heir, which may win and then passes them on.
+        // Six shards at most. Three of them have a second standby, which may win and then passes them on.
         assertAtMost(9 / 16.0, WITHIN_THE_LEASE);
     }
 

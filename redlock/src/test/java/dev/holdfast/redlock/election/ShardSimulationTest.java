@@ -220,14 +220,14 @@ class ShardSimulationTest {
     void noLongerLeaseBeginsBeforeTheRosterKnowsOfIt() {
         ShardSimulation run = new ShardSimulation(1);
         VirtualPod leaving = run.start("leaving", 16, Habit.FOLLOWS);
-        VirtualPod heir = run.start("heir", 16, Habit.FOLLOWS);
+        VirtualPod standby = run.start("standby", 16, Habit.FOLLOWS);
         run.nodes.pass(ofSeconds(15));
-        heir.process.loseRosterRequests();
-        heir.changeLease(ofSeconds(60));
+        standby.process.loseRosterRequests();
+        standby.changeLease(ofSeconds(60));
         leaving.stop();
         run.nodes.pass(ofSeconds(2));
 
-        heir.process.cutOff(true);
+        standby.process.cutOff(true);
         VirtualPod next = run.start("new", 32, Habit.FOLLOWS);
 
         run.await("the new pod has all shards", ofMinutes(4), () -> next.held() == 32);

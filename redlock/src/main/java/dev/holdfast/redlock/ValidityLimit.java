@@ -4,7 +4,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
 /** The moment beyond which this process promises nothing. At first there is none. Thread-safe. */
-final class Horizon {
+final class ValidityLimit {
 
     private final AtomicReference<@Nullable End> end = new AtomicReference<>();
 

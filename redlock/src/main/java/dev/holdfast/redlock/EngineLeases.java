@@ -16,7 +16,7 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /** The part of {@link SavedLeases} that belongs to one engine. Thread-safe. */
-final class Shelf {
+final class EngineLeases {
 
     /** See {@link SavedLease#nodes}. */
     final String nodes;
@@ -33,7 +33,7 @@ final class Shelf {
 
     private record Slot(String lock, int slot) {}
 
-    Shelf(SavedLeases saved, Engine engine, String nodeSet, String holder) {
+    EngineLeases(SavedLeases saved, Engine engine, String nodeSet, String holder) {
         this.saved = saved;
         this.engine = engine;
         String addresses =
@@ -45,7 +45,7 @@ final class Shelf {
             if (leftover.lease().keptUntil().isPresent()) {
                 releases.add(leftover);
             } else {
-                leases.merge(new Slot(leftover.lease().lock(), leftover.lease().slot()), leftover, Shelf::later);
+                leases.merge(new Slot(leftover.lease().lock(), leftover.lease().slot()), leftover, EngineLeases::later);
             }
         }
     }
