@@ -200,8 +200,9 @@ public final class Election implements AutoCloseable {
     }
 
     /**
-     * Hands the lock over. This process keeps leading until its last promise has run out, which takes ten seconds at
-     * most. It promises no later moment than before.
+     * Hands the lock over. This process keeps leading until its last promise has run out. After {@link #promise()}, that
+     * takes up to ten seconds. In a sidecar, the hand-over also waits for a worker that is still stopping, so it can take
+     * up to 30 seconds in all.
      *
      * @param standDown how long this process does not campaign afterwards; one second if absent
      * @return whether this process leads; completes when the hand-over has begun

@@ -17,10 +17,10 @@ import org.jspecify.annotations.Nullable;
  */
 final class Term {
 
-    /** No response promises more than this, so a hand-over need not take longer, even with long leases. */
+    /** No response promises more than this, so a hand-over that waits for no worker takes no longer, even with long leases. */
     static final Duration LONGEST_PROMISE = Duration.ofSeconds(10);
 
-    /** As long as Kubernetes gives a pod by default. */
+    /** How long a hand-over waits for a worker. Kubernetes gives a pod the same time to stop by default. */
     private static final Duration LONGEST_HAND_OVER = Duration.ofSeconds(30);
 
     /** Begins each note. Another form of the note needs another word. */
