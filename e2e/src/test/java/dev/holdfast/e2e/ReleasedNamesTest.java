@@ -12,10 +12,11 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Set;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-/** No name of a released version goes missing, and nobody edits the files that say so. */
+/** No name of a released version goes missing, the engine promises no new one, and nobody edits the files that say so. */
 class ReleasedNamesTest {
 
     private final Set<String> today = new PublicNames(Project.ROOT).all();
@@ -26,12 +27,24 @@ class ReleasedNamesTest {
         Path last = Project.COMPATIBILITY.resolve(Project.lastRelease()).resolve("names.txt");
         String tree = System.getProperty("release.tree");
         if (tree != null) {
-            Files.write(last, new PublicNames(Path.of(tree)).all(), StandardOpenOption.CREATE_NEW);
+            Files.write(last, new PublicNames(Path.of(tree)).promised(), StandardOpenOption.CREATE_NEW);
         }
 
         assertThat(last).isNotEmptyFile();
         assertThat(lines("names.txt").filter(name -> !today.contains(name)))
                 .as("missing names; to rename, add the new name and keep the old one")
+                .isEmpty();
+    }
+
+    @Test
+    void everyPublicNameOfTheEngineIsReleasedOrInternal() {
+        Set<String> released = lines("names.txt").collect(Collectors.toSet());
+
+        assertThat(new PublicNames(Project.ROOT).promised())
+                .filteredOn(name -> name.startsWith("java dev.holdfast.redlock."))
+                .isNotEmpty()
+                .filteredOn(name -> !released.contains(name))
+                .as("new public names of the engine; make them package-private, or add @hidden to their Javadoc")
                 .isEmpty();
     }
 

@@ -48,6 +48,12 @@ record PublicNames(Path root) {
                 .collect(Collectors.toCollection(TreeSet::new));
     }
 
+    /** What a release records. An internal name that an earlier release has recorded stays in that release's file. */
+    List<String> promised() {
+        InternalNames internal = new InternalNames(root);
+        return all().stream().filter(name -> !internal.contains(name)).toList();
+    }
+
     private Stream<String> find(String kind, String file, String pattern) {
         return matches(Project.read(root.resolve(file)), pattern).map(name -> kind + " " + name);
     }

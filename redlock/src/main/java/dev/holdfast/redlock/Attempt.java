@@ -227,8 +227,7 @@ final class Attempt {
         }
         long takeable = watch.untilTakeable(waiter, watchedSince, now);
         Duration retryAfter = Duration.ofNanos(takeable == Long.MAX_VALUE ? timing.lease() : takeable);
-        return refusal(engine, watch, watchedSince, retryAfter)
-                .orElseGet(() -> new Acquisition.Contended(retryAfter));
+        return refusal(engine, watch, watchedSince, retryAfter).orElseGet(() -> new Acquisition.Contended(retryAfter));
     }
 
     /** Why the lock is not available, if the nodes have shown a reason since {@code from}. */

@@ -91,12 +91,18 @@ public final class Contender {
     /**
      * Sets its standing among the waiters of other processes, before or after {@link #start}. At first it is {@link
      * Standing#WORKS}. Has no effect on a contender that does not wait in the queue.
+     *
+     * @hidden
      */
     public void stand(Standing standing) {
         stand(standing, 0);
     }
 
-    /** Like {@link #stand(Standing)}, behind the waiters of the same standing and a lower preference. */
+    /**
+     * Like {@link #stand(Standing)}, behind the waiters of the same standing and a lower preference.
+     *
+     * @hidden
+     */
     public void stand(Standing standing, int preference) {
         staysBehind = standing.headStart(preference) > 0;
         slots.forEach(slot -> slot.stand(standing, preference));
@@ -107,6 +113,7 @@ public final class Contender {
      * watches the holder's record, in case the holder has crashed.
      *
      * @param standDown how long it does not contend
+     * @hidden
      */
     public void start(Duration standDown) {
         if (standDown.isPositive() && resumption == null) {
@@ -138,6 +145,8 @@ public final class Contender {
     /**
      * Whether this process could take the lock now, if it did not stand down. If there is a {@link #holder}, that one has
      * not renewed for a whole lease.
+     *
+     * @hidden
      */
     public boolean isTakeable() {
         return slots.stream().anyMatch(SlotContender::isTakeable);

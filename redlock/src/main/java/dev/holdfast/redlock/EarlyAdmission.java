@@ -6,6 +6,8 @@ import java.util.concurrent.CompletionStage;
 /**
  * What the operator knows beyond the nodes, with which it ends a quarantine before the node set's longest lease. The engine
  * calls it as a callback of its {@link Environment}, so it must not block. After a failure, it calls again in a second.
+ *
+ * @hidden
  */
 public interface EarlyAdmission {
 

@@ -10,6 +10,8 @@ import java.util.function.Consumer;
 /**
  * A node at an address that may lead to another server at any time, or to several. Its server records the
  * {@link Members} of the set, and shows them with each vote. Strictly for use by the engine. Thread-safe.
+ *
+ * @hidden
  */
 public interface ExternalNode extends LockNode {
 

@@ -66,12 +66,16 @@ public final class Lease implements AutoCloseable {
         return validFor().isPositive();
     }
 
-    /** How long the lock is certainly held, from this instant; zero if it is not held. See also {@link #promise}. */
+    /** How long the lock is certainly held, from this instant; zero if it is not held. */
     public Duration validFor() {
         return state.validFor();
     }
 
-    /** {@link #promise(Duration)} without an upper bound. */
+    /**
+     * {@link #promise(Duration)} without an upper bound.
+     *
+     * @hidden
+     */
     public Duration promise() {
         return promise(Duration.ofNanos(Long.MAX_VALUE));
     }
@@ -81,6 +85,7 @@ public final class Lease implements AutoCloseable {
      * passed, unless {@link #release} is called earlier. Zero if the lock is not held, or {@code maxHold} is over.
      *
      * @param atMost the longest time to promise
+     * @hidden
      */
     public Duration promise(Duration atMost) {
         return state.promise(atMost);
@@ -90,6 +95,7 @@ public final class Lease implements AutoCloseable {
      * Promises a time that may be longer than the lease is valid now. Only later renewals can make it certain.
      *
      * @return false if a hand-over has begun, or if the lease {@linkplain Redlock#expireAfter expires} sooner
+     * @hidden
      */
     public boolean promiseAll(Duration time) {
         return state.promiseAll(engine.now().plus(NANOSECONDS.convert(time)));
@@ -100,6 +106,7 @@ public final class Lease implements AutoCloseable {
      * until the release, even beyond {@code maxHold}.
      *
      * @return completes when the last promise has run out, or the lease is over. Then release the lease
+     * @hidden
      */
     public CompletableFuture<Void> stopPromising() {
         state.stopPromising();
@@ -111,24 +118,37 @@ public final class Lease implements AutoCloseable {
      * Extends the last promise although a hand-over has begun, unless it has run out. {@link #promise} returns the result.
      *
      * @param atMost the longest time to promise, from this instant
+     * @hidden
      */
     public void prolong(Duration atMost) {
         state.prolong(atMost);
     }
 
-    /** About how long it takes until the next automatic renewal; zero if that is late. */
+    /**
+     * About how long it takes until the next automatic renewal; zero if that is late.
+     *
+     * @hidden
+     */
     public Duration untilRenewal() {
         LeaseTiming timing = state.timing;
         long age = timing.validity() - state.acknowledgedFor(engine.now());
         return Duration.ofNanos(Math.max(0, timing.renewEvery() - age));
     }
 
-    /** How long an application may still rely on earlier promises; zero if they have run out. */
+    /**
+     * How long an application may still rely on earlier promises; zero if they have run out.
+     *
+     * @hidden
+     */
     public Duration promisedFor() {
         return Duration.ofNanos(Math.max(0, state.promiseLeft(engine.now())));
     }
 
-    /** Whether {@link #promise} may still promise later moments. False after {@link #stopPromising} or the end. */
+    /**
+     * Whether {@link #promise} may still promise later moments. False after {@link #stopPromising} or the end.
+     *
+     * @hidden
+     */
     public boolean isPromising() {
         return state.isPromising();
     }
@@ -136,10 +156,11 @@ public final class Lease implements AutoCloseable {
     /**
      * Saves the lease from now on, so that the next process can {@linkplain Redlock#resume resume} it. The state is in
      * the file when this returns, unless the file is full. Does nothing without {@link Redlock#keepIn}, after {@link
-     * #stopSaving}, or if the lease is over.
+     * #stopSaving}, or if the lease is over. If this process dies in {@link #releaseAndKeep}, the next one finishes the release.
      *
      * @param note for the next process. It replaces the last one
      * @throws IllegalArgumentException if the note is longer than {@link SavedLeases#LONGEST_NOTE}
+     * @hidden
      */
     public void save(String note) {
         if (note.length() > SavedLeases.LONGEST_NOTE) {
@@ -152,6 +173,8 @@ public final class Lease implements AutoCloseable {
     /**
      * No later process resumes this lease. Call it before you tell an application that the lease is over, if the release
      * follows only then. {@link #releaseAndKeep} is still saved.
+     *
+     * @hidden
      */
     public void stopSaving() {
         state.stopSaving();
@@ -213,7 +236,11 @@ public final class Lease implements AutoCloseable {
         return release(successor, departure, 0);
     }
 
-    /** Gives the successor of a later {@link #release(String, Departure)} at least this time, but never more than a lease. */
+    /**
+     * Gives the successor of a later {@link #release(String, Departure)} at least this time, but never more than a lease.
+     *
+     * @hidden
+     */
     public void reserveAtLeast(Duration time) {
         claim.reserveAtLeast(time.toMillis());
     }
@@ -226,8 +253,7 @@ public final class Lease implements AutoCloseable {
 
     /**
      * Releases the lock, and makes the nodes refuse it for this long. Use it for work that must not be repeated soon.
-     * This is not a lease. It ends by each node's own clock, and nodes without storage may forget it. If the lease
-     * is {@linkplain #save saved} and this process dies now, the next one finishes the release.
+     * This is not a lease. It ends by each node's own clock, and nodes without storage may forget it.
      *
      * @return whether the lock was held and a quorum of nodes refuses it now
      */

@@ -14,6 +14,7 @@ import java.time.Duration;
  * @param riskBudget how long before the end of validity the lease counts as at risk. By then a renewal has failed, and
  *     at most half of the lease is left
  * @param pollEvery how often a waiter polls the nodes, in case a notification was lost
+ * @hidden
  */
 public record LeaseTiming(
         long lease,

@@ -77,7 +77,11 @@ public record Lock(
         return new Lock(name, leaseDuration, lockDelay, maxHold, number, permanent);
     }
 
-    /** One shard of this lock, as a lock with one holder. It has the name of the slot with the same number. */
+    /**
+     * One shard of this lock, as a lock with one holder. It has the name of the slot with the same number.
+     *
+     * @hidden
+     */
     public Lock shard(int number) {
         return new Lock(nameOf(number), leaseDuration, lockDelay, Optional.empty(), permanent);
     }

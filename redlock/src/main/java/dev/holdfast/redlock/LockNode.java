@@ -7,6 +7,8 @@ import java.util.function.Consumer;
  *
  * <p>Requests of one process reach the node in the order in which they were sent, unless the connection broke in
  * between. Callbacks may run on any thread.
+ *
+ * @hidden
  */
 public interface LockNode extends AutoCloseable {
 

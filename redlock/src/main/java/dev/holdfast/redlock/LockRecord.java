@@ -9,6 +9,7 @@ package dev.holdfast.redlock;
  * @param operation the number of the operation that wrote this record. For {@link #KEPT}, the wall time at which the
  *     record ends
  * @param leaseMillis how long another client must see the record unchanged before it may take the lock
+ * @hidden
  */
 public record LockRecord(String attempt, long operation, long leaseMillis) {
 

@@ -7,6 +7,8 @@ import java.util.List;
 /**
  * Which server has each place of a set of external nodes, as one of these servers records it. Strictly for use by the
  * engine and its nodes.
+ *
+ * @hidden
  */
 public record Members(List<Member> places) {
 

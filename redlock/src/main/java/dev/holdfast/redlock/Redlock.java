@@ -18,15 +18,15 @@ import java.util.function.Consumer;
 import java.util.regex.Pattern;
 
 /**
- * Acquires leases on the locks of one node set. Use one object per process and node set. Thread-safe.
+ * Acquires leases on the locks of one node set. {@code NodeSet.open} creates it. Use one object per process and node set.
+ * Thread-safe.
  *
  * <p>The algorithm is Redlock (redis.io, "Distributed Locks with Redis") with two changes. Contenders witness the
  * expiry of a lease, as in client-go's leader election, instead of relying on the nodes' clocks. And each acquisition
  * commits a fencing token on a quorum.
- *
- * <p>This class has only the public calls. {@code Attempt} is the algorithm, and {@code Engine} runs it.
  */
 public final class Redlock implements AutoCloseable {
+    // This class has only the public calls. Attempt is the algorithm, and Engine runs it.
 
     /** Room for the name of a pod, a dot, and the name of its cluster. */
     private static final Pattern HOLDER = Pattern.compile("[\\x21-\\x7e&&[^@]]{1,317}");
@@ -46,6 +46,7 @@ public final class Redlock implements AutoCloseable {
      * @param holder this process's name, as others see it
      * @param longestLease the longest lease that the node set allows
      * @throws IllegalArgumentException for another number of nodes, or a name that cannot be stored
+     * @hidden
      */
     public Redlock(
             List<LockNode> nodes,
@@ -63,6 +64,7 @@ public final class Redlock implements AutoCloseable {
      * @param clusters names without dots and commas, beginning with that of this process. A new set starts only when each
      *     of them has reached the same servers
      * @throws IllegalArgumentException also if there is no cluster
+     * @hidden
      */
     public static Redlock across(
             List<String> clusters,
@@ -130,19 +132,28 @@ public final class Redlock implements AutoCloseable {
      *
      * @param saved may serve the engines of several node sets
      * @param nodeSet the set's uid
+     * @hidden
      */
     public Redlock keepIn(SavedLeases saved, String nodeSet) {
         claims.keepIn(new EngineLeases(saved, engine, nodeSet, claims.holder));
         return this;
     }
 
-    /** Ends quarantines as early as the operator's knowledge allows. Call it before {@link #start}. It has no effect on external nodes. */
+    /**
+     * Ends quarantines as early as the operator's knowledge allows. Call it before {@link #start}. It has no effect on external nodes.
+     *
+     * @hidden
+     */
     public Redlock admitEarly(EarlyAdmission early) {
         engine.run(() -> quarantine.admitEarly(early));
         return this;
     }
 
-    /** The leases that an earlier process left for this node set, until they are resumed or dropped. */
+    /**
+     * The leases that an earlier process left for this node set, until they are resumed or dropped.
+     *
+     * @hidden
+     */
     public List<SavedLeases.Entry> saved() {
         return claims.engineLeases().map(EngineLeases::entries).orElse(List.of());
     }
@@ -157,13 +168,18 @@ public final class Redlock implements AutoCloseable {
      *
      * @param slot it may be one that {@code lock} does not have any more
      * @throws IllegalArgumentException if the lock's lease duration does not fit the node set
+     * @hidden
      */
     public Contender resume(Lock lock, int slot, Contender.Listener listener) {
         check(lock);
         return new Contender(contenders, lock, slot, listener);
     }
 
-    /** Forgets the saved leases that no contender has begun to resume. They expire on the nodes. */
+    /**
+     * Forgets the saved leases that no contender has begun to resume. They expire on the nodes.
+     *
+     * @hidden
+     */
     public void dropSaved() {
         claims.engineLeases().ifPresent(leases -> engine.run(leases::drop));
     }
@@ -172,9 +188,12 @@ public final class Redlock implements AutoCloseable {
      * Renews each saved lease once, so that the next process has as much time as possible to resume it.
      *
      * @return completes when each renewal has succeeded or failed, within about half a second
+     * @hidden
      */
     public CompletableFuture<Void> renewAll() {
-        return claims.engineLeases().map(EngineLeases::renewAll).orElseGet(() -> CompletableFuture.completedFuture(null));
+        return claims.engineLeases()
+                .map(EngineLeases::renewAll)
+                .orElseGet(() -> CompletableFuture.completedFuture(null));
     }
 
     /**
@@ -217,6 +236,8 @@ public final class Redlock implements AutoCloseable {
     /**
      * Whether a quorum of nodes shows a waiter for this slot whose standing is better than the given one. That waiter may
      * be gone, or stand down. Completes within about half a second.
+     *
+     * @hidden
      */
     public CompletableFuture<Boolean> isBetterWaiting(Lock lock, int slot, Standing than) {
         CompletableFuture<Boolean> result = new CompletableFuture<>();
@@ -238,7 +259,11 @@ public final class Redlock implements AutoCloseable {
         return result;
     }
 
-    /** The roster of the processes that share a lock's shards. */
+    /**
+     * The roster of the processes that share a lock's shards.
+     *
+     * @hidden
+     */
     public Roster roster(Lock lock) {
         return new Roster(engine, lock.name() + "#pods");
     }
@@ -246,6 +271,8 @@ public final class Redlock implements AutoCloseable {
     /**
      * No lease promises a moment later than this time from now, because the application will have ended by then. Earlier
      * promises stay, renewals go on, and a later call can only bring the moment nearer.
+     *
+     * @hidden
      */
     public void promiseNoMoreThan(Duration time) {
         engine.validityLimit.bringNearer(now(), NANOSECONDS.convert(time));
@@ -255,6 +282,8 @@ public final class Redlock implements AutoCloseable {
      * Tells the nodes that this process may be killed after this time. Each lease then expires half a second after that time or
      * after its last promise so far, whichever is later, so the next holder does not wait for a whole lease. Release it before, or it
      * counts as lost. Each call writes the remaining time to the nodes again, and can only bring the moment nearer. Never blocks.
+     *
+     * @hidden
      */
     public void expireAfter(Duration time) {
         Tick end = now().plus(Math.min(NANOSECONDS.convert(time), LeaseState.LONGEST_TIME));
@@ -335,6 +364,7 @@ public final class Redlock implements AutoCloseable {
      *
      * @throws IllegalArgumentException if the lock's lease duration does not fit the node set. The message says what to
      *     change
+     * @hidden
      */
     public LeaseTiming check(Lock lock) {
         return engine.timing(lock);
@@ -365,7 +395,7 @@ public final class Redlock implements AutoCloseable {
         return claims.holder;
     }
 
-    /** The cluster of this process; empty unless it was opened {@link #across} clusters. */
+    /** The cluster of this process; empty unless several clusters share the node set. */
     public Optional<String> cluster() {
         return cluster;
     }
@@ -384,12 +414,20 @@ public final class Redlock implements AutoCloseable {
         engine.run(() -> quarantine.shareWith(all));
     }
 
-    /** Wall time, for people. */
+    /**
+     * Wall time, for people.
+     *
+     * @hidden
+     */
     public Instant wallTime() {
         return Instant.EPOCH.plus(engine.environment.wallMicros(), ChronoUnit.MICROS);
     }
 
-    /** This process's clocks for elapsed time. */
+    /**
+     * This process's clocks for elapsed time.
+     *
+     * @hidden
+     */
     public Tick now() {
         return engine.now();
     }
@@ -403,11 +441,11 @@ public final class Redlock implements AutoCloseable {
     }
 
     /**
-     * Closes the connections. Leases that were not released are lost, and block the lock until they expire. No later
-     * process resumes them, unless {@link SavedLeases#close} came first.
+     * Closes the connections. Leases that were not released are lost, and block the lock until they expire.
      */
     @Override
     public void close() {
+        // No later process resumes saved leases, unless SavedLeases.close came first.
         engine.close();
     }
 

@@ -35,6 +35,10 @@ public interface RedlockObserver {
     /** A lease is over. {@code held} does not include the time after its validity. */
     default void ended(String lock, LeaseEvent.Ending ending, long held) {}
 
-    /** A request has its reply, which is {@link Reply.Unreachable} if the node did not answer in time. */
+    /**
+     * A request has its reply, which is {@link Reply.Unreachable} if the node did not answer in time.
+     *
+     * @hidden
+     */
     default void answered(int node, Request request, Reply reply, long took) {}
 }

@@ -2,7 +2,11 @@ package dev.holdfast.redlock;
 
 import java.util.Map;
 
-/** A node's answer to a request. Every request gets exactly one, which is {@link Unreachable} without an answer. */
+/**
+ * A node's answer to a request. Every request gets exactly one, which is {@link Unreachable} without an answer.
+ *
+ * @hidden
+ */
 public sealed interface Reply {
 
     /**

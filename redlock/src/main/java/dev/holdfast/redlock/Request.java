@@ -3,7 +3,11 @@ package dev.holdfast.redlock;
 import dev.holdfast.redlock.Lease.Departure;
 import java.time.Duration;
 
-/** A request to one node, which carries it out in one atomic step. A script call on Redis may carry out several. */
+/**
+ * A request to one node, which carries it out in one atomic step. A script call on Redis may carry out several.
+ *
+ * @hidden
+ */
 public sealed interface Request {
 
     /** How long the node may take to answer. The timeout is shorter for short leases. */

@@ -12,6 +12,8 @@ import java.util.function.Consumer;
 /**
  * A list on all nodes in which processes say that they are there. Of two processes that write at the same time, at least
  * one reads the other's entry. No lease depends on a roster. Thread-safe, and never blocks.
+ *
+ * @hidden
  */
 public final class Roster implements AutoCloseable {
 

@@ -34,6 +34,8 @@ import java.util.function.Predicate;
  *
  * <p>The directory should be in memory, because the engine must not wait for a disk. A lease needs about 0.5 KiB and its
  * note. A lease that finds no room is held as usual, but is not resumed.
+ *
+ * @hidden
  */
 public final class SavedLeases implements AutoCloseable {
 

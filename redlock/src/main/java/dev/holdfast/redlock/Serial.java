@@ -11,6 +11,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>State that only tasks touch therefore needs no lock. Tasks of the engine never block. Code that might block goes
  * to {@link #afterwards}. An exception in a task is reported as a bug, and the next task runs.
+ *
+ * @hidden
  */
 public final class Serial {
 

@@ -12,6 +12,8 @@ import java.util.stream.Stream;
 /**
  * One look at each external node, and what follows from them together. Strictly for use by the engine and its nodes.
  * Immutable.
+ *
+ * @hidden
  */
 public final class Sights {
 

@@ -7,6 +7,8 @@ import java.time.Duration;
  * lock if none of them does. So a standing excludes no waiter, and safety does not depend on it.
  *
  * <p>Within a standing, waiters of a lower preference, from 0 to {@link #LAST_PREFERENCE}, go first in the same way.
+ *
+ * @hidden
  */
 public enum Standing {
     /** Its application works. Waiters of versions without standings count as this. */

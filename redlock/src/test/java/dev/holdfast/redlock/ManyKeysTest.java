@@ -121,7 +121,9 @@ class ManyKeysTest {
     }
 
     private List<Redlock> clients(int count) {
-        return IntStream.range(0, count).mapToObj(i -> nodes.client("p" + i, LEASE)).toList();
+        return IntStream.range(0, count)
+                .mapToObj(i -> nodes.client("p" + i, LEASE))
+                .toList();
     }
 
     /** Each client gets as many waiters as it puts into the queue on the nodes. */

@@ -35,8 +35,9 @@ class ManyWaitersTest {
 
     private static long workToServe(int waiters, int processes) {
         VirtualNodes own = VirtualNodes.withFixedLatency();
-        List<Redlock> clients =
-                IntStream.range(0, processes).mapToObj(i -> own.client("p" + i, LEASE)).toList();
+        List<Redlock> clients = IntStream.range(0, processes)
+                .mapToObj(i -> own.client("p" + i, LEASE))
+                .toList();
         Lease first = held(own, "holder");
         List<CompletableFuture<Void>> served = IntStream.range(0, waiters)
                 .mapToObj(i -> ask(clients.get(i % processes), KEY, Contender.FOREVER)
@@ -135,7 +136,8 @@ class ManyWaitersTest {
     @MethodSource("seeds")
     void atMostOneHoldsAndNoWaiterIsForgotten(long seed) {
         Random random = new Random(seed);
-        List<Redlock> clients = List.of(nodes.client("a", LEASE), nodes.client("b", LEASE), nodes.client("crashes", LEASE));
+        List<Redlock> clients =
+                List.of(nodes.client("a", LEASE), nodes.client("b", LEASE), nodes.client("crashes", LEASE));
         List<Lease> leases = new ArrayList<>();
         List<CompletableFuture<Acquisition>> asked = new ArrayList<>();
         List<CompletableFuture<Void>> checks = new ArrayList<>();

@@ -5,6 +5,8 @@ import java.time.Duration;
 /**
  * One term of an {@link Election}, for a process that leads on behalf of workers in other processes. No call affects a
  * later term, and two objects for the same term are equal. Thread-safe, and never blocks. Later versions may add methods.
+ *
+ * @hidden
  */
 public interface ActiveTerm {
 

@@ -23,8 +23,7 @@ import java.util.function.Supplier;
  * Campaigns for one lock until it is stopped. After a loss it campaigns again. Thread-safe.
  *
  * <ol>
- *   <li>Campaign: wait in the lock's queue. Let those of a better {@link Standing} go first. Only watch the lock while a
- *       {@link Condition} is not met.
+ *   <li>Campaign: wait in the lock's queue. Only watch the lock while a {@link Condition} is not met.
  *   <li>Lead: notify the observers, and promise the application a time with each answer.
  *   <li>Hand over: promise no later moment, and wait until the last promise has run out. An application that resigns
  *       skips this step, and a lost lease also skips the next one.
@@ -67,6 +66,8 @@ public final class Election implements AutoCloseable {
     /**
      * Adds a listener that passes events on with its own threads. Its future completes when it has passed the event on.
      * A release waits for that, for two seconds at most. Call it before {@link #start}, or the listener misses events.
+     *
+     * @hidden
      */
     public void addListener(Function<ElectionEvent, CompletableFuture<?>> listener) {
         state.addListener(listener);
@@ -81,6 +82,7 @@ public final class Election implements AutoCloseable {
      * is not met begins a hand-over as usual, even if it was set before.
      *
      * @return whether this process leads. {@link #leadership} and {@link #promise} show it by then
+     * @hidden
      */
     public CompletableFuture<Boolean> resume() {
         return state.resume();
@@ -113,7 +115,11 @@ public final class Election implements AutoCloseable {
         return redlock.holder();
     }
 
-    /** This process's clocks for elapsed time. */
+    /**
+     * This process's clocks for elapsed time.
+     *
+     * @hidden
+     */
     public Tick now() {
         return redlock.now();
     }
@@ -157,7 +163,11 @@ public final class Election implements AutoCloseable {
         return state.leadership(lease -> lease.promise(atMost));
     }
 
-    /** The present term; empty if this process does not lead. */
+    /**
+     * The present term; empty if this process does not lead.
+     *
+     * @hidden
+     */
     public Optional<ActiveTerm> term() {
         return Optional.ofNullable(state.phase().term()).map(term -> new TermView(state, term));
     }
@@ -165,6 +175,8 @@ public final class Election implements AutoCloseable {
     /**
      * Says that a supervisor starts and stops the application with each term. From now on, the next holder waits for
      * {@code lockDelay} after each term without {@link #confirmStop}, because its application may have been killed.
+     *
+     * @hidden
      */
     public void supervise() {
         if (!isSupervised()) {
@@ -172,19 +184,31 @@ public final class Election implements AutoCloseable {
         }
     }
 
-    /** Undoes {@link #supervise}, because the supervisor has ended for good, and has no term. */
+    /**
+     * Undoes {@link #supervise}, because the supervisor has ended for good, and has no term.
+     *
+     * @hidden
+     */
     public void endSupervision() {
         if (isSupervised()) {
             driver.submit(() -> state.supervise(false));
         }
     }
 
-    /** Whether {@link #supervise} has taken effect. */
+    /**
+     * Whether {@link #supervise} has taken effect.
+     *
+     * @hidden
+     */
     public boolean isSupervised() {
         return state.isSupervised();
     }
 
-    /** Says that the supervised application has ended in order under this token. Call it before {@link #resign}. */
+    /**
+     * Says that the supervised application has ended in order under this token. Call it before {@link #resign}.
+     *
+     * @hidden
+     */
     public void confirmStop(long fencingToken) {
         state.confirmStop(fencingToken);
     }
@@ -220,7 +244,11 @@ public final class Election implements AutoCloseable {
         driver.submit(() -> state.handOver(token, successor));
     }
 
-    /** Lets a process go first whenever the term with this token ends. It begins no hand-over, and never blocks. */
+    /**
+     * Lets a process go first whenever the term with this token ends. It begins no hand-over, and never blocks.
+     *
+     * @hidden
+     */
     public void nameSuccessor(long token, String successor) {
         driver.submit(() -> state.nameSuccessor(token, successor));
     }
@@ -230,18 +258,30 @@ public final class Election implements AutoCloseable {
         return lease().map(Lease::promisedFor).orElse(Duration.ZERO);
     }
 
-    /** Reads the holder from all nodes, once. See {@link Redlock#inspect}. */
+    /**
+     * Reads the holder from all nodes, once. See {@link Redlock#inspect}.
+     *
+     * @hidden
+     */
     public CompletableFuture<Redlock.Inspection> inspect() {
         return redlock.inspect(state.lock(), 0);
     }
 
-    /** See {@link Contender#isTakeable}. False while this process leads. */
+    /**
+     * See {@link Contender#isTakeable}. False while this process leads.
+     *
+     * @hidden
+     */
     public boolean isTakeable() {
         Contender contender = state.phase().contender();
         return contender != null && contender.isTakeable();
     }
 
-    /** See {@link Redlock#cluster}. */
+    /**
+     * See {@link Redlock#cluster}.
+     *
+     * @hidden
+     */
     public Optional<String> cluster() {
         return redlock.cluster();
     }
@@ -284,12 +324,20 @@ public final class Election implements AutoCloseable {
         return state.isSuspended();
     }
 
-    /** Sets this process's standing among the candidates. At first it is {@link Standing#WORKS}. */
+    /**
+     * Sets this process's standing among the candidates. Those of a better standing go first. At first it is {@link Standing#WORKS}.
+     *
+     * @hidden
+     */
     public void stand(Standing now) {
         driver.submit(() -> state.stand(now));
     }
 
-    /** Sets this process's preference among the candidates of its {@link Standing}, from 0 for the best, as at first. */
+    /**
+     * Sets this process's preference among the candidates of its {@link Standing}, from 0 for the best, as at first.
+     *
+     * @hidden
+     */
     public void prefer(int rank) {
         driver.submit(() -> state.prefer(rank));
     }
@@ -344,17 +392,29 @@ public final class Election implements AutoCloseable {
         driver.submit(() -> state.giveUp(reason, successor));
     }
 
-    /** The standing. Calls of {@link #stand} that the election has not processed yet do not count. */
+    /**
+     * The standing. Calls of {@link #stand} that the election has not processed yet do not count.
+     *
+     * @hidden
+     */
     public Standing standing() {
         return state.standing();
     }
 
-    /** Hands over if this process leads, and a candidate of a better standing waits now. */
+    /**
+     * Hands over if this process leads, and a candidate of a better standing waits now.
+     *
+     * @hidden
+     */
     public void giveWay() {
         driver.submit(state::giveWay);
     }
 
-    /** Whether this process leads, and a candidate waits whose standing is better than the given one. */
+    /**
+     * Whether this process leads, and a candidate waits whose standing is better than the given one.
+     *
+     * @hidden
+     */
     public CompletableFuture<Boolean> isBetterWaiting(Standing than) {
         Term term = state.phase().term();
         return term != null

@@ -1,6 +1,10 @@
 package dev.holdfast.redlock.election;
 
-/** Whether this process takes part in sharing a lock's {@link Shards}, at one instant. */
+/**
+ * Whether this process takes part in sharing a lock's {@link Shards}, at one instant.
+ *
+ * @hidden
+ */
 public sealed interface Participation {
 
     /** Its application has not asked lately, or has resigned. */

@@ -109,8 +109,8 @@ final class ShardMoves {
         List<String> standbys = next.standbys();
         List<String> secondStandbys = next.secondStandbys();
         for (int shard = 0; shard < wanted.length; shard++) {
-            boolean isStandby =
-                    standbys.get(shard).equals(own.pod()) || secondStandbys.get(shard).equals(own.pod());
+            boolean isStandby = standbys.get(shard).equals(own.pod())
+                    || secondStandbys.get(shard).equals(own.pod());
             if (planned.get(shard).equals(own.pod())
                     || (isStandby && owners.get(shard).equals(planned.get(shard)))) {
                 calledAt[shard] = now;

@@ -28,6 +28,8 @@ import java.util.stream.IntStream;
  *   <li>When the same processes have been there for five seconds, the fullest ones hand some over.
  *   <li>Each shard has a standby that waits for it, so a crash costs one lease at most, and a stop a few round trips.
  * </ol>
+ *
+ * @hidden
  */
 public final class Shards implements AutoCloseable {
 

@@ -22,6 +22,8 @@ import redis.clients.jedis.Protocol.Command;
  *
  * <p>A report also claims its cluster's name. A copy of a cluster has the same name, but another identity. It finds the
  * report of the original and writes none, however old that is, until a person says that it replaces the original.
+ *
+ * @hidden
  */
 public final class ClusterBoard {
 

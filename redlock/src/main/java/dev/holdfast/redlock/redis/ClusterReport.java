@@ -18,6 +18,7 @@ import java.util.stream.Stream;
  * @param servers for each place, the server process that the cluster reaches, or {@link #NO_SERVER}
  * @param notes about locks, by their names. Neither has a space or {@code =}
  * @param age by the clock of the node that has stored it
+ * @hidden
  */
 public record ClusterReport(
         String identity, Duration maxLease, List<String> servers, Map<String, String> notes, Duration age) {

@@ -6,7 +6,11 @@ import java.util.Map;
 import redis.clients.jedis.CommandArguments;
 import redis.clients.jedis.Protocol.Command;
 
-/** Releases leases on behalf of a holder that could not. */
+/**
+ * Releases leases on behalf of a holder that could not.
+ *
+ * @hidden
+ */
 public final class EndedLeases {
     private static final byte[] SCRIPT = Scripts.resource("ended.lua");
 

@@ -21,6 +21,8 @@ import redis.clients.jedis.Protocol.Keyword;
 /**
  * The scripts as functions of Redis 7 and Valkey. Each version is a separate library. Libraries are never removed,
  * because a pod keeps its sidecar for months, and calls the functions of that sidecar's version.
+ *
+ * @hidden
  */
 public final class Functions {
 

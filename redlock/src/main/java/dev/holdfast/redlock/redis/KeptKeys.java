@@ -13,6 +13,8 @@ import redis.clients.jedis.exceptions.JedisAccessControlException;
 /**
  * Copies the keys that were released with {@code keepFor} to nodes that have restarted. No process renews such a key, so nodes that
  * restart one after another would forget it.
+ *
+ * @hidden
  */
 public final class KeptKeys {
     private static final byte[] SCRIPT = Scripts.resource("kept.lua");

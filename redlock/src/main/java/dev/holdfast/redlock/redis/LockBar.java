@@ -34,6 +34,8 @@ import java.util.stream.IntStream;
  * </ol>
  *
  * <p>A slot is barred when a quorum of voting nodes has come to step 1 or 4. Each lease needs one of those nodes.
+ *
+ * @hidden
  */
 public final class LockBar {
 

@@ -20,6 +20,7 @@ import java.util.stream.Stream;
  * @param waiters the names of the processes that could take the lock over
  * @param pausing the clusters whose bar a quorum has
  * @param bars for each node that has a bar, the clusters that have set it
+ * @hidden
  */
 public record LockCensus(Optional<ShownLease> lease, Set<String> waiters, Set<String> pausing, Set<Set<String>> bars) {
 

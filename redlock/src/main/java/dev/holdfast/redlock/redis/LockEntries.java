@@ -22,6 +22,8 @@ import redis.clients.jedis.exceptions.JedisConnectionException;
 /**
  * The entries of many locks on the nodes that vote, at about one moment. Strictly for use by the operator, which compares them with what
  * pods report. No lease depends on them. Immutable.
+ *
+ * @hidden
  */
 public final class LockEntries {
 

@@ -17,6 +17,8 @@ import redis.clients.jedis.Protocol.Command;
 /**
  * Finds who uses up the memory or the connections of {@link SharedNodes}, and keeps room for the others. It stays connected, because a
  * node without free connections refuses the operator too. Only one thread at a time may call {@link #check}.
+ *
+ * @hidden
  */
 public final class NodeLoad implements AutoCloseable {
     private static final byte[] USAGE = Scripts.resource("usage.lua");

@@ -19,6 +19,8 @@ import org.jspecify.annotations.Nullable;
  * until the name exists again.
  *
  * <p>Thread-safe. Use one for all connections of a process, because it remembers what DNS has said.
+ *
+ * @hidden
  */
 public final class NodeResolver {
 

@@ -138,9 +138,10 @@ public record NodeSet(
     }
 
     /**
-     * This set, as several clusters share it. Each must use the same uid. See {@link Redlock#across}.
+     * This set, as several clusters share it. Each must use the same uid. A holder's name on the nodes is then
+     * {@code <holder>.<cluster>}. A new set starts only when each cluster has reached the same servers.
      *
-     * @param all beginning with the cluster of this process
+     * @param all names without dots and commas, beginning with the cluster of this process
      * @throws IllegalArgumentException if the set is not external
      */
     public NodeSet sharedBy(List<String> all) {
@@ -184,11 +185,14 @@ public record NodeSet(
      * A node's address.
      *
      * @param fallbackHost another name of the same server, for when {@code host} cannot be reached. TLS still checks {@code host}
-     * @param resolver looks up both names; if absent, only the system's resolver does
+     * @param resolver internal, and may change in any release. Use a constructor without it
      */
     public record Endpoint(String host, int port, Optional<String> fallbackHost, Optional<NodeResolver> resolver) {
 
-        /** An address without a resolver. */
+        /** @hidden */
+        public Endpoint {}
+
+        /** An address that the system's resolver looks up. */
         public Endpoint(String host, int port, Optional<String> fallbackHost) {
             this(host, port, fallbackHost, Optional.empty());
         }
@@ -198,12 +202,26 @@ public record NodeSet(
             this(host, port, Optional.empty());
         }
 
+        /**
+         * Looks up both names. If it is absent, only the system's resolver does.
+         *
+         * @hidden
+         */
+        @Override
+        public Optional<NodeResolver> resolver() {
+            return resolver;
+        }
+
         /** The same address, with the fallback that the function returns for its host. */
         public Endpoint withFallback(Function<String, Optional<String>> ofHost) {
             return new Endpoint(host, port, ofHost.apply(host), resolver);
         }
 
-        /** The same address, with this resolver. */
+        /**
+         * The same address, with this resolver.
+         *
+         * @hidden
+         */
         public Endpoint withResolver(NodeResolver other) {
             return new Endpoint(host, port, fallbackHost, Optional.of(other));
         }

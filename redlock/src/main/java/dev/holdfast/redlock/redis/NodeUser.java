@@ -17,6 +17,7 @@ import java.util.stream.Stream;
  *
  * @param uid the node set whose keys and channels the user may access; empty for {@link Rights#EVERYTHING}
  * @param passwordHashes from {@link #hash}; two while one password replaces the other
+ * @hidden
  */
 public record NodeUser(String name, Rights rights, String uid, List<String> passwordHashes) {
 

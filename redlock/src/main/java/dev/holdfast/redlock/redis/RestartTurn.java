@@ -9,6 +9,8 @@ import redis.clients.jedis.Protocol.Command;
  * The right to restart a node of a shared set, which one cluster has at a time. It is a key with an expiry on a quorum
  * of nodes. It protects availability only: no vote depends on it. It needs no engine, so a cluster that must not sign
  * can take it too. Calls block for round trips.
+ *
+ * @hidden
  */
 public final class RestartTurn {
 

@@ -24,6 +24,8 @@ import redis.clients.jedis.resps.AccessControlUser;
  * The operator's work on Redis nodes that many node sets share. Each set has its own uid and its own user. A call
  * connects to all nodes at the same time, and blocks for 20 seconds at most. Most calls return
  * an {@link Outcome} for each node, in the order of the nodes. Every call but {@link #admit} may be repeated.
+ *
+ * @hidden
  */
 public final class SharedNodes {
 

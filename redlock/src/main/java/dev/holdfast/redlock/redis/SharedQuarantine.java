@@ -26,6 +26,8 @@ import redis.clients.jedis.exceptions.JedisDataException;
  * Lets nodes vote again after a loss of memory, on node sets that no other process uses now. Each set has its own
  * engine, as in every process that uses the set. But all engines share one connection to each node, so there may be
  * thousands of sets. Thread-safe.
+ *
+ * @hidden
  */
 public final class SharedQuarantine implements AutoCloseable {
 

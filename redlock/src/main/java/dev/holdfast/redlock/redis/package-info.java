@@ -1,7 +1,6 @@
-/**
- * Lock nodes on Redis and Valkey, with Jedis. Begin with {@link dev.holdfast.redlock.redis.NodeSet}. The scripts on the
- * nodes are in {@code src/main/resources/dev/holdfast/redlock/redis/lua}.
- */
+// The scripts on the nodes are in src/main/resources/dev/holdfast/redlock/redis/lua.
+
+/** Lock nodes on Redis and Valkey, with Jedis. Begin with {@link dev.holdfast.redlock.redis.NodeSet}. */
 @NullMarked
 package dev.holdfast.redlock.redis;
 
