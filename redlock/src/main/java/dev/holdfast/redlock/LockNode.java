@@ -10,6 +10,7 @@ import java.util.function.Consumer;
  *
  * @hidden
  */
+@SuppressWarnings("InvalidBlockTag")
 public interface LockNode extends AutoCloseable {
 
     /** The address, for people. */

@@ -10,6 +10,7 @@ import java.util.List;
  *
  * @hidden
  */
+@SuppressWarnings("InvalidBlockTag")
 public record Members(List<Member> places) {
 
     public Members {

@@ -7,6 +7,7 @@ import java.util.Map;
  *
  * @hidden
  */
+@SuppressWarnings("InvalidBlockTag")
 public sealed interface Reply {
 
     /**

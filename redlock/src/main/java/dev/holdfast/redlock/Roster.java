@@ -15,6 +15,7 @@ import java.util.function.Consumer;
  *
  * @hidden
  */
+@SuppressWarnings("InvalidBlockTag")
 public final class Roster implements AutoCloseable {
 
     private final Engine engine;

@@ -37,6 +37,7 @@ import java.util.function.Predicate;
  *
  * @hidden
  */
+@SuppressWarnings("InvalidBlockTag")
 public final class SavedLeases implements AutoCloseable {
 
     /** In characters. */

@@ -15,6 +15,7 @@ import java.util.stream.Stream;
  *
  * @hidden
  */
+@SuppressWarnings("InvalidBlockTag")
 public final class Sights {
 
     /** Why a node has no vote if new connections reach different servers. */

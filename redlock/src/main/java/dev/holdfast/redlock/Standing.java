@@ -10,6 +10,7 @@ import java.time.Duration;
  *
  * @hidden
  */
+@SuppressWarnings("InvalidBlockTag")
 public enum Standing {
     /** Its application works. Waiters of versions without standings count as this. */
     WORKS(0, 24),

@@ -21,6 +21,9 @@
  *    for each slot, or else a Resumption, which goes on with a saved lease.
  * 8. A Roster lists the processes that share a lock's shards. No lease depends on it.
  * 9. Redlock has the public calls.
+ *
+ * Each new public name of this module needs the Javadoc tag @hidden; see docs/compatibility.md. Error Prone does not know
+ * that tag, so a type that uses it suppresses InvalidBlockTag.
  */
 
 /**

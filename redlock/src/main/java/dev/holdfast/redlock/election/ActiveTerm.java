@@ -8,6 +8,7 @@ import java.time.Duration;
  *
  * @hidden
  */
+@SuppressWarnings("InvalidBlockTag")
 public interface ActiveTerm {
 
     long fencingToken();

@@ -5,6 +5,7 @@ package dev.holdfast.redlock.election;
  *
  * @hidden
  */
+@SuppressWarnings("InvalidBlockTag")
 public sealed interface Participation {
 
     /** Its application has not asked lately, or has resigned. */

@@ -31,6 +31,7 @@ import java.util.stream.IntStream;
  *
  * @hidden
  */
+@SuppressWarnings("InvalidBlockTag")
 public final class Shards implements AutoCloseable {
 
     /** An entry of the roster has one bit for each shard. */

@@ -11,6 +11,7 @@ import redis.clients.jedis.Protocol.Command;
  *
  * @hidden
  */
+@SuppressWarnings("InvalidBlockTag")
 public final class EndedLeases {
     private static final byte[] SCRIPT = Scripts.resource("ended.lua");
 

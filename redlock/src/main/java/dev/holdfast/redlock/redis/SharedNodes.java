@@ -27,6 +27,7 @@ import redis.clients.jedis.resps.AccessControlUser;
  *
  * @hidden
  */
+@SuppressWarnings("InvalidBlockTag")
 public final class SharedNodes {
 
     /**

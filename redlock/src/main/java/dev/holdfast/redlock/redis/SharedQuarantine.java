@@ -29,6 +29,7 @@ import redis.clients.jedis.exceptions.JedisDataException;
  *
  * @hidden
  */
+@SuppressWarnings("InvalidBlockTag")
 public final class SharedQuarantine implements AutoCloseable {
 
     /** In nanoseconds. Everything ends after this time without a call of {@link #watch}. */
