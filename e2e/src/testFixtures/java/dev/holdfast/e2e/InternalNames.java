@@ -24,7 +24,7 @@ import javax.tools.ToolProvider;
 /** The engine's types and members whose Javadoc has the tag {@code @hidden}. Class files lack the tag, so this reads the sources. */
 final class InternalNames {
 
-    /** Binary names. All that such a type contains is internal too. */
+    /** Binary names. The members of such a type are internal too, but the Javadoc shows each nested type that lacks the tag. */
     private final Set<String> types = new HashSet<>();
 
     /** Each is the binary name of a type, a space, and a {@link #signature}. */
@@ -84,8 +84,7 @@ final class InternalNames {
             return false;
         }
         String type = words.get(1);
-        return types.stream().anyMatch(hidden -> (type + "$").startsWith(hidden + "$"))
-                || (words.size() == 3 && members.contains(type + " " + signature(words.get(2))));
+        return types.contains(type) || (words.size() == 3 && members.contains(type + " " + signature(words.get(2))));
     }
 
     /** Reduces a declaration of the sources or of javap to its name and the simple names of its parameters' types. */

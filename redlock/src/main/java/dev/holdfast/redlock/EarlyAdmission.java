@@ -28,6 +28,7 @@ public interface EarlyAdmission {
      *
      * @param duration no lease, with its {@code lockDelay}, and no roster entry has needed a longer quarantine
      * @param alsoByClock whether it is worth calling {@link #mayUseClock}
+     * @hidden
      */
     record Bound(Duration duration, boolean alsoByClock) {}
 }

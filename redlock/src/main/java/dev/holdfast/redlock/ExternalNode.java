@@ -38,7 +38,11 @@ public interface ExternalNode extends LockNode {
      */
     void change(Change change, Consumer<Boolean> changed);
 
-    /** A server that votes in this place, and what it records. */
+    /**
+     * A server that votes in this place, and what it records.
+     *
+     * @hidden
+     */
     record Voter(int place, String generation, Members members) {
 
         /** The server as the others must record it. */
@@ -59,6 +63,7 @@ public interface ExternalNode extends LockNode {
      * @param signature identifies all servers that the sender reaches; empty if one did not answer. The server stores it
      *     for the sender's cluster
      * @param clusters all clusters that share the set, beginning with that of the sender
+     * @hidden
      */
     record Look(
             String nonce,
@@ -68,7 +73,11 @@ public interface ExternalNode extends LockNode {
             String signature,
             List<String> clusters) {
 
-        /** The sender reaches no member in this place. */
+        /**
+         * The sender reaches no member in this place.
+         *
+         * @hidden
+         */
         public static final String NOBODY = "?";
     }
 
@@ -80,6 +89,7 @@ public interface ExternalNode extends LockNode {
      * @param members empty unless the status is {@link Reply.Admitted} or {@link Reply.Forgotten}
      * @param inUse the places whose recorded member some process has reached lately
      * @param signed the clusters that have stored the look's signature
+     * @hidden
      */
     record Sight(String run, Reply status, Members members, Set<Integer> inUse, Set<String> signed) {
 
@@ -112,22 +122,34 @@ public interface ExternalNode extends LockNode {
         }
     }
 
-    /** One atomic step on the server. */
+    /**
+     * One atomic step on the server.
+     *
+     * @hidden
+     */
     sealed interface Change {
 
         /**
          * Records a member with a greater turn, if the place still has the expected one. The server keeps a member that
          * is in use, and never changes its own place while it votes.
+         *
+         * @hidden
          */
         record Enter(int place, Member expected, Member member) implements Change {}
 
         /**
          * Admits the server if it still records the expected members. It then also records each inherited one that has
          * a greater turn, because its predecessor may have had to show them.
+         *
+         * @hidden
          */
         record Admit(Request.Admit admit, Members expected, Members inherited) implements Change {}
 
-        /** Ends this generation unless it is in use. The server then has no vote, as after a loss of memory. */
+        /**
+         * Ends this generation unless it is in use. The server then has no vote, as after a loss of memory.
+         *
+         * @hidden
+         */
         record Expel(String generation) implements Change {}
     }
 }

@@ -45,7 +45,11 @@ public interface LockNode extends AutoCloseable {
     @Override
     void close();
 
-    /** Ends the notifications. */
+    /**
+     * Ends the notifications.
+     *
+     * @hidden
+     */
     @FunctionalInterface
     interface Subscription {
         void cancel();

@@ -22,6 +22,7 @@ public record Members(List<Member> places) {
      *
      * @param turn a greater one replaces a smaller one
      * @param generation identifies the server and its memory
+     * @hidden
      */
     public record Member(long turn, String generation) {
 

@@ -22,7 +22,11 @@ public sealed interface Request {
         return Duration.ofMillis(Math.min(LeaseTiming.SLOWEST_OPERATION.toMillis(), lease / 10));
     }
 
-    /** Requests about one lock. */
+    /**
+     * Requests about one lock.
+     *
+     * @hidden
+     */
     sealed interface OnLock extends Request {
         String lock();
 
@@ -44,6 +48,7 @@ public sealed interface Request {
      *
      * @param hint the new number. If the lock's number on the node is not smaller, the node assigns that number plus
      *     one
+     * @hidden
      */
     record Acquire(
             String lock,
@@ -58,12 +63,18 @@ public sealed interface Request {
 
     /**
      * Renews the attempt's record. On a node without that record, acquires the lock by the rules of {@link Acquire}.
+     *
+     * @hidden
      */
     record Renew(
             String lock, String attempt, long operation, long leaseMillis, long keepMillis, Witness witness, long token)
             implements OnLock {}
 
-    /** Assigns a larger number to an attempt that has the lock on this node. */
+    /**
+     * Assigns a larger number to an attempt that has the lock on this node.
+     *
+     * @hidden
+     */
     record Commit(String lock, String attempt, long operation, long leaseMillis, long keepMillis, long token)
             implements OnLock {}
 
@@ -76,6 +87,7 @@ public sealed interface Request {
      * @param reserveMillis how long other clients must watch the reservation before they may take the lock
      * @param token the lease's fencing token, or 0 if the sender knows none. An orderly release clears the mark of a
      *     vanished holder only if that holder's token is not greater
+     * @hidden
      */
     record Release(
             String lock,
@@ -112,6 +124,7 @@ public sealed interface Request {
      *
      * @param until the wall time at which the record ends, in milliseconds. Clients use it to report the remaining time
      * @param token as in a {@link Release}
+     * @hidden
      */
     record Keep(String lock, String attempt, long until, long millis, long token) implements OnLock {
 
@@ -126,10 +139,15 @@ public sealed interface Request {
      *
      * @param waiter joins the lock's queue, and the reply contains its rank; empty for a sender that does not wait
      * @param waiterMillis how long the waiter stays in the queue without another request
+     * @hidden
      */
     record Observe(String lock, String waiter, long waiterMillis) implements OnLock {}
 
-    /** Removes a waiter from the queue. */
+    /**
+     * Removes a waiter from the queue.
+     *
+     * @hidden
+     */
     record Withdraw(String lock, String waiter) implements OnLock {}
 
     /**
@@ -139,16 +157,29 @@ public sealed interface Request {
      * @param lock the roster's name
      * @param entry at least two words; empty to read only
      * @param millis how long the entry stays without another request; at most half an hour
+     * @hidden
      */
     record Enlist(String lock, String entry, long millis) implements OnLock {}
 
-    /** Reads whether the node may vote. A node that is not admitted and has no nonce makes one from this nonce. */
+    /**
+     * Reads whether the node may vote. A node that is not admitted and has no nonce makes one from this nonce.
+     *
+     * @hidden
+     */
     record Status(String nonce) implements Request {}
 
-    /** Admits a durable node again after a restart with all its data. */
+    /**
+     * Admits a durable node again after a restart with all its data.
+     *
+     * @hidden
+     */
     record Readmit(String generation, long max) implements Request {}
 
-    /** Admits a node after a loss of memory. This is a compare-and-set on the loss that the sender has watched. */
+    /**
+     * Admits a node after a loss of memory. This is a compare-and-set on the loss that the sender has watched.
+     *
+     * @hidden
+     */
     record Admit(String run, String nonce, long floor, long longestLeaseMillis, boolean durable) implements Request {}
 
     /**
@@ -156,6 +187,7 @@ public sealed interface Request {
      * time.
      *
      * @param attempt empty if the sender has watched nothing
+     * @hidden
      */
     record Witness(String attempt, long operation, long millis) {
         static final Witness NOTHING = new Witness("", 0, 0);

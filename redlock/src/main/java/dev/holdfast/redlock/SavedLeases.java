@@ -40,7 +40,11 @@ import java.util.function.Predicate;
 @SuppressWarnings("InvalidBlockTag")
 public final class SavedLeases implements AutoCloseable {
 
-    /** In characters. */
+    /**
+     * In characters.
+     *
+     * @hidden
+     */
     public static final int LONGEST_NOTE = 2048;
 
     private final LeaseFile file;
@@ -54,6 +58,7 @@ public final class SavedLeases implements AutoCloseable {
      *
      * @param leaseDuration its length, which a renewal may have raised
      * @param note the text of the last {@link Lease#save}
+     * @hidden
      */
     public record Entry(String lock, int slot, Duration leaseDuration, String note) {}
 

@@ -18,7 +18,11 @@ import java.util.stream.Stream;
 @SuppressWarnings("InvalidBlockTag")
 public final class Sights {
 
-    /** Why a node has no vote if new connections reach different servers. */
+    /**
+     * Why a node has no vote if new connections reach different servers.
+     *
+     * @hidden
+     */
     public static final String SEVERAL_SERVERS =
             "its address leads to several servers; use an address that always leads to the same one";
 

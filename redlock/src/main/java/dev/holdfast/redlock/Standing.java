@@ -23,7 +23,11 @@ public enum Standing {
     /** It ends soon, or only watches the lock. */
     LEAVING(224, 0);
 
-    /** The preference of the waiters that come last within their standing. */
+    /**
+     * The preference of the waiters that come last within their standing.
+     *
+     * @hidden
+     */
     public static final int LAST_PREFERENCE = 4;
 
     /** In microseconds, about a year. A waiter that is one step behind stands in the queue as if it came this much later. */

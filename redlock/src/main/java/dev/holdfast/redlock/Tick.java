@@ -11,6 +11,7 @@ import java.util.Optional;
  * uses the largest difference, so that it never holds too long. A contender uses the smallest, so that it never acts
  * too early.
  */
+@SuppressWarnings("InvalidBlockTag")
 public record Tick(long boottime, long monotonic, long raw) {
 
     /** A reading on a system with only one clock. */
@@ -21,12 +22,18 @@ public record Tick(long boottime, long monotonic, long raw) {
     /**
      * Three numbers with commas and without spaces, for {@link #parse}. They mean something in another process only if
      * it has the same clocks. That is so for the notes of {@link SavedLeases}.
+     *
+     * @hidden
      */
     public String toText() {
         return boottime + "," + monotonic + "," + raw;
     }
 
-    /** Reads {@link #toText}. Empty for any other text. */
+    /**
+     * Reads {@link #toText}. Empty for any other text.
+     *
+     * @hidden
+     */
     public static Optional<Tick> parse(String text) {
         String[] clocks = text.split(",", -1);
         try {

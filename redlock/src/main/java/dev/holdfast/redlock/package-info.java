@@ -22,8 +22,8 @@
  * 8. A Roster lists the processes that share a lock's shards. No lease depends on it.
  * 9. Redlock has the public calls.
  *
- * Each new public name of this module needs the Javadoc tag @hidden; see docs/compatibility.md. Error Prone does not know
- * that tag, so a type that uses it suppresses InvalidBlockTag.
+ * Each new public name of this module needs the Javadoc tag @hidden; see docs/compatibility.md. A nested type or a constant
+ * needs its own tag, even in a hidden type. Error Prone does not know the tag, so a type that uses it suppresses InvalidBlockTag.
  */
 
 /**

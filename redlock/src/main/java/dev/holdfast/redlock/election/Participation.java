@@ -8,15 +8,31 @@ package dev.holdfast.redlock.election;
 @SuppressWarnings("InvalidBlockTag")
 public sealed interface Participation {
 
-    /** Its application has not asked lately, or has resigned. */
+    /**
+     * Its application has not asked lately, or has resigned.
+     *
+     * @hidden
+     */
     record Absent() implements Participation {}
 
-    /** Its application asks, and no quorum of nodes has listed it yet. */
+    /**
+     * Its application asks, and no quorum of nodes has listed it yet.
+     *
+     * @hidden
+     */
     record Joining() implements Participation {}
 
-    /** It is in the roster. It may have no shard, if there are more pods than shards. */
+    /**
+     * It is in the roster. It may have no shard, if there are more pods than shards.
+     *
+     * @hidden
+     */
     record Enlisted() implements Participation {}
 
-    /** It takes no shard, because {@code pod} divides the same work into another number of {@code shards}. */
+    /**
+     * It takes no shard, because {@code pod} divides the same work into another number of {@code shards}.
+     *
+     * @hidden
+     */
     record OtherCount(String pod, int shards) implements Participation {}
 }

@@ -34,7 +34,11 @@ import java.util.stream.IntStream;
 @SuppressWarnings("InvalidBlockTag")
 public final class Shards implements AutoCloseable {
 
-    /** An entry of the roster has one bit for each shard. */
+    /**
+     * An entry of the roster has one bit for each shard.
+     *
+     * @hidden
+     */
     public static final int MOST = Long.SIZE;
 
     private final String name;
@@ -51,7 +55,11 @@ public final class Shards implements AutoCloseable {
     private volatile Lock settings;
     private volatile boolean isStarted;
 
-    /** Why a process gets no further shard. Later versions may add causes. */
+    /**
+     * Why a process gets no further shard. Later versions may add causes.
+     *
+     * @hidden
+     */
     public enum Obstacle {
         /** See {@link #suspend}. */
         SUSPENDED,

@@ -60,16 +60,32 @@ public final class ClusterBoard {
         this.claim = NameClaim.of(identity);
     }
 
-    /** Whose the name of this cluster is. */
+    /**
+     * Whose the name of this cluster is.
+     *
+     * @hidden
+     */
     public sealed interface Name {
 
-        /** A quorum of nodes has this cluster's report. */
+        /**
+         * A quorum of nodes has this cluster's report.
+         *
+         * @hidden
+         */
         record Own() implements Name {}
 
-        /** Another cluster reports under this name. */
+        /**
+         * Another cluster reports under this name.
+         *
+         * @hidden
+         */
         record Taken(String identity) implements Name {}
 
-        /** Too few nodes have answered, or they have no report yet. */
+        /**
+         * Too few nodes have answered, or they have no report yet.
+         *
+         * @hidden
+         */
         record Open() implements Name {}
     }
 
@@ -79,6 +95,7 @@ public final class ClusterBoard {
      * @param servers for each place; empty if it did not answer
      * @param reports the newest one of each cluster that has any
      * @param locks by name; empty unless a quorum of nodes has answered
+     * @hidden
      */
     public record Reading(
             Name name,
@@ -86,7 +103,11 @@ public final class ClusterBoard {
             Map<String, ClusterReport> reports,
             Map<String, LockCensus> locks) {}
 
-    /** A server process. Its id is as in {@link ClusterReport#servers}. */
+    /**
+     * A server process. Its id is as in {@link ClusterReport#servers}.
+     *
+     * @hidden
+     */
     public record Reached(String id, Duration uptime) {}
 
     private record Answer(Reached server, Map<String, ClusterReport> reports, Map<String, Stored> locks) {}

@@ -24,7 +24,11 @@ import java.util.stream.Stream;
 public record ClusterReport(
         String identity, Duration maxLease, List<String> servers, Map<String, String> notes, Duration age) {
 
-    /** The cluster does not reach this place. */
+    /**
+     * The cluster does not reach this place.
+     *
+     * @hidden
+     */
     public static final String NO_SERVER = "?";
 
     static final Pattern IDENTITY = Pattern.compile("[\\w-]{1,64}");

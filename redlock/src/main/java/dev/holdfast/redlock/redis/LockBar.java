@@ -81,6 +81,7 @@ public final class LockBar {
      * @param greatestToken if the lock is barred, no holder on these nodes had a greater fencing token
      * @param leases those that may still run
      * @param faults why nodes do not count, for people
+     * @hidden
      */
     public record Survey(boolean isBarred, long greatestToken, List<Remaining> leases, List<String> faults) {}
 
@@ -89,6 +90,7 @@ public final class LockBar {
      *
      * @param token its fencing token, or rarely a greater number
      * @param isDisplaced whether no node that answers renews it any more
+     * @hidden
      */
     public record Remaining(int slot, String holder, long token, boolean isDisplaced) {}
 

@@ -34,6 +34,7 @@ public record LockCensus(Optional<ShownLease> lease, Set<String> waiters, Set<St
      *
      * @param holder each later lease has a greater token than this one
      * @param operation rises with each renewal
+     * @hidden
      */
     public record ShownLease(Holder holder, long operation, Duration length) {}
 

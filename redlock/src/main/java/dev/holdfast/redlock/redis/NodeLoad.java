@@ -49,6 +49,7 @@ public final class NodeLoad implements AutoCloseable {
      * @param overQuota the uids of the sets that have more than a fifth of the memory
      * @param lacksConnections whether nine tenths of the connections are in use
      * @param busiestUser the user with most of them; empty if enough are free
+     * @hidden
      */
     public record Load(
             boolean isFull,

@@ -190,7 +190,11 @@ public record NodeSet(
      */
     public record Endpoint(String host, int port, Optional<String> fallbackHost, Optional<NodeResolver> resolver) {
 
-        /** @hidden */
+        /**
+         * An address with a resolver.
+         *
+         * @hidden
+         */
         public Endpoint {}
 
         /** An address that the system's resolver looks up. */

@@ -22,7 +22,11 @@ import java.util.stream.Stream;
 @SuppressWarnings("InvalidBlockTag")
 public record NodeUser(String name, Rights rights, String uid, List<String> passwordHashes) {
 
-    /** What a user may do. */
+    /**
+     * What a user may do.
+     *
+     * @hidden
+     */
     public enum Rights {
         /** The operator's own user. */
         EVERYTHING(""),

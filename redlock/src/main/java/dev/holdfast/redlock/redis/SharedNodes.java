@@ -66,11 +66,24 @@ public final class SharedNodes {
                 nodes.clusters());
     }
 
-    /** The result of a call on one node. */
+    /**
+     * The result of a call on one node.
+     *
+     * @hidden
+     */
     public sealed interface Outcome<T> {
+        /**
+         * The call has succeeded.
+         *
+         * @hidden
+         */
         record Done<T>(T value) implements Outcome<T> {}
 
-        /** The node is unreachable, or refused the call. The reason is for people. Earlier changes remain. */
+        /**
+         * The node is unreachable, or refused the call. The reason is for people. Earlier changes remain.
+         *
+         * @hidden
+         */
         record Failed<T>(String reason) implements Outcome<T> {}
     }
 
