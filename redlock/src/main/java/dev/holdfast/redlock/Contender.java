@@ -15,7 +15,6 @@ import org.jspecify.annotations.Nullable;
  * <p>A lock with several holders has a slot for each. The contender tries one slot after the other, beginning with a
  * random one. If all slots are held, it waits for all of them, and takes the first that becomes free.
  */
-@SuppressWarnings("InvalidBlockTag")
 public final class Contender {
 
     /** Waits forever. */

@@ -9,7 +9,6 @@ import java.util.concurrent.CompletionStage;
  *
  * @hidden
  */
-@SuppressWarnings("InvalidBlockTag")
 public interface EarlyAdmission {
 
     /** Reads, without a cache, a bound that covers everything up to this call. Exclusion depends on it. */

@@ -13,7 +13,6 @@ import java.util.function.Consumer;
  *
  * @hidden
  */
-@SuppressWarnings("InvalidBlockTag")
 public interface ExternalNode extends LockNode {
 
     /** Like {@link #send}. The reply comes with its server if that has a vote. */

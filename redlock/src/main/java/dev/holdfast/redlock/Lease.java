@@ -16,7 +16,6 @@ import java.util.function.Consumer;
  * <p>Each call of {@link #isHeld} reads the clock, so a process that was frozen sees at once that it has lost the lock.
  * Check {@link #validFor} before each guarded action, and give the fencing token to the resource.
  */
-@SuppressWarnings("InvalidBlockTag")
 public final class Lease implements AutoCloseable {
 
     private final Engine engine;

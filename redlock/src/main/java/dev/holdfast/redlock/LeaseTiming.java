@@ -16,7 +16,6 @@ import java.time.Duration;
  * @param pollEvery how often a waiter polls the nodes, in case a notification was lost
  * @hidden
  */
-@SuppressWarnings("InvalidBlockTag")
 public record LeaseTiming(
         long lease,
         long validity,

@@ -17,7 +17,6 @@ import java.util.regex.Pattern;
  * @param permanent whether nodes keep the lock's entry forever. Use false if the number of names has no limit. Nodes
  *     then delete an entry a minute after an orderly release, and otherwise an hour or more after its last use
  */
-@SuppressWarnings("InvalidBlockTag")
 public record Lock(
         String name,
         Duration leaseDuration,

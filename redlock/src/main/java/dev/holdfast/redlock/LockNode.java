@@ -10,7 +10,6 @@ import java.util.function.Consumer;
  *
  * @hidden
  */
-@SuppressWarnings("InvalidBlockTag")
 public interface LockNode extends AutoCloseable {
 
     /** The address, for people. */

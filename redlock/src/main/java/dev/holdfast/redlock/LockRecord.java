@@ -11,7 +11,6 @@ package dev.holdfast.redlock;
  * @param leaseMillis how long another client must see the record unchanged before it may take the lock
  * @hidden
  */
-@SuppressWarnings("InvalidBlockTag")
 public record LockRecord(String attempt, long operation, long leaseMillis) {
 
     static final String FREE = "-";

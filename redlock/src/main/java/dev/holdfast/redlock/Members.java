@@ -10,7 +10,6 @@ import java.util.List;
  *
  * @hidden
  */
-@SuppressWarnings("InvalidBlockTag")
 public record Members(List<Member> places) {
 
     public Members {

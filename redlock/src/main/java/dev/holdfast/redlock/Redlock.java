@@ -25,7 +25,6 @@ import java.util.regex.Pattern;
  * expiry of a lease, as in client-go's leader election, instead of relying on the nodes' clocks. And each acquisition
  * commits a fencing token on a quorum.
  */
-@SuppressWarnings("InvalidBlockTag")
 public final class Redlock implements AutoCloseable {
     // This class has only the public calls. Attempt is the algorithm, and Engine runs it.
 

@@ -6,7 +6,6 @@ package dev.holdfast.redlock;
  * <p>The engine calls it often, and on its own threads, so an implementation must be fast, never block, and never
  * throw. Durations are in nanoseconds.
  */
-@SuppressWarnings("InvalidBlockTag")
 public interface RedlockObserver {
 
     /** Counts nothing. */

@@ -7,7 +7,6 @@ import java.util.Map;
  *
  * @hidden
  */
-@SuppressWarnings("InvalidBlockTag")
 public sealed interface Reply {
 
     /**

@@ -8,7 +8,6 @@ import java.time.Duration;
  *
  * @hidden
  */
-@SuppressWarnings("InvalidBlockTag")
 public sealed interface Request {
 
     /** How long the node may take to answer. The timeout is shorter for short leases. */

@@ -15,7 +15,6 @@ import java.util.function.Consumer;
  *
  * @hidden
  */
-@SuppressWarnings("InvalidBlockTag")
 public final class Roster implements AutoCloseable {
 
     private final Engine engine;

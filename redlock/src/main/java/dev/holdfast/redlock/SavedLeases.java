@@ -37,7 +37,6 @@ import java.util.function.Predicate;
  *
  * @hidden
  */
-@SuppressWarnings("InvalidBlockTag")
 public final class SavedLeases implements AutoCloseable {
 
     /**

@@ -14,7 +14,6 @@ import org.jspecify.annotations.Nullable;
  *
  * @hidden
  */
-@SuppressWarnings("InvalidBlockTag")
 public final class Serial {
 
     /** In nanoseconds. No thread runs tasks of other threads for longer, because it may run an event loop. */

@@ -15,7 +15,6 @@ import java.util.stream.Stream;
  *
  * @hidden
  */
-@SuppressWarnings("InvalidBlockTag")
 public final class Sights {
 
     /**

@@ -10,7 +10,6 @@ import java.time.Duration;
  *
  * @hidden
  */
-@SuppressWarnings("InvalidBlockTag")
 public enum Standing {
     /** Its application works. Waiters of versions without standings count as this. */
     WORKS(0, 24),

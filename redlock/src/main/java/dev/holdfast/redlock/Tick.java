@@ -11,7 +11,6 @@ import java.util.Optional;
  * uses the largest difference, so that it never holds too long. A contender uses the smallest, so that it never acts
  * too early.
  */
-@SuppressWarnings("InvalidBlockTag")
 public record Tick(long boottime, long monotonic, long raw) {
 
     /** A reading on a system with only one clock. */

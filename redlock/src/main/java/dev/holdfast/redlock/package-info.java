@@ -23,7 +23,7 @@
  * 9. Redlock has the public calls.
  *
  * Each new public name of this module needs the Javadoc tag @hidden; see docs/compatibility.md. A nested type or a constant
- * needs its own tag, even in a hidden type. Error Prone does not know the tag, so a type that uses it suppresses InvalidBlockTag.
+ * needs its own tag, even in a hidden type.
  */
 
 /**

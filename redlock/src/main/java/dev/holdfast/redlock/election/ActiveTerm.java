@@ -8,7 +8,6 @@ import java.time.Duration;
  *
  * @hidden
  */
-@SuppressWarnings("InvalidBlockTag")
 public interface ActiveTerm {
 
     long fencingToken();

@@ -34,7 +34,6 @@ import java.util.function.Supplier;
  * <p>The election calls observers in order, on its own thread, and before it releases the lock. When they return from
  * {@link ElectionEvent.Lost}, everything that they do while leading must have ended.
  */
-@SuppressWarnings("InvalidBlockTag")
 public final class Election implements AutoCloseable {
 
     private final Redlock redlock;

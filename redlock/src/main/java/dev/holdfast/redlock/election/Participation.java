@@ -5,7 +5,6 @@ package dev.holdfast.redlock.election;
  *
  * @hidden
  */
-@SuppressWarnings("InvalidBlockTag")
 public sealed interface Participation {
 
     /**

@@ -31,7 +31,6 @@ import java.util.stream.IntStream;
  *
  * @hidden
  */
-@SuppressWarnings("InvalidBlockTag")
 public final class Shards implements AutoCloseable {
 
     /**

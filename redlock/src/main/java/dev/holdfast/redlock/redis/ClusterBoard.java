@@ -25,7 +25,6 @@ import redis.clients.jedis.Protocol.Command;
  *
  * @hidden
  */
-@SuppressWarnings("InvalidBlockTag")
 public final class ClusterBoard {
 
     private static final int SERVER_ID = 12;

@@ -20,7 +20,6 @@ import java.util.stream.Stream;
  * @param age by the clock of the node that has stored it
  * @hidden
  */
-@SuppressWarnings("InvalidBlockTag")
 public record ClusterReport(
         String identity, Duration maxLease, List<String> servers, Map<String, String> notes, Duration age) {
 

@@ -11,7 +11,6 @@ import redis.clients.jedis.Protocol.Command;
  *
  * @hidden
  */
-@SuppressWarnings("InvalidBlockTag")
 public final class EndedLeases {
     private static final byte[] SCRIPT = Scripts.resource("ended.lua");
 

@@ -24,7 +24,6 @@ import redis.clients.jedis.Protocol.Keyword;
  *
  * @hidden
  */
-@SuppressWarnings("InvalidBlockTag")
 public final class Functions {
 
     // Version 10 of the format of Redis' own dump.rdb. The file contains only the libraries.

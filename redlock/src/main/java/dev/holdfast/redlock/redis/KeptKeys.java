@@ -16,7 +16,6 @@ import redis.clients.jedis.exceptions.JedisAccessControlException;
  *
  * @hidden
  */
-@SuppressWarnings("InvalidBlockTag")
 public final class KeptKeys {
     private static final byte[] SCRIPT = Scripts.resource("kept.lua");
 

@@ -37,7 +37,6 @@ import java.util.stream.IntStream;
  *
  * @hidden
  */
-@SuppressWarnings("InvalidBlockTag")
 public final class LockBar {
 
     /** In nanoseconds. Well below the time for which other waiters stay back after a release. */

@@ -22,7 +22,6 @@ import java.util.stream.Stream;
  * @param bars for each node that has a bar, the clusters that have set it
  * @hidden
  */
-@SuppressWarnings("InvalidBlockTag")
 public record LockCensus(Optional<ShownLease> lease, Set<String> waiters, Set<String> pausing, Set<Set<String>> bars) {
 
     private static final Pattern HELD = Pattern.compile(

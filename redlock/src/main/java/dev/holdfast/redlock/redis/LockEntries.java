@@ -25,7 +25,6 @@ import redis.clients.jedis.exceptions.JedisConnectionException;
  *
  * @hidden
  */
-@SuppressWarnings("InvalidBlockTag")
 public final class LockEntries {
 
     private static final Duration TIMEOUT = Duration.ofSeconds(5);

@@ -20,7 +20,6 @@ import redis.clients.jedis.Protocol.Command;
  *
  * @hidden
  */
-@SuppressWarnings("InvalidBlockTag")
 public final class NodeLoad implements AutoCloseable {
     private static final byte[] USAGE = Scripts.resource("usage.lua");
     private static final String MARK = "#!lua flags=allow-oom\nreturn redis.call('SET',KEYS[1],'1','PX',ARGV[1])";

@@ -22,7 +22,6 @@ import org.jspecify.annotations.Nullable;
  *
  * @hidden
  */
-@SuppressWarnings("InvalidBlockTag")
 public final class NodeResolver {
 
     private static final Duration TIMEOUT = Duration.ofMillis(250);

@@ -31,7 +31,6 @@ import java.util.stream.Stream;
  *     {@code maxLease}. See {@link #managed} for when it may be false
  * @param clusters see {@link #sharedBy}; empty if one cluster uses the set
  */
-@SuppressWarnings("InvalidBlockTag")
 public record NodeSet(
         String name,
         String uid,

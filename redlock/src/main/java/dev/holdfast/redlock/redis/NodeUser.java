@@ -19,7 +19,6 @@ import java.util.stream.Stream;
  * @param passwordHashes from {@link #hash}; two while one password replaces the other
  * @hidden
  */
-@SuppressWarnings("InvalidBlockTag")
 public record NodeUser(String name, Rights rights, String uid, List<String> passwordHashes) {
 
     /**

@@ -12,7 +12,6 @@ import redis.clients.jedis.Protocol.Command;
  *
  * @hidden
  */
-@SuppressWarnings("InvalidBlockTag")
 public final class RestartTurn {
 
     /** Nobody gives the turn back. So all sidecars have time to find the restarted node before the next one stops. */

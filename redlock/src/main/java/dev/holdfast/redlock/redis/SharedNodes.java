@@ -27,7 +27,6 @@ import redis.clients.jedis.resps.AccessControlUser;
  *
  * @hidden
  */
-@SuppressWarnings("InvalidBlockTag")
 public final class SharedNodes {
 
     /**

@@ -29,7 +29,6 @@ import redis.clients.jedis.exceptions.JedisDataException;
  *
  * @hidden
  */
-@SuppressWarnings("InvalidBlockTag")
 public final class SharedQuarantine implements AutoCloseable {
 
     /** In nanoseconds. Everything ends after this time without a call of {@link #watch}. */
