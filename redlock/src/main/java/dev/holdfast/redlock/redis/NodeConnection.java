@@ -62,7 +62,7 @@ final class NodeConnection extends Connection {
         JedisClientConfig config = config(security);
         try {
             PolledSocket socket =
-                    PolledSocket.open(node, config.getConnectionTimeoutMillis(), config.getSocketTimeoutMillis());
+                    PolledSocket.open(node, NodeResolver.of(security), config.getConnectionTimeoutMillis(), config.getSocketTimeoutMillis());
             try {
                 Socket plain = config.getSslOptions() == null ? socket : secure(socket, node, config.getSslOptions());
                 return opened.take(socket, plain, logIn(plain, config));

@@ -185,49 +185,17 @@ public record NodeSet(
      * A node's address.
      *
      * @param fallbackHost another name of the same server, for when {@code host} cannot be reached. TLS still checks {@code host}
-     * @param resolver internal, and may change in any release. Use a constructor without it
      */
-    public record Endpoint(String host, int port, Optional<String> fallbackHost, Optional<NodeResolver> resolver) {
-
-        /**
-         * An address with a resolver.
-         *
-         * @hidden
-         */
-        public Endpoint {}
-
-        /** An address that the system's resolver looks up. */
-        public Endpoint(String host, int port, Optional<String> fallbackHost) {
-            this(host, port, fallbackHost, Optional.empty());
-        }
+    public record Endpoint(String host, int port, Optional<String> fallbackHost) {
 
         /** An address without a fallback. */
         public Endpoint(String host, int port) {
             this(host, port, Optional.empty());
         }
 
-        /**
-         * Looks up both names. If it is absent, only the system's resolver does.
-         *
-         * @hidden
-         */
-        @Override
-        public Optional<NodeResolver> resolver() {
-            return resolver;
-        }
-
         /** The same address, with the fallback that the function returns for its host. */
         public Endpoint withFallback(Function<String, Optional<String>> ofHost) {
-            return new Endpoint(host, port, ofHost.apply(host), resolver);
-        }
-
-        /**
-         * The same address, with this resolver.
-         *
-         * @hidden
-         */
-        public Endpoint withResolver(NodeResolver other) {
-            return new Endpoint(host, port, fallbackHost, Optional.of(other));
+            return new Endpoint(host, port, ofHost.apply(host));
         }
 
         /**

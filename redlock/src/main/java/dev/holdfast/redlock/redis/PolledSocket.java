@@ -15,6 +15,7 @@ import java.nio.channels.SocketChannel;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Optional;
 
 /**
  * A socket for Jedis and TLS whose streams also work after its channel has stopped blocking. The streams of the channel's
@@ -40,15 +41,15 @@ final class PolledSocket extends Socket {
     }
 
     /** A fallback shares the timeout, so that a node that is down costs no more time. The socket blocks at first. */
-    static PolledSocket open(NodeSet.Endpoint node, int connectMillis, int readMillis) throws IOException {
+    static PolledSocket open(NodeSet.Endpoint node, Optional<NodeResolver> resolver, int connectMillis, int readMillis) throws IOException {
         if (node.fallbackHost().isEmpty()) {
-            return open(node, node.host(), connectMillis, readMillis);
+            return open(node, resolver, node.host(), connectMillis, readMillis);
         }
         try {
-            return open(node, node.host(), connectMillis / 2, readMillis);
+            return open(node, resolver, node.host(), connectMillis / 2, readMillis);
         } catch (IOException first) {
             try {
-                return open(node, node.fallbackHost().get(), connectMillis / 2, readMillis);
+                return open(node, resolver, node.fallbackHost().get(), connectMillis / 2, readMillis);
             } catch (IOException second) {
                 // The fallback need not exist, so the failure of a connection says more than that of a lookup.
                 throw second instanceof UnknownHostException ? first : second;
@@ -57,11 +58,11 @@ final class PolledSocket extends Socket {
     }
 
     /** Tries the addresses of the name in a random order, as Jedis does. */
-    private static PolledSocket open(NodeSet.Endpoint node, String name, int connectMillis, int readMillis)
+    private static PolledSocket open(NodeSet.Endpoint node, Optional<NodeResolver> resolver, String name, int connectMillis, int readMillis)
             throws IOException {
         List<InetAddress> addresses = new ArrayList<>(
-                node.resolver().isPresent()
-                        ? node.resolver().get().resolve(node, name)
+                resolver.isPresent()
+                        ? resolver.get().resolve(node, name)
                         : List.of(InetAddress.getAllByName(name)));
         Collections.shuffle(addresses);
         while (true) {

@@ -478,7 +478,7 @@ final class RedisLockNode implements LockNode {
     private String whyNotConnected() {
         NodeSet.Endpoint endpoint = set.nodes().get(node);
         boolean waitsForDns =
-                endpoint.resolver().filter(it -> it.isWaiting(endpoint)).isPresent();
+                NodeResolver.of(set.security()).filter(it -> it.isWaiting(endpoint)).isPresent();
         return waitsForDns ? Failures.NO_DNS_RESPONSE : "no connection in time";
     }
 

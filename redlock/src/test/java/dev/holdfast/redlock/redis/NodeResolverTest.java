@@ -120,10 +120,10 @@ class NodeResolverTest {
         NodeSet set = NodeSet.managed(
                 "set",
                 "uid",
-                List.of(NODE.withResolver(frozen)),
+                List.of(NODE),
                 Duration.ofSeconds(1),
                 false,
-                NodeSet.Security.none());
+                frozen.addTo(NodeSet.Security.none()));
 
         try (Redlock redlock = set.open("pod")) {
             Awaitility.await()
@@ -133,6 +133,14 @@ class NodeResolverTest {
         }
         failure = Optional.of(NO_RESPONSE);
         thaw.complete(null);
+    }
+
+    @Test
+    void releasedRecordPatternOfAnEndpointStillCompiles() {
+        Object node = new NodeSet.Endpoint("redis", 6379);
+
+        assertThat(node instanceof NodeSet.Endpoint(String host, int port, var _) ? host + ":" + port : "")
+                .isEqualTo("redis:6379");
     }
 
     @Test

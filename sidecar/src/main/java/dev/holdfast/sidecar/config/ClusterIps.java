@@ -24,10 +24,8 @@ public final class ClusterIps {
     public static NodeSet addTo(NodeSet set, Path lockFolder) {
         Function<String, Optional<InetAddress>> known =
                 set.external() ? _ -> Optional.empty() : host -> read(lockFolder, set.uid(), host);
-        NodeResolver resolver = new NodeResolver(known);
         List<Endpoint> nodes = set.nodes().stream()
                 .map(node -> set.external() ? node : node.withFallback(PodContract::clusterIpHost))
-                .map(node -> node.withResolver(resolver))
                 .toList();
         return new NodeSet(
                 set.name(),
@@ -36,7 +34,7 @@ public final class ClusterIps {
                 set.maxLease(),
                 set.durable(),
                 set.functions(),
-                set.security(),
+                new NodeResolver(known).addTo(set.security()),
                 set.external(),
                 set.clusters());
     }

@@ -5,6 +5,7 @@ import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.redlock.redis.NodeResolver;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
+import dev.holdfast.redlock.redis.NodeSet.Security;
 import java.net.InetAddress;
 import java.util.LinkedHashMap;
 import java.util.Optional;
@@ -35,7 +36,11 @@ final class ClusterIpResolver {
                 clusterIps.pollFirstEntry();
             }
         }
-        return node.withFallback(PodContract::fallbackHost).withResolver(resolver);
+        return node.withFallback(PodContract::fallbackHost);
+    }
+
+    Security addTo(Security security, RedisNodeSet set) {
+        return set.getSpec().external() != null ? security : resolver.addTo(security);
     }
 
     private synchronized Optional<InetAddress> clusterIp(String host) {

@@ -167,7 +167,7 @@ public final class RedisNodeClient implements NodeClient, AutoCloseable {
                 set.getSpec().maxLeaseDuration(),
                 NodeSetNames.isDurable(set),
                 false,
-                new Security(() -> login, authority),
+                resolver.addTo(new Security(() -> login, authority), set),
                 set.getSpec().external() != null);
     }
 }
