@@ -159,9 +159,13 @@ func (s *apiServer) servesThePage(t *testing.T) {
 		assertOutput(t, response.Request.URL.Path, response.StatusCode, must(bufio.NewReader(response.Body).ReadString('\n')), 200, want)
 	}
 	assertLine(get("connection.js"), `{"cluster":"prod","options":" --context=prod"}`)
-	watch := get(holdfastAPI[1:] + "/distributedlocks?watch=true&resourceVersion=0")
+	pictures := bufio.NewReader(get("pictures?namespace=shop").Body)
+	shows := func(want string) func() bool {
+		return func() bool { return strings.Contains(must(pictures.ReadString('\n')), want) }
+	}
+	eventually(t, "no lock matches the selector", shows(`"locks":{}`))
 	s.expect(t, "kubectl label dlock pay team=a", 0)
-	assertLine(watch, `"labels":{"team":"a"}`)
+	eventually(t, "the watch brings the lock with its pods", shows(`{"pod":"pay-a","state":"holds"`))
 	if err := errors.Join(command.Process.Signal(os.Interrupt), command.Wait()); err != nil {
 		t.Errorf("after Ctrl-C: %v", err)
 	}

@@ -14,6 +14,7 @@ type NodeSet struct {
 	}
 	Status struct {
 		Conditions []Condition
+		Quorum     int
 		Nodes      []Node
 	}
 }

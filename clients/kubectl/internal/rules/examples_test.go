@@ -94,7 +94,7 @@ func TestEachReasonOfAPodHasAnExample(t *testing.T) {
 	}
 	for _, reason := range reasons {
 		if !slices.Contains(shown, string(reason[1])) {
-			t.Errorf("no pod in testdata/examples.json has the reason %s; add one, and a rule in Go and in JavaScript", reason[1])
+			t.Errorf("no pod in testdata/examples.json has the reason %s; add one, and a rule", reason[1])
 		}
 	}
 }

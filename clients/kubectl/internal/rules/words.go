@@ -1,7 +1,7 @@
 // Package rules says whether a lock needs a person, why each of its pods does or does not hold it, and who held it when.
 // All functions are pure.
 //
-// The page has the same rules in JavaScript. testdata/examples.json tests both, so begin a change there.
+// The commands and the page show these verdicts. testdata/examples.json tests them, so begin a change there.
 package rules
 
 import (

@@ -75,7 +75,7 @@ func ForEach(n int, call func(i int)) {
 
 // Read lists the locks of a scope, and the parts.
 func Read(api cluster.API, clock Clock, scope cluster.Scope, parts ...Part) (*Survey, error) {
-	s := &Survey{Scope: scope, podsOf: map[string][]cluster.Pod{}}
+	s := &Survey{Scope: scope}
 	var err error
 	var ofCluster []cluster.NodeSet
 	calls := []func(){func() { s.Locks, err = api.Locks(scope) }}
@@ -120,13 +120,19 @@ func Read(api cluster.API, clock Clock, scope cluster.Scope, parts ...Part) (*Su
 			s.NodeSets = append(s.NodeSets, set)
 		}
 	}
-	for _, pod := range s.Pods {
+	s.SetPods(s.Pods)
+	return s, nil
+}
+
+// SetPods also sorts the pods by their locks, which Situation needs.
+func (s *Survey) SetPods(pods []cluster.Pod) {
+	s.Pods, s.podsOf = pods, map[string][]cluster.Pod{}
+	for _, pod := range pods {
 		for _, lock := range LocksOf(pod) {
 			key := pod.Metadata.Namespace + "/" + lock
 			s.podsOf[key] = append(s.podsOf[key], pod)
 		}
 	}
-	return s, nil
 }
 
 func podsWithLocks(api cluster.API, scope cluster.Scope) ([]cluster.Pod, error) {

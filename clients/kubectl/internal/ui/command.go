@@ -1,4 +1,4 @@
-// Package ui serves the page that shows all locks, and passes its lists and watches on to the API server.
+// Package ui serves the page that shows all locks, and the verdicts that the page draws.
 package ui
 
 import (
@@ -9,7 +9,6 @@ import (
 	"net"
 	"net/http"
 	"os/exec"
-	"regexp"
 	"runtime"
 	"strconv"
 	"time"
@@ -40,8 +39,6 @@ only reads, with your rights. Only this computer reaches it, at an address that 
 	})
 	return command
 }
-
-var isNamespace = regexp.MustCompile(`^` + namespacePattern + `$`).MatchString
 
 // serve returns when ctx ends.
 func serve(ctx context.Context, session *cli.Session, port int, opensBrowser bool, selector string) error {

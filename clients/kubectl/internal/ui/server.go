@@ -1,45 +1,34 @@
 package ui
 
 import (
-	"context"
 	"crypto/subtle"
 	"embed"
 	"encoding/json"
 	"fmt"
-	"io"
+	"maps"
 	"net/http"
-	"net/url"
 	"path"
+	"reflect"
 	"regexp"
 	"strings"
+	"time"
 
-	"holdfast.dev/kubectl-holdfast/internal/cluster"
+	"holdfast.dev/kubectl-holdfast/internal/survey"
 )
 
 //go:embed page
 var page embed.FS
 
 const (
-	holdfastAPI      = "apis/holdfast.dev/v1alpha1"
-	namespacePattern = `[a-z0-9]([-a-z0-9]*[a-z0-9])?`
-	inNamespace      = `(namespaces/` + namespacePattern + `/)?`
+	// betweenPictures is the longest pause of a stream. Verdicts change with time, and the page takes its time from the pictures.
+	betweenPictures = time.Second
+	// settling lets one picture show a hand-over, which changes a lock and two pods.
+	settling = 100 * time.Millisecond
 )
-
-// A list is one that the page reads. The server sets its selector, so no request gets other objects.
-type list struct {
-	path            *regexp.Regexp
-	selector, value string
-}
-
-var lists = []list{
-	{path: regexp.MustCompile(`^/` + regexp.QuoteMeta(holdfastAPI) + `/` + inNamespace + `(distributedlocks|redisnodesets)$`)},
-	{regexp.MustCompile(`^/api/v1/` + inNamespace + `pods$`), "labelSelector", cluster.InjectLabel + "=true"},
-	{regexp.MustCompile(`^/api/v1/` + inNamespace + `events$`), "fieldSelector", "involvedObject.kind=DistributedLock"},
-	{regexp.MustCompile(`^/apis/coordination\.k8s\.io/v1/leases$`), "fieldSelector", "metadata.name=holdfast-operator"},
-}
 
 var (
 	isLocalHost = regexp.MustCompile(`(?i)^(localhost|127\.0\.0\.1)(:\d+)?$`).MatchString
+	isNamespace = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]*[a-z0-9])?$`).MatchString
 	// The package mime asks the system, and some installations of Windows call a script text/plain.
 	contentTypes = map[string]string{".html": "text/html", ".css": "text/css", ".js": "text/javascript", ".svg": "image/svg+xml"}
 )
@@ -48,7 +37,7 @@ var (
 type server struct {
 	// prefix begins each path. It is a secret, because all users of a computer reach its ports.
 	prefix string
-	get    func(ctx context.Context, target string) (*http.Response, error)
+	get    getter
 	// selector is the label selector for locks.
 	selector   string
 	connection connection
@@ -81,21 +70,16 @@ func (s server) ServeHTTP(out http.ResponseWriter, request *http.Request) {
 }
 
 func (s server) serve(out http.ResponseWriter, request *http.Request, wanted string) {
-	for _, list := range lists {
-		if list.path.MatchString(wanted) {
-			if s.selector != "" && path.Base(wanted) == "distributedlocks" {
-				list.selector, list.value = "labelSelector", s.selector
-			}
-			s.pass(out, request, wanted+"?"+list.query(request.URL.Query()))
-			return
-		}
+	if wanted == "/pictures" {
+		s.stream(out, request)
+		return
 	}
 	if wanted == "/" {
 		wanted = "/index.html"
 	}
 	content, err := page.ReadFile("page" + wanted)
 	if err != nil {
-		refuse(out, http.StatusForbidden, "this address serves only the page, and the lists that it shows")
+		refuse(out, http.StatusForbidden, "this address serves only the page, and the pictures that it draws")
 		return
 	}
 	if wanted == "/connection.js" {
@@ -106,50 +90,40 @@ func (s server) serve(out http.ResponseWriter, request *http.Request, wanted str
 	out.Write(content)
 }
 
-func (l list) query(asked url.Values) string {
-	query := url.Values{}
-	for _, name := range []string{"watch", "resourceVersion", "allowWatchBookmarks", "timeoutSeconds"} {
-		if asked.Has(name) {
-			query.Set(name, asked.Get(name))
-		}
-	}
-	if l.selector != "" {
-		query.Set(l.selector, l.value)
-	}
-	return query.Encode()
-}
-
-// pass makes a new request, so no header of the browser reaches the API server. Impersonate-User would be one.
-func (s server) pass(out http.ResponseWriter, asked *http.Request, target string) {
-	answer, err := s.get(asked.Context(), target)
-	if err != nil {
-		refuse(out, http.StatusBadGateway, "the API server does not respond: "+err.Error())
+// stream writes a picture as a line of JSON after each change, until the browser closes the connection. Of the request, only
+// the namespace reaches the API server. No header does, and Impersonate-User would be one.
+func (s server) stream(out http.ResponseWriter, request *http.Request) {
+	ctx, namespace := request.Context(), request.URL.Query().Get("namespace")
+	if namespace != "" && !isNamespace(namespace) {
+		refuse(out, http.StatusBadRequest, "this is no name of a namespace")
 		return
 	}
-	defer answer.Body.Close()
-	out.Header().Set("Content-Type", "application/json")
-	// The page takes its time from this header.
-	if date := answer.Header.Get("Date"); date != "" {
-		out.Header().Set("Date", date)
+	out.Header().Set("Content-Type", "application/x-ndjson")
+	source, began := startFeed(ctx, s.get, namespace, s.selector), time.Now()
+	var sent map[string]*shownLock
+	for ctx.Err() == nil {
+		// A tab that returns has node sets and Events already. A short wait for the new ones avoids a flicker.
+		next := source.picture(time.Since(began) < betweenPictures)
+		all := maps.Clone(next.Locks)
+		for key, lock := range all {
+			if reflect.DeepEqual(lock, sent[key]) {
+				next.Locks[key] = nil
+			}
+		}
+		sent = all
+		if json.NewEncoder(out).Encode(next) != nil || http.NewResponseController(out).Flush() != nil {
+			return
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(betweenPictures):
+		case <-source.changed:
+			survey.SystemClock{}.Sleep(ctx, settling)
+		}
 	}
-	out.WriteHeader(answer.StatusCode)
-	stream := flushing{out}
-	// A watch may have nothing to say for minutes, and the page waits for its headers.
-	stream.Write(nil)
-	io.Copy(stream, answer.Body)
 }
 
-type flushing struct{ out http.ResponseWriter }
-
-func (f flushing) Write(part []byte) (int, error) {
-	written, err := f.out.Write(part)
-	if err != nil {
-		return written, err
-	}
-	return written, http.NewResponseController(f.out).Flush()
-}
-
-// refuse answers as the API server does, so the page shows the message.
+// refuse writes a message that the page shows.
 func refuse(out http.ResponseWriter, code int, message string) {
 	out.Header().Set("Content-Type", "application/json")
 	out.WriteHeader(code)

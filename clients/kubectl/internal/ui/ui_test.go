@@ -4,35 +4,64 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"encoding/json"
+	"errors"
 	"io"
+	"maps"
 	"math/rand"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
+	"testing/synctest"
+	"time"
 )
 
-const serverDate = "Fri, 01 Jan 2027 12:00:00 GMT"
-
-// recorder stands for the API server.
+// recorder stands for the API server. Its watches stay open, and report nothing.
 type recorder struct {
+	// lists has the items of each kind as JSON. Other lists are empty.
+	lists map[string]string
+
+	mutex   sync.Mutex
 	targets []string
-	last    context.Context
+	// refusals has a status for each kind and verb that fails, as in "watch pods". With 0, the server does not respond.
+	refusals map[string]int
 }
 
 func (r *recorder) get(ctx context.Context, target string) (*http.Response, error) {
+	address, _ := url.Parse(target)
+	kind, verb := path.Base(address.Path), "list "
+	if address.Query().Has("watch") {
+		verb = "watch "
+	}
 	target, _ = url.QueryUnescape(target)
-	r.targets, r.last = append(r.targets, target), ctx
-	return &http.Response{StatusCode: http.StatusGone, Header: http.Header{"Date": {serverDate}}, Body: io.NopCloser(strings.NewReader("too old"))}, nil
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	r.targets = append(r.targets, target)
+	respond := func(code int, body string) (*http.Response, error) {
+		return &http.Response{StatusCode: code, Body: io.NopCloser(strings.NewReader(body))}, nil
+	}
+	if code, fails := r.refusals[verb+kind]; fails && code == 0 {
+		return nil, errors.New("connection refused")
+	} else if fails {
+		return respond(code, "a proxy says no\n")
+	} else if verb == "list " {
+		return respond(http.StatusOK, `{"metadata":{"resourceVersion":"7"},"items":[`+r.lists[kind]+`]}`)
+	}
+	body, end := io.Pipe()
+	context.AfterFunc(ctx, func() { end.CloseWithError(ctx.Err()) })
+	return &http.Response{StatusCode: http.StatusOK, Body: body}, nil
 }
 
-// ask puts the secret in the place of ~/.
+// ask puts the secret in the place of ~/, and closes the tab after a minute. Ask for a stream only in fake time.
 func (r *recorder) ask(line string, headers ...string) *http.Response {
-	ctx, closeTab := context.WithCancel(context.Background())
+	ctx, closeTab := context.WithTimeout(context.Background(), time.Minute)
 	defer closeTab()
 	method, target, _ := strings.Cut(strings.Replace(line, "~/", "/secret/", 1), " ")
 	request, response := httptest.NewRequestWithContext(ctx, method, target, nil), httptest.NewRecorder()
@@ -41,7 +70,7 @@ func (r *recorder) ask(line string, headers ...string) *http.Response {
 		request.Header.Set(name, value)
 	}
 	request.Host = cmp.Or(request.Header.Get("Host"), "localhost")
-	server{prefix: "/secret/", get: r.get}.ServeHTTP(response, request)
+	server{prefix: "/secret/", get: r.get, selector: "team=a"}.ServeHTTP(response, request)
 	return response.Result()
 }
 
@@ -58,40 +87,104 @@ func TestServesTheFilesOfThePage(t *testing.T) {
 	}
 }
 
-func TestListsHaveTheServersSelectorsAndEndWithTheirTab(t *testing.T) {
-	for asked, want := range map[string]string{
-		"api/v1/pods?labelSelector=":                                    "api/v1/pods?labelSelector=holdfast.dev/inject=true",
-		"api/v1/namespaces/exec/events?x=1":                             "api/v1/namespaces/exec/events?fieldSelector=involvedObject.kind=DistributedLock",
-		"apis/coordination.k8s.io/v1/leases":                            "apis/coordination.k8s.io/v1/leases?fieldSelector=metadata.name=holdfast-operator",
-		holdfastAPI + "/redisnodesets?resourceVersion=7":                holdfastAPI + "/redisnodesets?resourceVersion=7",
-		holdfastAPI + "/namespaces/a/distributedlocks?timeoutSeconds=5": holdfastAPI + "/namespaces/a/distributedlocks?timeoutSeconds=5",
-	} {
-		api := &recorder{}
-		answer := api.ask("GET ~/" + asked)
-		body, _ := io.ReadAll(answer.Body)
-		if !slices.Equal(api.targets, []string{"/" + want}) || api.last.Err() == nil || answer.StatusCode != http.StatusGone || string(body) != "too old" || answer.Header.Get("Date") != serverDate {
-			t.Errorf("%s becomes %q, and gives %s %v", asked, api.targets, answer.Status, answer.Header)
+// pictures returns those of one minute of fake time. synctest fails if a list or a watch outlives the tab.
+func (r *recorder) pictures(t *testing.T, query string) (all []picture) {
+	synctest.Test(t, func(t *testing.T) {
+		for lines := json.NewDecoder(r.ask("GET ~/pictures" + query).Body); lines.More(); {
+			var next picture
+			if err := lines.Decode(&next); err != nil {
+				t.Fatal(err)
+			}
+			all = append(all, next)
 		}
+	})
+	return all
+}
+
+// newLock was created 30 s before the start of fake time. Its history is missing, so the plugin needs its Events.
+var newLock = map[string]string{"distributedlocks": `{"metadata":{"namespace":"shop","name":"pay","uid":"1","creationTimestamp":"1999-12-31T23:59:30Z"},
+	"status":{"transitions":1}}`}
+
+func TestListsHaveTheServersSelectorsAndEndWithTheirTab(t *testing.T) {
+	api := &recorder{lists: newLock}
+	api.pictures(t, "?namespace=exec&labelSelector=&fieldSelector=x&resourceVersion=1")
+	const watch = "&resourceVersion=7&timeoutSeconds=300&watch=true"
+	want := []string{
+		"/api/v1/namespaces/exec/events?fieldSelector=involvedObject.kind=DistributedLock",
+		"/api/v1/namespaces/exec/pods?allowWatchBookmarks=true&labelSelector=holdfast.dev/inject=true" + watch,
+		"/api/v1/namespaces/exec/pods?labelSelector=holdfast.dev/inject=true",
+		"/apis/coordination.k8s.io/v1/leases?fieldSelector=metadata.name=holdfast-operator",
+		holdfastAPI + "/namespaces/exec/distributedlocks?allowWatchBookmarks=true&labelSelector=team=a" + watch,
+		holdfastAPI + "/namespaces/exec/distributedlocks?labelSelector=team=a",
+		holdfastAPI + "/redisnodesets?",
+	}
+	if got := slices.Compact(slices.Sorted(slices.Values(api.targets))); !slices.Equal(got, want) {
+		t.Errorf("the API server got\n%s", strings.Join(got, "\n"))
+	}
+}
+
+func TestAVerdictChangesWithTimeAloneAndIsSentOnce(t *testing.T) {
+	all := (&recorder{lists: newLock}).pictures(t, "")
+	var reasons []string
+	for i, each := range all[1:] {
+		if each.Now.Sub(all[i].Now) > betweenPictures+settling {
+			t.Errorf("no picture came between %v and %v", all[i].Now, each.Now)
+		}
+	}
+	for _, each := range all {
+		if lock := each.Locks["shop/pay"]; lock != nil {
+			reasons = append(reasons, lock.Why)
+		}
+	}
+	last := slices.Collect(maps.Keys(all[len(all)-1].Locks))
+	if !slices.Equal(reasons, []string{"the operator has not seen it yet", "the operator has not seen it"}) || !slices.Equal(last, []string{"shop/pay"}) {
+		t.Errorf("the reasons are %q, and the last locks are %q", reasons, last)
+	}
+}
+
+func TestAPictureSaysWhatIsMissingAndAnOldOneKeepsItsTime(t *testing.T) {
+	for note, refusals := range map[string]map[string]int{
+		"You may not list the locks of namespace shop. Enter":                        {"list distributedlocks": 403, "list pods": 403},
+		"You may not watch locks here":                                               {"watch distributedlocks": 403},
+		"You may not watch pods here":                                                {"watch pods": 403},
+		"You may not list Events here":                                               {"list events": 403, "list leases": 403, "list redisnodesets": 403},
+		"This picture is old: your login has expired":                                {"watch distributedlocks": 401, "watch pods": 401},
+		"This picture is old, and the page tries again: a proxy says no":             {"watch pods": 503},
+		"This picture is old, and the page tries again: the API server does not res": {"list distributedlocks": 0},
+	} {
+		all := (&recorder{lists: newLock, refusals: refusals}).pictures(t, "?namespace=shop")
+		last, isOld := all[len(all)-1], strings.Contains(note, "is old")
+		if len(last.Notes) != 1 || !strings.HasPrefix(last.Notes[0], note) || last.Old != isOld || last.Now.Sub(all[0].Now) < time.Second != isOld {
+			t.Errorf("%v gives %+v", refusals, last)
+		}
+	}
+}
+
+func TestAPollAsksOnlyOnceForAForbiddenList(t *testing.T) {
+	api := &recorder{refusals: map[string]int{"list leases": 403}}
+	api.pictures(t, "")
+	if all := strings.Join(api.targets, " "); strings.Count(all, "/leases") != 1 || strings.Count(all, "/redisnodesets") < 4 {
+		t.Errorf("the API server got %s", all)
 	}
 }
 
 func TestRefusesAllElse(t *testing.T) {
 	api := &recorder{}
 	for _, request := range []string{
-		"GET ~/api/v1/secrets", "GET ~/api/v1/namespaces/shop/secrets", "GET ~/api/v1/namespaces/shop/pods/a",
+		"GET ~/api/v1/pods", "GET ~/pictures/../api/v1/pods", "GET ~/%70ictures", "GET ~/api/v1/secrets", "GET ~/api/v1/namespaces/shop/secrets", "GET ~/api/v1/namespaces/shop/pods/a",
 		"GET ~/api/v1/namespaces/shop/pods/a/log", "GET ~/api/v1/namespaces/shop/pods/a/exec", "GET ~/api/v1/pods/../secrets",
 		"GET ~/api/v1/namespaces/../pods", "GET ~/api/v1/namespaces/shop%2Fsecrets%2Fa/pods", "GET ~/api/v1/%70ods",
 		"GET ~//api/v1/pods", "GET ~/../server.go", "GET ~/./main.js", "DELETE ~/api/v1/namespaces/shop/pods",
-		"POST ~/api/v1/namespaces/shop/pods", "PATCH ~/api/v1/pods", "PUT ~/", "OPTIONS ~/api/v1/pods",
-		"GET ~/api/v1/pods|Host: localhost.example", "GET ~/|Host: example:80",
-		"GET ~/api/v1/pods|Connection: Upgrade|Upgrade: websocket",
+		"POST ~/api/v1/namespaces/shop/pods", "PATCH ~/pictures", "PUT ~/", "OPTIONS ~/pictures",
+		"GET ~/pictures|Host: localhost.example", "GET ~/|Host: example:80",
+		"GET ~/pictures|Connection: Upgrade|Upgrade: websocket",
 	} {
 		parts := strings.Split(request, "|")
 		if answer := api.ask(parts[0], parts[1:]...); answer.StatusCode != 403 {
 			t.Errorf("%s gives %s", request, answer.Status)
 		}
 	}
-	for _, request := range []string{"GET /", "GET /api/v1/pods", "GET /" + strings.Repeat("0", 32) + "/api/v1/pods"} {
+	for _, request := range []string{"GET /", "GET /pictures", "GET /" + strings.Repeat("0", 32) + "/pictures"} {
 		if answer := api.ask(request); answer.StatusCode != 404 {
 			t.Errorf("%s gives %s without the secret", request, answer.Status)
 		}
@@ -101,27 +194,24 @@ func TestRefusesAllElse(t *testing.T) {
 	}
 }
 
-func TestNoPathLeadsToAnythingButAList(t *testing.T) {
-	words := []string{"pods", "pods", "events", "namespaces", "namespaces", "shop", "secrets", "log", "..", ".", "", "%2e%2e", "a%2Fb", "pods%3F", "pods;"}
-	proxy := &recorder{}
-	for seed := range int64(5000) {
-		random := rand.New(rand.NewSource(seed))
-		target := "/secret/api/v1"
-		for range 1 + random.Intn(5) {
-			target += "/" + words[random.Intn(len(words))]
+func TestNoNamespaceLeadsToAnythingButAList(t *testing.T) {
+	words := []string{"pods", "shop", "shop", "secrets", "-", "/", "..", ".", "%2e%2e", "%2F", "%252F", "%3F", "%23", "%0A", "%20"}
+	accepted := 0
+	for seed := range int64(1000) {
+		random, namespace := rand.New(rand.NewSource(seed)), ""
+		for range 1 + random.Intn(3) {
+			namespace += words[random.Intn(len(words))]
 		}
-		proxy.ask("GET " + target)
-	}
-	for _, path := range proxy.targets {
-		parts := strings.Split(strings.TrimPrefix(path[:strings.LastIndex(path, "?")], "/api/v1/"), "/")
-		if len(parts) == 3 && parts[0] == "namespaces" && parts[1] != "" && !strings.ContainsAny(parts[1], ".?;") {
-			parts = parts[2:]
-		}
-		if len(parts) != 1 || parts[0] != "pods" && parts[0] != "events" {
-			t.Errorf("%s gets through", path)
+		api, code := &recorder{}, 0
+		synctest.Test(t, func(*testing.T) { code = api.ask("GET ~/pictures?namespace=" + namespace).StatusCode })
+		isName := strings.Trim(namespace, "abcdefghijklmnopqrstuvwxyz-") == "" && strings.Trim(namespace, "-") == namespace
+		if isName && code == http.StatusOK {
+			accepted++
+		} else if isName || code != http.StatusBadRequest || len(api.targets) > 0 {
+			t.Errorf("%s gives %d, and the API server got %s", namespace, code, api.targets)
 		}
 	}
-	if len(proxy.targets) < 100 {
-		t.Errorf("only %d paths get through", len(proxy.targets))
+	if accepted < 100 {
+		t.Errorf("only %d namespaces get through", accepted)
 	}
 }

@@ -1,7 +1,6 @@
 // What the person has chosen. It is in the address after the #, so a reload keeps it, and no server sees it.
 
-/** @import { Group } from "./lock-rules.js" */
-import { GROUPS } from "./entries.js";
+/** @import { Group } from "./picture.js" */
 
 /**
  * @typedef {object} Choices
@@ -13,6 +12,9 @@ import { GROUPS } from "./entries.js";
  */
 
 /** @typedef {{name: string, millis: number, step: number}} Scale The step lies between two ticks. */
+
+/** Those that need a person come first. @type {Group[]} */
+export const GROUPS = ["needs-you", "fine", "idle"];
 
 /** @type {Scale[]} */
 export const SCALES = [

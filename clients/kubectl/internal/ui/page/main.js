@@ -1,55 +1,49 @@
-// The start of the page. Data flows one way: cluster.js reads, entries.js applies the rules, and overview.js draws.
+// The start of the page. Data flows one way: the server decides, feed.js reads its pictures, and overview.js draws them.
 
 /** @import { Choices } from "./choices.js" */
 /** @import { Actions } from "./overview.js" */
-import { Api } from "./api.js";
 import { isNamespace, readChoices, SCALES, writeChoices } from "./choices.js";
-import { Cluster } from "./cluster.js";
 import { element } from "./dom.js";
+import { Feed } from "./feed.js";
 import { listenToKeys } from "./keyboard.js";
-import { isOld } from "./notes.js";
 import { drawPage } from "./overview.js";
 
-/** A hand-over changes a lock and two pods. One drawing shows them together. */
-const BETWEEN_DRAWINGS = 100;
-
-const api = new Api();
 const namespace = /** @type {HTMLInputElement} */ (element("namespace"));
 const filter = /** @type {HTMLInputElement} */ (element("filter"));
 /** @type {Actions} */
 const actions = { choose, copy, copied: undefined };
 
 let choices = readChoices(location.hash);
-let cluster = new Cluster(api, choices.namespace, drawSoon);
-let view = drawPage(cluster, choices, actions, api.now());
+let feed = new Feed(choices.namespace, drawSoon);
+let view = drawPage(feed, choices, actions);
 let isPlanned = false;
 
 function drawNow() {
-  // An old picture keeps its time. Otherwise it would claim that the holders still hold.
-  view = drawPage(cluster, choices, actions, isOld(cluster) ? view.now : api.now());
+  view = drawPage(feed, choices, actions);
 }
 
+/** One drawing serves all pictures that have arrived together. */
 function drawSoon() {
   if (isPlanned || document.hidden) return;
   isPlanned = true;
   setTimeout(() => {
     isPlanned = false;
     drawNow();
-  }, BETWEEN_DRAWINGS);
+  });
 }
 
-/** A hidden tab leaves its connections to the other tabs. */
+/** A hidden tab leaves its connection to the other tabs, and the server ends its watches. */
 function connect() {
-  if (document.hidden || (cluster.namespace && !isNamespace(cluster.namespace))) cluster.stop();
-  else cluster.start();
+  if (document.hidden || (feed.namespace && !isNamespace(feed.namespace))) feed.stop();
+  else void feed.start();
 }
 
 /** @param {Partial<Choices>} change */
 function choose(change) {
   choices = { ...choices, ...change };
-  if (choices.namespace !== cluster.namespace) {
-    cluster.stop();
-    cluster = new Cluster(api, choices.namespace, drawSoon);
+  if (choices.namespace !== feed.namespace) {
+    feed.stop();
+    feed = new Feed(choices.namespace, drawSoon);
     connect();
   }
   drawNow();
@@ -72,6 +66,7 @@ async function copy(command) {
   drawNow();
   setTimeout(() => {
     if (actions.copied === copied) actions.copied = undefined;
+    drawSoon();
   }, 1500);
 }
 
@@ -83,6 +78,5 @@ addEventListener("hashchange", () => {
 });
 document.addEventListener("visibilitychange", connect);
 listenToKeys(filter, () => choose({ scale: SCALES[(SCALES.indexOf(view.scale) + 1) % SCALES.length] }));
-setInterval(drawSoon, 1000);
 fillFields();
 connect();

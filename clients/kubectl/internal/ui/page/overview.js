@@ -1,17 +1,16 @@
-// Draws the whole page from what the cluster says and what the person has chosen.
+// Draws the whole page from the last picture and what the person has chosen.
 
 /** @import { Choices } from "./choices.js" */
-/** @import { Cluster } from "./cluster.js" */
-/** @import { Entry } from "./entries.js" */
+/** @import { Feed } from "./feed.js" */
+/** @import { Lock } from "./picture.js" */
 /** @import { View } from "./row.js" */
-import { SCALES } from "./choices.js";
+import { GROUPS, isNamespace, SCALES } from "./choices.js";
 import { connection } from "./connection.js";
 import { draw, element, h } from "./dom.js";
-import { entries, GROUPS, matches } from "./entries.js";
-import { isOld, notes } from "./notes.js";
-import { time } from "./objects.js";
+import { keyOf, time } from "./picture.js";
 import { row } from "./row.js";
 import { ticks, timeZone } from "./ticks.js";
+import { compare, moment } from "./words.js";
 
 /** @typedef {Pick<View, "copy" | "copied"> & {choose: (change: Partial<Choices>) => void}} Actions */
 
@@ -20,11 +19,14 @@ const FEW = 3;
 /** Above this number, rows are lower. */
 const MANY = 40;
 
-/** @param {Cluster} cluster @param {Choices} choices @param {Actions} actions @param {number} now */
-export function drawPage(cluster, choices, actions, now) {
-  const all = cluster.isLoaded ? entries(cluster, now) : [];
-  const open = choices.open ?? new Set(all.length <= FEW ? all.map(({ key }) => key) : []);
-  const areNew = all.length > 0 && all.every(({ lock }) => now - time(lock.metadata.creationTimestamp) < SCALES[0].millis);
+/** @param {Feed} feed @param {Choices} choices @param {Actions} actions */
+export function drawPage(feed, choices, actions) {
+  const { now, locks, isOld } = feed;
+  const all = [...(locks?.values() ?? [])].sort(
+    (one, other) => GROUPS.indexOf(one.group) - GROUPS.indexOf(other.group) || compare(keyOf(one), keyOf(other)),
+  );
+  const open = choices.open ?? new Set(all.length <= FEW ? all.map(keyOf) : []);
+  const areNew = all.length > 0 && all.every((lock) => now - time(lock.created) < SCALES[0].millis);
   /** @type {View} */
   const view = {
     ...actions,
@@ -34,21 +36,17 @@ export function drawPage(cluster, choices, actions, now) {
     withNamespace: !choices.namespace,
     toggle: (key) => actions.choose({ open: new Set(open.has(key) ? [...open].filter((each) => each !== key) : [...open, key]) }),
   };
-  const shown = all.filter(
-    (entry) => (!choices.only || entry.assessment.group === choices.only) && matches(entry, choices.filter),
-  );
-  const lines = notes(cluster);
-  const urgent = all.filter(({ assessment }) => assessment.group === "needs-you").length;
+  const shown = all.filter((lock) => (!choices.only || lock.group === choices.only) && matches(lock, choices.filter));
+  const lines = notes(feed);
+  const urgent = all.filter((lock) => lock.group === "needs-you").length;
   const title = (urgent > 0 ? `(${urgent}) Locks` : "Locks") + (connection.cluster && ` in ${connection.cluster}`);
 
   if (document.title !== title) document.title = title;
-  document.body.classList.toggle("old", isOld(cluster));
+  document.body.classList.toggle("old", isOld);
   element("locks").classList.toggle("dense", all.length > MANY);
   draw("cluster", connection.cluster ? [h("span", { class: "soft" }, "in cluster "), h("b", {}, connection.cluster)] : []);
-  draw("groups", cluster.isLoaded ? groups(all, choices, actions) : []);
-  draw("live", [
-    isOld(cluster) ? h("span", { class: "bad" }, "not live") : cluster.isLoaded && h("span", { class: "on" }, "live"),
-  ]);
+  draw("groups", locks ? groups(all, choices, actions) : []);
+  draw("live", [isOld ? h("span", { class: "bad" }, "not live") : locks && h("span", { class: "on" }, "live")]);
   draw(
     "notes",
     lines.map((line) => h("p", {}, line)),
@@ -56,14 +54,34 @@ export function drawPage(cluster, choices, actions, now) {
   element("locks").style.setProperty("--last-tick", `${ticks(view.scale, now)[0].right}%`);
   element("locks").style.setProperty("--tick-step", `${(100 * view.scale.step) / view.scale.millis}%`);
   draw("axis", axis(view, actions));
-  draw("locks", shown.length > 0 ? shown.map((entry) => row(entry, view)) : [h("p", {}, whyEmpty(cluster, all, lines))]);
+  draw("locks", shown.length > 0 ? shown.map((lock) => row(lock, view)) : [h("p", {}, whyEmpty(feed, all, lines))]);
   return view;
 }
 
-/** @param {Entry[]} all @param {Choices} choices @param {Actions} actions */
+/** Whether each word is part of the name of the lock, of one of its pods, or of their nodes. @param {Lock} lock @param {string} words */
+function matches(lock, words) {
+  const names = [keyOf(lock), ...lock.pods.flatMap(({ pod, node }) => [pod, node])].join(" ").toLowerCase();
+  return words
+    .toLowerCase()
+    .split(/\s+/)
+    .every((word) => names.includes(word));
+}
+
+/** Says what is missing from the picture, or why it is old. @param {Feed} feed */
+function notes({ namespace, notes: served, operatorAwaySince }) {
+  if (namespace && !isNamespace(namespace))
+    return [`"${namespace}" is no name of a namespace. Use lower-case letters, digits and "-".`];
+  if (!operatorAwaySince) return served;
+  return [
+    ...served,
+    `The operator has been away since ${moment(time(operatorAwaySince))}. Locks still move between running pods, but this page does not show that. Run kubectl holdfast check.`,
+  ];
+}
+
+/** @param {Lock[]} all @param {Choices} choices @param {Actions} actions */
 const groups = (all, { only }, { choose }) =>
   GROUPS.map((group) => {
-    const number = all.filter(({ assessment }) => assessment.group === group).length;
+    const number = all.filter((lock) => lock.group === group).length;
     const isUrgent = group === "needs-you";
     const onclick = () => choose({ only: only === group ? undefined : group });
     const words = isUrgent ? `need${number === 1 ? "s" : ""} you` : group;
@@ -95,9 +113,9 @@ function axis({ scale: chosen, now }, { choose }) {
   ];
 }
 
-/** @param {Cluster} cluster @param {Entry[]} all @param {string[]} lines */
-function whyEmpty({ isLoaded, namespace }, all, lines) {
-  if (!isLoaded) return lines.length > 0 ? "No locks could be read." : "Loading …";
+/** @param {Feed} feed @param {Lock[]} all @param {string[]} lines */
+function whyEmpty({ locks, namespace }, all, lines) {
+  if (!locks) return lines.length > 0 ? "No locks could be read." : "Loading …";
   if (all.length > 0) return "No lock matches.";
   return namespace ? `Namespace ${namespace} has no locks. Clear the namespace above to see all.` : "There are no locks.";
 }

@@ -1,13 +1,10 @@
 // The line of a lock, which opens to show its details.
 
 /** @import { Scale } from "./choices.js" */
-/** @import { Entry } from "./entries.js" */
+/** @import { Lock } from "./picture.js" */
 import { details, SIGNS } from "./details.js";
 import { h } from "./dom.js";
-import { isLiving } from "./lock-rules.js";
-import { condition, holders, isMutex, isPaused, isShards, shardCount, time } from "./objects.js";
-import { withoutOwner } from "./shards.js";
-import { freeSince, isBlind } from "./sharing.js";
+import { isLiving, isMutex, keyOf, time } from "./picture.js";
 import { timeline } from "./timeline.js";
 import { count, span } from "./words.js";
 
@@ -25,13 +22,13 @@ import { count, span } from "./words.js";
 const MARKS = { "needs-you": ["!", "needs you"], fine: ["✓", "fine"], idle: ["–", "idle"] };
 const MOST_SIGNS = 5;
 
-/** @param {Entry} entry @param {View} view */
-export function row(entry, view) {
-  const { key, lock, assessment } = entry;
+/** @param {Lock} lock @param {View} view */
+export function row(lock, view) {
+  const key = keyOf(lock);
   const isOpen = view.open.has(key);
-  const [mark, spoken] = MARKS[assessment.group];
-  const tone = assessment.group === "needs-you" ? "bad" : "soft";
-  const by = heldBy(entry);
+  const [mark, spoken] = MARKS[lock.group];
+  const tone = lock.group === "needs-you" ? "bad" : "soft";
+  const by = heldBy(lock);
   /** @param {MouseEvent} event */
   const onclick = (event) => {
     event.preventDefault();
@@ -39,7 +36,7 @@ export function row(entry, view) {
   };
   return h(
     "details",
-    { key, class: assessment.group, open: isOpen ? "" : undefined, "data-lock": key },
+    { key, class: lock.group, open: isOpen ? "" : undefined, "data-lock": key },
     h(
       "summary",
       { onclick },
@@ -47,44 +44,42 @@ export function row(entry, view) {
       h(
         "span",
         { class: "name", title: key },
-        view.withNamespace && h("span", { class: "soft" }, `${lock.metadata.namespace}/`),
-        h("b", {}, lock.metadata.name),
+        view.withNamespace && h("span", { class: "soft" }, `${lock.namespace}/`),
+        h("b", {}, lock.name),
       ),
-      h("span", { class: holders(lock).length > 0 ? "by" : `by ${tone}`, title: by }, by),
-      signs(entry),
-      h("span", { class: "for soft" }, sinceChange(entry, view.now)),
-      isMutex(lock) ? h("span", { class: "keyed soft" }, "each key has its own holder") : timeline(entry, view.scale, view.now),
-      assessment.why && h("span", { class: `why ${tone}` }, assessment.why),
+      h("span", { class: lock.holders.length > 0 ? "by" : `by ${tone}`, title: by }, by),
+      signs(lock),
+      h("span", { class: "for soft" }, sinceChange(lock, view.now)),
+      isMutex(lock) ? h("span", { class: "keyed soft" }, "each key has its own holder") : timeline(lock, view.scale, view.now),
+      lock.why && h("span", { class: `why ${tone}` }, lock.why),
     ),
-    isOpen && details(entry, view),
+    isOpen && details(lock, view),
   );
 }
 
-/** @param {Entry} entry */
-function heldBy({ lock }) {
-  const slots = lock.spec.holders ?? 1;
+/** @param {Lock} lock */
+function heldBy(lock) {
+  const { holders, shards, slots } = lock;
   if (isMutex(lock)) return "(keys)";
-  if (isShards(lock)) {
-    const pods = new Set(holders(lock).map(({ pod }) => pod)).size;
-    const owned = `${shardCount(lock) - withoutOwner(lock).length} of ${shardCount(lock)} shards`;
+  if (shards) {
+    const pods = new Set(holders.map(({ pod }) => pod)).size;
+    const owned = `${shards.of - shards.withoutOwner.length} of ${shards.of} shards`;
     return pods > 0 ? `${owned} on ${count(pods, "pod")}` : owned;
   }
-  if (isBlind(lock) && !isPaused(lock)) return "unknown";
-  if (holders(lock).length === 0) return condition(lock, "Degraded").reason === "PodNotReporting" ? "unknown" : "nobody";
-  return slots > 1 ? `${holders(lock).length} of ${slots} slots` : holders(lock)[0].pod;
+  if (holders.length === 0) return lock.holderUnknown ? "unknown" : "nobody";
+  return slots > 1 ? `${holders.length} of ${slots} slots` : holders[0].pod;
 }
 
-/** @param {Entry} entry @param {number} now */
-function sinceChange({ lock }, now) {
-  const starts = holders(lock).map((turn) => time(turn.since));
-  const vacant = isPaused(lock) ? time(condition(lock, "Suspended").lastTransitionTime) : freeSince(lock);
-  const since = starts.length > 0 ? Math.max(...starts) : vacant;
+/** @param {Lock} lock @param {number} now */
+function sinceChange(lock, now) {
+  const starts = lock.holders.map((turn) => time(turn.since));
+  const since = starts.length > 0 ? Math.max(...starts) : time(lock.pausedSince ?? lock.freeSince);
   return isMutex(lock) || !Number.isFinite(since) ? "" : span(now - since);
 }
 
-/** @param {Entry} entry */
-function signs({ assessment }) {
-  const living = assessment.pods.filter(isLiving);
+/** @param {Lock} lock */
+function signs(lock) {
+  const living = lock.pods.filter(isLiving);
   const states = [...new Set(living.map(({ state }) => state))];
   const spoken = states.map((state) => `${living.filter((pod) => pod.state === state).length} ${state}`).join(", ") || "no pods";
   return h(

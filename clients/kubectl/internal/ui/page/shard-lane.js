@@ -1,16 +1,17 @@
 // Folds the lanes of all shards into one, because 64 lanes would be too thin to read or too high for a list.
 
-/** @import { Past, Stretch } from "./lanes.js" */
+/** @import { Stretch } from "./lanes.js" */
+/** @import { Lock } from "./picture.js" */
 import { lanes } from "./lanes.js";
 import { AT_ONCE, rising } from "./shards.js";
 
 /**
  * A stretch is a gap while any shard is in one, and has those shards. A held stretch begins when shards get an owner, and has
  * these.
- * @param {Past} past @param {number} now @returns {Stretch[]}
+ * @param {Lock} lock @param {number} now @returns {Stretch[]}
  */
-export function shardLane(past, now) {
-  const all = lanes(past, now).flatMap((lane, shard) =>
+export function shardLane(lock, now) {
+  const all = lanes(lock, now).flatMap((lane, shard) =>
     lane.filter(({ kind, from }) => kind !== "unused" && Number.isFinite(from)).map((stretch) => ({ ...stretch, shard })),
   );
   const edges = rising(all.flatMap(({ from, until }) => [from, until]));

@@ -1,20 +1,19 @@
 // The map of an open lock's shards: a box for each pod, with a cell for each of its shards.
 
-/** @import { Entry } from "./entries.js" */
+/** @import { Lock } from "./picture.js" */
 import { h } from "./dom.js";
-import { holders, time } from "./objects.js";
-import { shardsOf } from "./shards.js";
-import { slotOf } from "./turns.js";
+import { slotOf, time } from "./picture.js";
+import { rising } from "./shards.js";
 import { compare, moment } from "./words.js";
 
-/** @param {Entry} entry */
-export function map({ lock, assessment }) {
-  const { withoutOwner = [], restless = [] } = assessment.shards ?? {};
-  const owners = [...new Set(holders(lock).map(({ pod }) => pod))].sort(compare);
+/** @param {Lock} lock */
+export function map(lock) {
+  const { withoutOwner = [], restless = [] } = lock.shards ?? {};
+  const owners = [...new Set(lock.holders.map(({ pod }) => pod))].sort(compare);
 
   /** @param {number} shard */
   const cell = (shard) => {
-    const turn = holders(lock).find((each) => slotOf(each) === shard);
+    const turn = lock.holders.find((each) => slotOf(each) === shard);
     const isRestless = restless.includes(shard);
     const state = turn ? `since ${moment(time(turn.since))}, with token ${turn.fencingToken}` : "has no owner";
     const title = `shard ${shard} ${state}${isRestless ? "; it loses its owner again and again" : ""}`;
@@ -33,7 +32,7 @@ export function map({ lock, assessment }) {
   return h(
     "div",
     { key: "shards", class: "shards", role: "group", "aria-label": "shards by pod" },
-    withoutOwner.length > 0 && box("✕ no owner", withoutOwner, assessment.group === "idle" ? "unowned" : "unowned bad"),
-    owners.map((pod) => box(pod, shardsOf(lock, pod), "owned")),
+    withoutOwner.length > 0 && box("✕ no owner", withoutOwner, lock.group === "idle" ? "unowned" : "unowned bad"),
+    owners.map((pod) => box(pod, rising(lock.holders.filter((turn) => turn.pod === pod).map(slotOf)), "owned")),
   );
 }

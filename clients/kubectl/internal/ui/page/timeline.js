@@ -1,27 +1,26 @@
 // The bar that shows who held a lock.
 
 /** @import { Scale } from "./choices.js" */
-/** @import { Past, Stretch } from "./lanes.js" */
+/** @import { Stretch } from "./lanes.js" */
+/** @import { Lock } from "./picture.js" */
 import { h } from "./dom.js";
 import { lanesByCluster } from "./lanes.js";
-import { isShards } from "./objects.js";
 import { shardLane } from "./shard-lane.js";
 import { shardsText } from "./shards.js";
-import { here } from "./sharing.js";
 import { count, moment, span } from "./words.js";
 
 const TONES = 4;
 
-/** @param {Past} past @param {Scale} scale @param {number} now */
-export function timeline(past, scale, now) {
+/** @param {Lock} lock @param {Scale} scale @param {number} now */
+export function timeline(lock, scale, now) {
   /** From the right edge, in steps that are smaller than a pixel. @param {number} at */
   const percent = (at) => Math.round(1000 * Math.min(1, Math.max(0, (now - at) / scale.millis))) / 10;
-  const all = isShards(past.lock) ? [{ cluster: undefined, stretches: shardLane(past, now) }] : lanesByCluster(past, now);
+  const all = lock.shards ? [{ cluster: undefined, stretches: shardLane(lock, now) }] : lanesByCluster(lock, now);
   const shown = all.map(({ cluster, stretches }) => ({
     cluster,
     stretches: stretches.filter(({ kind, until }) => kind !== "unused" && now - until < scale.millis),
   }));
-  const pods = [...new Set(past.turns.map((turn) => turn.pod))];
+  const pods = [...new Set(lock.turns.map((turn) => turn.pod))];
 
   /** @param {Stretch} stretch */
   const piece = (stretch) => {
@@ -32,7 +31,7 @@ export function timeline(past, scale, now) {
       "--tone": turn ? `var(--tone-${pods.indexOf(turn.pod) % TONES})` : "",
     };
     const label = turn
-      ? shortName(turn.cluster === here(past.lock) ? turn.pod : turn.pod.replace(/\.[^.]*$/, ""))
+      ? shortName(turn.cluster === lock.sharing?.here ? turn.pod : turn.pod.replace(/\.[^.]*$/, ""))
       : kind === "held"
         ? shards.length > 0 && `${shards.length} acquired`
         : kind === "paused" && "paused";
@@ -41,7 +40,7 @@ export function timeline(past, scale, now) {
 
   /** @param {Stretch["kind"]} kind */
   const number = (kind) => new Set(shown.flatMap(({ stretches }) => stretches.filter((each) => each.kind === kind))).size;
-  const spoken = `last ${scale.name}: ${count(number("held"), isShards(past.lock) ? "change" : "turn")}, ${count(number("gap"), "gap")}`;
+  const spoken = `last ${scale.name}: ${count(number("held"), lock.shards ? "change" : "turn")}, ${count(number("gap"), "gap")}`;
   return h(
     "span",
     { class: "lanes", role: "img", "aria-label": spoken },
@@ -50,7 +49,7 @@ export function timeline(past, scale, now) {
         "span",
         { class: cluster ? "lane of-cluster" : "lane" },
         stretches.map(piece),
-        cluster && h("b", {}, cluster === here(past.lock) ? `${cluster} (this one)` : cluster),
+        cluster && h("b", {}, cluster === lock.sharing?.here ? `${cluster} (this one)` : cluster),
       ),
     ),
   );

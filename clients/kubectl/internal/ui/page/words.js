@@ -1,9 +1,5 @@
 // Durations, times and counts as text.
 
-import { time } from "./objects.js";
-
-/** @type {Record<string, number>} */
-const UNITS = { ns: 1e-6, us: 1e-3, µs: 1e-3, μs: 1e-3, ms: 1, s: 1000, m: 60_000, h: 3_600_000 };
 const MOMENT = new Intl.DateTimeFormat([], {
   month: "short",
   day: "numeric",
@@ -22,13 +18,6 @@ export function span(millis) {
   if (seconds < 48 * 3600) return `${Math.floor(seconds / 3600)} h`;
   return `${Math.floor(seconds / 86_400)} days`;
 }
-
-/** @param {string | undefined} then @param {number} now */
-export const ago = (then, now) => span(now - time(then));
-
-/** Reads a duration such as 1m30s. @param {string} [text] */
-export const millisOf = (text = "") =>
-  [...text.matchAll(/([\d.]+)([nuµμm]?s|m|h)/g)].reduce((sum, [, number, unit]) => sum + Number(number) * UNITS[unit], 0);
 
 /** @param {number} millis */
 export const moment = (millis) => (Number.isFinite(millis) ? MOMENT.format(millis) : "an unknown time");

@@ -1,17 +1,10 @@
-// Serves the page, and lists and watches of made-up objects, as the API server would.
+// Serves lists and watches of made-up objects, as the API server would.
 
 /** @import { IncomingMessage, ServerResponse } from "node:http" */
 /** @import { AddressInfo } from "node:net" */
 /** @import { Json } from "./browser.js" */
 import { once } from "node:events";
-import { readdirSync, readFileSync } from "node:fs";
 import { createServer } from "node:http";
-import { extname } from "node:path";
-
-const PAGE = new URL("../page/", import.meta.url);
-const FILES = new Map(readdirSync(PAGE).map((name) => [`/${name}`, readFileSync(new URL(name, PAGE))]));
-/** @type {Record<string, string>} */
-const TYPES = { ".html": "text/html", ".css": "text/css", ".js": "text/javascript", ".svg": "image/svg+xml" };
 
 export class FakeApi {
   /** @type {Set<{kind: string, namespace: string | undefined, response: ServerResponse}>} */
@@ -70,11 +63,6 @@ export class FakeApi {
   /** @param {IncomingMessage} request @param {ServerResponse} response */
   #answer(request, response) {
     const { pathname, searchParams } = new URL(request.url ?? "", this.url);
-    const file = pathname === "/" ? "/index.html" : pathname;
-    if (FILES.has(file)) {
-      response.writeHead(200, { "Content-Type": `${TYPES[extname(file)]}; charset=utf-8` }).end(FILES.get(file));
-      return;
-    }
     const [, namespace, kind] = /(?:\/namespaces\/([^/]+))?\/([^/]*)$/.exec(pathname) ?? [];
     const isWatch = searchParams.has("watch");
     const version = Number(searchParams.get("resourceVersion"));

@@ -1,6 +1,6 @@
 // Made-up objects, for the tests and the pictures.
 
-/** @import { Condition, LockSpec, Turn } from "../page/objects.js" */
+/** @import { Turn } from "../page/picture.js" */
 /** @import { Json } from "./browser.js" */
 
 /**
@@ -8,9 +8,9 @@
  * @typedef {object} Story
  * @property {ShortTurn[]} [turns]
  * @property {string[]} [pods] by default, those of the turns
- * @property {LockSpec} [spec]
- * @property {Condition[]} [conditions] replace the usual ones of their types
- * @property {Condition} [report] what the pods say that do not hold the lock
+ * @property {Json} [spec]
+ * @property {Json[]} [conditions] replace the usual ones of their types
+ * @property {Json} [report] what the pods say that do not hold the lock
  */
 
 const START = Math.floor(Date.now() / 1000) * 1000;
@@ -84,7 +84,7 @@ export function lockWithPods(key, { turns = [], pods = turns.map(([pod]) => pod)
 
 /**
  * A lock that the clusters fra and dub share, as dub sees it. A pod of fra is written pod.fra.
- * @param {string} key @param {Story} story @param {Partial<import("../page/objects.js").Share>} [fra] @returns {Json[]}
+ * @param {string} key @param {Story} story @param {{candidates?: number, suspended?: boolean}} [fra] @returns {Json[]}
  */
 export function sharedLock(key, story, fra = {}) {
   const [lock, ...pods] = lockWithPods(key, { ...story, spec: { nodeSet: "eu", ...story.spec } });

@@ -1,4 +1,4 @@
-// The page in Chromium, against a fake API.
+// The page in Chromium, served by the plugin, which reads a fake API server.
 
 /** @import { Json, Screen, Tab } from "./browser.js" */
 import assert from "node:assert/strict";
@@ -17,6 +17,7 @@ import {
   sharedLock,
   threeLocks,
 } from "./made-up.js";
+import { Plugin } from "./plugin.js";
 
 /** @type {Browser} */
 let browser;
@@ -24,6 +25,8 @@ let browser;
 let tab;
 /** @type {FakeApi} */
 let api;
+/** @type {Plugin} */
+let plugin;
 
 before(async () => {
   browser = await Browser.start();
@@ -32,8 +35,10 @@ before(async () => {
 after(() => browser.close());
 beforeEach(async () => {
   api = await new FakeApi().start();
+  plugin = await new Plugin().start(api);
 });
-afterEach(() => {
+afterEach(async () => {
+  await plugin.stop();
   api.stop();
   assert.deepEqual(browser.errors.splice(0), []);
 });
@@ -41,7 +46,7 @@ afterEach(() => {
 /** @param {Json[]} objects @param {string} choices @param {Screen} [screen] */
 async function open(objects, choices = "", screen = undefined) {
   api.put(objects);
-  await tab.open(api.url + choices, screen);
+  await tab.open(plugin.url + choices, screen);
   await tab.shows("#live, #notes", /\w/);
 }
 
@@ -165,15 +170,6 @@ test("64 shards have one lane and a map, which marks those without an owner by s
   await tab.shows("section button", ["Copy command"]);
 });
 
-test("a Shards lock of ./holdfast local has no hand-over either", async () => {
-  const objects = shardedLock("shop/orders", 4, ["gone", "a", "b"]);
-  objects[1].metadata.annotations["local.holdfast.dev/url"] = "http://127.0.0.1:4040";
-  await open(objects);
-
-  await tab.shows(".fine .pods-of-lock td:nth-child(3)", ["shards 0-1", "shards 2-3"]);
-  assert.deepEqual(await tab.each("section button"), []);
-});
-
 test("a lock with prefer shows its condition, and the rank of each pod", async () => {
   const objects = lockWithPods("shop/pay", {
     turns: [["a", 10]],
@@ -290,6 +286,12 @@ test("the page says when its picture is old, and uses the server's clock", async
   api.stop();
 
   await tab.shows(".old #live", ["not live"]);
+  await tab.shows("#notes", /tries again: the API server does not respond/);
+  await tab.shows(".by, .for", ["a", "3 h"]);
+
+  await plugin.stop();
+
+  await tab.shows(".old #live", ["not live"]);
   await tab.shows("#notes", /does not answer. If it has ended, start it again/);
 });
 
@@ -366,6 +368,7 @@ test("the timeline has round clock times of the browser's zone", async () => {
 
 test("the page names its cluster, and its commands reach that cluster", async () => {
   await open(threeLocks());
+  await tab.shows("#cluster", ["in cluster fake"]);
   await tab.evaluate(
     `import("./connection.js").then((it) => Object.assign(it.connection, { cluster: "prod", options: " --context=prod" }))`,
   );

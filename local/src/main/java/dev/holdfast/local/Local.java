@@ -49,13 +49,13 @@ final class Local {
 
     /** Shows the cluster, and returns when a signal has closed it. */
     void run(int portOfPage) throws LocalFailure {
-        var objects = new LocalObjects(cluster, Instant.now());
-        try (var page = new PageServer(portOfPage, objects.locks(), objects.pods(), objects::nodeSets)) {
+        var locks = new LocalLocks(cluster, Instant.now());
+        try (var page = new PageServer(portOfPage, locks::shown)) {
             announce(page.url());
             cluster.programs().forEach(this::restartWhenItEnds);
             while (!cluster.isClosed()) {
                 var rows = rows(cluster, REPLY);
-                objects.saw(rows, Instant.now());
+                locks.saw(rows, Instant.now());
                 table.show(rows);
                 Program.pause(BETWEEN_LOOKS);
             }

@@ -2,12 +2,17 @@ package dev.holdfast.local;
 
 import dev.holdfast.crds.DistributedLockSpec;
 import dev.holdfast.local.LiveTable.TableRow;
+import dev.holdfast.local.ShownLock.ShownTurn;
 import dev.holdfast.local.SidecarApi.LockAnswer;
 import dev.holdfast.local.TurnLog.SeenTurn;
+import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.stream.Stream;
 
 /** The turns of a lock of any mode. Each shard is a lock of its own, so it has its own {@link TurnLog}. */
@@ -61,6 +66,30 @@ final class LockTurns {
                 .flatMap(log -> log.turns().stream())
                 .sorted(Comparator.comparing(SeenTurn::since))
                 .toList();
+    }
+
+    /** Adds to each turn for how long nobody held its slot before. */
+    List<ShownTurn> withGaps() {
+        var ends = new HashMap<Integer, Instant>();
+        var shown = new ArrayList<ShownTurn>();
+        for (var turn : turns()) {
+            int slot = Objects.requireNonNullElse(turn.slot(), 0);
+            var end = ends.remove(slot);
+            shown.add(new ShownTurn(
+                    turn,
+                    end == null
+                            ? null
+                            : Long.valueOf(Math.max(
+                                    0, Duration.between(end, turn.since()).toSeconds()))));
+            if (turn.until() != null) {
+                ends.put(slot, turn.until());
+            }
+        }
+        return shown;
+    }
+
+    Optional<Instant> lastRelease() {
+        return turns().stream().map(SeenTurn::until).filter(Objects::nonNull).max(Comparator.naturalOrder());
     }
 
     /** Owners of shards come in the order of their shards. */

@@ -1,31 +1,28 @@
 package dev.holdfast.local;
 
 import static java.util.Objects.requireNonNull;
-import static java.util.stream.Collectors.counting;
-import static java.util.stream.Collectors.groupingBy;
-import static java.util.stream.Collectors.joining;
 
-import dev.holdfast.contract.ShardReport;
-import dev.holdfast.contract.ShardReport.OwnedShard;
 import dev.holdfast.local.TurnLog.SeenTurn;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.TreeMap;
+import java.util.Objects;
 import java.util.stream.IntStream;
 
 /**
- * Who owns the shards of a lock, in the words that the operator and the sidecars would write in a cluster.
+ * Who owns the shards of a lock.
  *
  * @param holders one for each shard that has an owner, with the shard as its slot
  */
 record ShardOwners(int of, List<SeenTurn> holders) {
+    // The kubectl plugin has the same limits.
+    private static final Duration RESTLESS_WINDOW = Duration.ofMinutes(10);
+    private static final int MOST_CHANGES = 5;
+    private static final int MOST_CRASHES = 2;
 
-    /** Such as {@code pod-0 (6), pod-1 (5)}. */
-    String heldBy() {
-        return holders.stream().collect(groupingBy(SeenTurn::pod, TreeMap::new, counting())).entrySet().stream()
-                .map(pod -> pod.getKey() + " (" + pod.getValue() + ")")
-                .collect(joining(", "));
-    }
+    /** The shards that a poison message may drive from pod to pod, and how often each has lost its owner. */
+    record RestlessShards(List<Integer> shards, int times) {}
 
     List<Integer> withoutOwner() {
         var owned = holders.stream().map(SeenTurn::slot).toList();
@@ -40,13 +37,37 @@ record ShardOwners(int of, List<SeenTurn> holders) {
         return holders.stream().map(SeenTurn::pod).distinct().count() >= of;
     }
 
-    ShardReport reportOf(String pod) {
-        return new ShardReport(
-                of,
-                holders.stream()
-                        .filter(turn -> turn.pod().equals(pod))
-                        .map(turn -> new OwnedShard(requireNonNull(turn.slot()), turn.fencingToken(), turn.since()))
-                        .toList());
+    List<Integer> shardsOf(String pod) {
+        return holders.stream()
+                .filter(turn -> turn.pod().equals(pod))
+                .map(turn -> requireNonNull(turn.slot()))
+                .toList();
+    }
+
+    /** Returns the suspects that have lost their owner most often. */
+    RestlessShards restless(List<SeenTurn> turns, Instant now) {
+        int[] losses = IntStream.range(0, of)
+                .map(shard -> suspiciousLosses(shard, turns, now.minus(RESTLESS_WINDOW)))
+                .toArray();
+        int times = IntStream.of(losses).max().orElse(0);
+        var shards = IntStream.range(0, of).filter(shard -> times > 0 && losses[shard] == times);
+        return new RestlessShards(shards.boxed().toList(), times);
+    }
+
+    private static int suspiciousLosses(int shard, List<SeenTurn> turns, Instant since) {
+        var losses = turns.stream()
+                .filter(turn -> Objects.equals(turn.slot(), shard)
+                        && turn.until() != null
+                        && !turn.until().isBefore(since))
+                .toList();
+        long crashes =
+                losses.stream().filter(turn -> "Vanished".equals(turn.ended())).count();
+        return losses.size() > MOST_CHANGES || crashes > MOST_CRASHES ? losses.size() : 0;
+    }
+
+    /** Such as {@code shards 0-3, 7}. */
+    static String named(List<Integer> shards) {
+        return (shards.size() == 1 ? "shard " : "shards ") + ranges(shards).replace(",", ", ");
     }
 
     /** Such as {@code 0-3,7}, so that 64 shards fit into a line. The numbers must rise. */

@@ -3,8 +3,9 @@ package dev.holdfast.local;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import dev.holdfast.contract.ShardReport;
+import dev.holdfast.local.ShownLock.ShownShards;
+import dev.holdfast.local.ShownLock.ShownTurn;
+import dev.holdfast.local.TurnLog.SeenTurn;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -47,45 +48,34 @@ class LocalShardsTest {
     @Test
     void pageGetsTheShardsOfThePodsThatAsk(@TempDir Path directory) throws Exception {
         try (var cluster = ExampleCluster.of(Files.writeString(directory.resolve("locks.yaml"), LOCKS), 2)) {
-            var objects = cluster.objects();
-            await().atMost(SOON).untilAsserted(() -> {
-                look(cluster, objects);
-                assertThat(condition(objects.locks(), "payments", "Held")).startsWith("True");
-            });
-            assertThat(condition(objects.locks(), "orders", "Held"))
-                    .isEqualTo("False ShardsWithoutOwner 4 of 4 shards have no owner: 0-3");
+            var locks = cluster.locks();
+            await().atMost(SOON)
+                    .untilAsserted(
+                            () -> assertThat(look(cluster, locks, "payments").holders())
+                                    .hasSize(1));
+            assertThat(look(cluster, locks, "orders").shards())
+                    .isEqualTo(new ShownShards(4, List.of(0, 1, 2, 3), List.of()));
 
             await().atMost(SOON).untilAsserted(() -> {
                 cluster.pod("pod-0").api().lock("orders", REPLY);
-                look(cluster, objects);
-                assertThat(condition(objects.locks(), "orders", "Held")).startsWith("True");
+                var orders = look(cluster, locks, "orders");
+                assertThat(orders.shards()).isEqualTo(new ShownShards(4, List.of(), List.of()));
+                assertThat(orders.holders()).extracting(SeenTurn::slot).containsExactly(0, 1, 2, 3);
+                assertThat(verdicts(orders))
+                        .containsExactly(
+                                "pod-0 holds: shards 0-3",
+                                "pod-1 cannot: its application does not ask for shards with GET /v1/locks/orders");
             });
-            var status = named(objects.locks(), "orders").path("status");
-            assertThat(status.path("shards").asInt()).isEqualTo(4);
-            assertThat(status.path("heldBy").asText()).isEqualTo("pod-0 (4)");
-            assertThat(status.path("holders").findValuesAsText("slot")).containsExactly("0", "1", "2", "3");
-            assertThat(condition(objects.pods(), "pod-0", "holdfast.dev/orders"))
-                    .isEqualTo("True Held holds 4 of 4 shards of orders");
-            var annotations = named(objects.pods(), "pod-0").at("/metadata/annotations");
-            assertThat(ShardReport.inAnnotation(annotations
-                                    .path("shards.holdfast.dev/orders")
-                                    .asText())
-                            .orElseThrow()
-                            .shards())
-                    .hasSize(4);
-            assertThat(condition(objects.pods(), "pod-1", "holdfast.dev/orders"))
-                    .startsWith("False NotHeld not-polling: its application does not ask");
 
             cluster.pod("pod-0").api().resign("orders", REPLY);
             await().atMost(SOON).untilAsserted(() -> {
                 cluster.pod("pod-1").api().lock("orders", REPLY);
-                look(cluster, objects);
-                assertThat(named(objects.locks(), "orders").at("/status/heldBy").asText())
-                        .isEqualTo("pod-1 (4)");
+                assertThat(verdicts(look(cluster, locks, "orders"))).contains("pod-1 holds: shards 0-3");
             });
-            assertThat(named(objects.locks(), "orders").at("/status/history").valueStream())
-                    .filteredOn(turn -> turn.has("ended"))
-                    .extracting(turn -> turn.path("pod").asText() + " " + turn.path("slot"))
+            assertThat(look(cluster, locks, "orders").turns())
+                    .map(ShownTurn::turn)
+                    .filteredOn(turn -> turn.ended() != null)
+                    .extracting(turn -> turn.pod() + " " + turn.slot())
                     .contains("pod-0 0", "pod-0 1", "pod-0 2", "pod-0 3");
         }
     }
@@ -94,16 +84,15 @@ class LocalShardsTest {
     void aPausedLockGivesNoShardToAPodThatAsks(@TempDir Path directory) throws Exception {
         var paused = LOCKS.replace("shards: 4,", "shards: 4, suspend: true,");
         try (var cluster = ExampleCluster.of(Files.writeString(directory.resolve("locks.yaml"), paused), 1)) {
-            var objects = cluster.objects();
+            var locks = cluster.locks();
             // The other lock shows that the node votes.
             await().atMost(SOON).untilAsserted(() -> {
                 cluster.pod("pod-0").api().lock("orders", REPLY);
-                look(cluster, objects);
-                assertThat(condition(objects.locks(), "payments", "Held")).startsWith("True");
-                assertThat(condition(objects.pods(), "pod-0", "holdfast.dev/orders"))
-                        .startsWith("False Suspended");
+                assertThat(look(cluster, locks, "payments").holders()).hasSize(1);
+                assertThat(verdicts(look(cluster, locks, "orders")))
+                        .containsExactly("pod-0 paused: the lock is paused");
             });
-            assertThat(condition(objects.locks(), "orders", "Suspended")).startsWith("True");
+            assertThat(look(cluster, locks, "orders").holders()).isEmpty();
         }
     }
 
@@ -129,28 +118,17 @@ class LocalShardsTest {
         return IntStream.rangeClosed(ends.getFirst(), ends.getLast()).boxed();
     }
 
-    private static void look(ExampleCluster cluster, LocalObjects objects) {
-        objects.saw(cluster.rows(), Instant.now());
-    }
-
-    private static JsonNode named(ObjectFeed feed, String name) {
-        return feed.after(0).objects().stream()
-                .filter(object -> object.at("/metadata/name").asText().equals(name))
+    private static ShownLock look(ExampleCluster cluster, LocalLocks locks, String name) {
+        locks.saw(cluster.rows(), Instant.now());
+        return locks.shown().stream()
+                .filter(lock -> lock.name().equals(name))
                 .findAny()
                 .orElseThrow();
     }
 
-    private static String condition(ObjectFeed feed, String name, String type) {
-        return named(feed, name)
-                .at("/status/conditions")
-                .valueStream()
-                .filter(condition -> condition.path("type").asText().equals(type))
-                .map(condition -> String.join(
-                        " ",
-                        condition.path("status").asText(),
-                        condition.path("reason").asText(),
-                        condition.path("message").asText()))
-                .findAny()
-                .orElseThrow();
+    private static List<String> verdicts(ShownLock lock) {
+        return lock.pods().stream()
+                .map(pod -> pod.pod() + " " + pod.state() + ": " + pod.why())
+                .toList();
     }
 }

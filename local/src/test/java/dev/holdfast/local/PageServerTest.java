@@ -3,8 +3,11 @@ package dev.holdfast.local;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
-import com.fasterxml.jackson.databind.node.ObjectNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.holdfast.local.ShownLock.LockVerdict;
+import dev.holdfast.local.ShownLock.ShownRedis;
+import dev.holdfast.local.ShownLock.ShownTurn;
+import dev.holdfast.local.TurnLog.SeenTurn;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -13,6 +16,7 @@ import java.net.Socket;
 import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -25,13 +29,13 @@ import org.junit.jupiter.params.provider.CsvSource;
 class PageServerTest {
     private static final Path PAGE = Path.of("../clients/kubectl/internal/ui/page");
 
-    private final ObjectFeed pods = new ObjectFeed();
+    private volatile List<ShownLock> locks = List.of();
     private PageServer server;
     private int port;
 
     @BeforeEach
     void start() throws Exception {
-        server = new PageServer(new Ports().free(), new ObjectFeed(), pods, List::of);
+        server = new PageServer(new Ports().free(), () -> locks);
         port = URI.create(server.url()).getPort();
     }
 
@@ -54,8 +58,8 @@ class PageServerTest {
     @CsvSource({
         "GET /, 127.0.0.1:4049, 200",
         "GET /, localhost.example, 403",
-        "GET /api/v1/pods, 127.0.0.1.example:4049, 403",
-        "DELETE /api/v1/pods, localhost, 405",
+        "GET /pictures, 127.0.0.1.example:4049, 403",
+        "DELETE /pictures, localhost, 405",
         "HEAD /, localhost, 405",
         "GET /api/v1/secrets, localhost, 404",
         "GET /missing.js, localhost, 404",
@@ -68,7 +72,7 @@ class PageServerTest {
 
     @Test
     void takesAnotherPortIfItsOwnIsTaken() throws IOException {
-        try (var second = new PageServer(port, pods, pods, List::of)) {
+        try (var second = new PageServer(port, List::of)) {
             assertThat(second.url()).isNotEqualTo(server.url());
             assertThat(URI.create(second.url())
                             .toURL()
@@ -79,32 +83,52 @@ class PageServerTest {
     }
 
     @Test
-    void watchContinuesAListWithTheChangesOfItsNamespace() throws IOException {
-        pods.put(pod("shop", "first"));
-        pods.put(pod("billing", "first"));
-        assertThat(ask("GET /api/v1/namespaces/shop/pods", "localhost"))
-                .contains("{\"metadata\":{\"resourceVersion\":\"2\"}", "shop")
-                .doesNotContain("billing");
-        var watch = URI.create(server.url() + "api/v1/namespaces/shop/pods?watch=true&resourceVersion=2");
+    void streamHasTheLocksOfItsNamespaceAndFollowsThem() throws IOException {
+        locks = List.of(lock("shop", "first"), lock("billing", "first"));
+        var stream = URI.create(server.url() + "pictures?namespace=shop");
 
-        try (var events = new BufferedReader(new InputStreamReader(
-                watch.toURL().openConnection(Proxy.NO_PROXY).getInputStream(), UTF_8))) {
-            pods.put(pod("shop", "first"));
-            pods.put(pod("billing", "second"));
-            pods.put(pod("shop", "second"));
+        try (var pictures = new BufferedReader(new InputStreamReader(
+                stream.toURL().openConnection(Proxy.NO_PROXY).getInputStream(), UTF_8))) {
+            var first = new ObjectMapper().readTree(pictures.readLine());
+            assertThat(Instant.parse(first.path("now").asText())).isAfter(Instant.EPOCH);
+            assertThat(first.path("locks").fieldNames()).toIterable().containsExactly("shop/pay");
+            assertThat(first.at("/locks/shop~1pay/why").asText()).isEqualTo("first");
+            assertThat(first.at("/locks/shop~1pay/turns/0"))
+                    .hasToString(
+                            "{\"pod\":\"a\",\"fencingToken\":7,\"since\":\"1970-01-01T00:00:00Z\",\"gapSeconds\":3}");
 
-            assertThat(events.lines()
-                            .filter(line -> !line.contains("BOOKMARK"))
-                            .findFirst()
-                            .orElseThrow())
-                    .contains("MODIFIED", "shop", "second", "\"resourceVersion\":\"4\"");
+            locks = List.of(lock("shop", "second"));
+
+            assertThat(pictures.lines()
+                            .limit(100)
+                            .filter(line -> line.contains("second"))
+                            .findFirst())
+                    .isPresent();
         }
     }
 
-    private static ObjectNode pod(String namespace, String state) {
-        var pod = JsonNodeFactory.instance.objectNode().put("state", state);
-        pod.putObject("metadata").put("uid", namespace).put("namespace", namespace);
-        return pod;
+    private static ShownLock lock(String namespace, String why) {
+        var turn = new SeenTurn("a", null, 7, Instant.EPOCH, null, null);
+        return new ShownLock(
+                namespace,
+                "pay",
+                Instant.EPOCH,
+                "Leader",
+                1,
+                "10s",
+                "0s",
+                false,
+                new LockVerdict("fine", why),
+                0,
+                List.of(),
+                null,
+                List.of(turn),
+                Instant.EPOCH,
+                null,
+                List.of(new ShownTurn(turn, 3L)),
+                1,
+                null,
+                new ShownRedis(null, "", 2, List.of()));
     }
 
     private String ask(String request, String host) throws IOException {

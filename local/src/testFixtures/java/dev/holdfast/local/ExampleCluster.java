@@ -60,8 +60,8 @@ final class ExampleCluster implements AutoCloseable {
     }
 
     /** What the page of {@code ./holdfast local} would be served. */
-    LocalObjects objects() {
-        return new LocalObjects(cluster, Instant.now());
+    LocalLocks locks() {
+        return new LocalLocks(cluster, Instant.now());
     }
 
     /** What the table of {@code ./holdfast local} would show now. */

@@ -1,22 +1,40 @@
-// The plugin's rules pass the same examples.
+// The modules that lay out a picture, without a browser. The plugin gives them their locks.
 
+/** @import { Lock } from "../page/picture.js" */
 /** @import { Json } from "./browser.js" */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { readChoices, SCALES, writeChoices } from "../page/choices.js";
+import { lines } from "../page/feed.js";
 import { lanes } from "../page/lanes.js";
-import { assess } from "../page/lock-rules.js";
 import { shardLane } from "../page/shard-lane.js";
 import { moves, ranges, rising } from "../page/shards.js";
-import { turns } from "../page/turns.js";
-import { millisOf, span } from "../page/words.js";
+import { span } from "../page/words.js";
+import { FakeApi } from "./fake-api.js";
 import { lockWithPods, minutesAgo, pausedFor, sharedLock } from "./made-up.js";
+import { Plugin } from "./plugin.js";
 
 const examples = JSON.parse(readFileSync(new URL("../../../testdata/examples.json", import.meta.url), "utf8"));
+const NOW = Date.parse(minutesAgo(0));
 
-/** In the examples, a field that is empty or false is absent. @param {unknown} value */
-const compact = (value) => JSON.parse(JSON.stringify(value, (_, field) => (field === "" || field === false ? undefined : field)));
+/** Returns the locks of the plugin's first picture of these objects. @param {Json[]} objects @returns {Promise<Record<string, Lock>>} */
+async function served(objects) {
+  const api = await new FakeApi().start();
+  const plugin = new Plugin();
+  try {
+    api.put(objects);
+    await plugin.start(api);
+    for await (const line of lines(await fetch(`${plugin.url}pictures`))) {
+      const { locks } = JSON.parse(line);
+      if (locks) return locks;
+    }
+    throw new Error("the stream has ended without locks");
+  } finally {
+    await plugin.stop();
+    api.stop();
+  }
+}
 
 /** @param {number} seed @returns {(bound: number) => number} */
 function seeded(seed) {
@@ -30,26 +48,6 @@ function seeded(seed) {
 test("spans are those of the examples", () => {
   assert.ok(examples.spans.length > 0);
   for (const { seconds, text } of examples.spans) assert.equal(span(seconds * 1000), text);
-});
-
-test("locks and pods have the states and sentences of the examples", () => {
-  assert.ok(examples.locks.length > 0);
-  for (const { name, want, ...situation } of examples.locks) {
-    assert.deepEqual({ name, ...compact(assess(situation, Date.parse(examples.now))) }, { name, ...want });
-  }
-});
-
-test("turns are those of the examples, in any order of the Events", () => {
-  assert.ok(examples.turns.length > 0);
-  for (const { name, lock, events = [], want } of examples.turns) {
-    for (let seed = 1; seed <= 20; seed++) {
-      const random = seeded(seed);
-      /** @type {Json[]} */
-      const shuffled = [];
-      for (const event of events) shuffled.splice(random(shuffled.length + 1), 0, event);
-      assert.deepEqual({ name, seed, turns: compact(turns(lock, shuffled)) }, { name, seed, turns: want });
-    }
-  }
 });
 
 test("moves are those of the examples", () => {
@@ -71,11 +69,10 @@ test("ranges can be read back, and are the shortest", () => {
   }
 });
 
-test("the one lane of shards shows each gap of each shard, and no other", () => {
-  const now = Date.parse(minutesAgo(0));
-  for (let seed = 1; seed <= 100; seed++) {
-    const random = seeded(seed);
-    const past = [0, 1, 2, 3].flatMap((slot) => {
+test("the one lane of shards shows each gap of each shard, and no other", async () => {
+  const pasts = Array.from({ length: 100 }, (_, i) => {
+    const random = seeded(i + 1);
+    return [0, 1, 2, 3].flatMap((slot) => {
       const end = 10 + random(30);
       /** @type {import("./made-up.js").ShortTurn[]} */
       const both = [
@@ -84,11 +81,13 @@ test("the one lane of shards shows each gap of each shard, and no other", () => 
       ];
       return both;
     });
-    const [lock, ...pods] = lockWithPods("a/b", { spec: { mode: "Shards", shards: 4 }, turns: past });
-    const lane = shardLane(
-      { lock, pods, podsUnknown: false, assessment: assess({ lock, pods }, now), turns: turns(lock, []) },
-      now,
-    );
+  });
+  const locks = await served(
+    pasts.flatMap((turns, i) => lockWithPods(`seed-${i + 1}/b`, { spec: { mode: "Shards", shards: 4 }, turns })),
+  );
+  for (const [i, past] of pasts.entries()) {
+    const seed = i + 1;
+    const lane = shardLane(locks[`seed-${seed}/b`], NOW);
     for (let minute = 0.5; minute < 50; minute++) {
       const at = Date.parse(minutesAgo(minute));
       const owned = past.filter(([, from, until = 0]) => from > minute && minute > until).length;
@@ -98,20 +97,10 @@ test("the one lane of shards shows each gap of each shard, and no other", () => 
   }
 });
 
-test("durations are read as Go writes them", () => {
-  assert.deepEqual(["1h2m3s", "1.5s", "250ms", "0s", undefined].map(millisOf), [3_723_000, 1500, 250, 0, 0]);
-});
-
 /** @param {Json[]} objects */
-function lanesOf([lock, ...pods]) {
-  const now = Date.parse(minutesAgo(0));
-  return lanes({ lock, pods, podsUnknown: false, assessment: assess({ lock, pods }, now), turns: turns(lock, []) }, now);
-}
+const kinds = async (objects) => lanes((await served(objects))["a/b"], NOW).map((lane) => lane.map(({ kind }) => kind).join(" "));
 
-/** @param {Json[]} objects */
-const kinds = (objects) => lanesOf(objects).map((lane) => lane.map(({ kind }) => kind).join(" "));
-
-test("the time between the runs of a Job is no fault, unless a holder vanished", () => {
+test("the time between the runs of a Job is no fault, unless a holder vanished", async () => {
   const objects = lockWithPods("a/b", {
     turns: [
       ["x", 50, 45, "Released"],
@@ -119,18 +108,18 @@ test("the time between the runs of a Job is no fault, unless a holder vanished",
       ["z", 5],
     ],
   });
-  assert.deepEqual(kinds(objects), ["held gap held gap held"]);
+  assert.deepEqual(await kinds(objects), ["held gap held gap held"]);
   objects[3].metadata.ownerReferences = [{ kind: "Job" }];
-  assert.deepEqual(kinds(objects), ["held unused held gap held"]);
+  assert.deepEqual(await kinds(objects), ["held unused held gap held"]);
 });
 
-test("a lock is vacant until now in the way that its state says", () => {
-  assert.deepEqual(kinds(lockWithPods("a/b")), ["unused"]);
-  assert.deepEqual(kinds(lockWithPods("a/b", { pods: ["x"] })), ["gap"]);
-  assert.deepEqual(kinds(lockWithPods("a/b", { ...pausedFor(5), turns: [["x", 50, 45, "Released"]] })), ["held paused"]);
-  assert.deepEqual(kinds(lockWithPods("a/b", { turns: [["x", 50, 45, "Suspended"]] })), ["held paused gap"]);
+test("a lock is vacant until now in the way that its state says", async () => {
+  assert.deepEqual(await kinds(lockWithPods("a/b")), ["unused"]);
+  assert.deepEqual(await kinds(lockWithPods("a/b", { pods: ["x"] })), ["gap"]);
+  assert.deepEqual(await kinds(lockWithPods("a/b", { ...pausedFor(5), turns: [["x", 50, 45, "Released"]] })), ["held paused"]);
+  assert.deepEqual(await kinds(lockWithPods("a/b", { turns: [["x", 50, 45, "Suspended"]] })), ["held paused gap"]);
   assert.deepEqual(
-    kinds(
+    await kinds(
       lockWithPods("a/b", {
         turns: [
           ["x", 50, 45, "Released", { slot: 1 }],
@@ -142,7 +131,7 @@ test("a lock is vacant until now in the way that its state says", () => {
   );
 });
 
-test("a time in which another cluster may have held the lock is no gap", () => {
+test("a time in which another cluster may have held the lock is no gap", async () => {
   const objects = sharedLock("a/b", {
     turns: [
       ["x.fra", 50, 45, "Unknown"],
@@ -151,14 +140,14 @@ test("a time in which another cluster may have held the lock is no gap", () => {
     ],
     pods: ["x"],
   });
-  assert.deepEqual(kinds(objects), ["held held held gap"]);
+  assert.deepEqual(await kinds(objects), ["held held held gap"]);
   objects[0].status.clusters = undefined;
-  assert.deepEqual(kinds(objects), ["held held held"]);
+  assert.deepEqual(await kinds(objects), ["held held held"]);
 });
 
-test("stretches never overlap, and every time of two seconds without a holder has one", () => {
-  for (let seed = 1; seed <= 300; seed++) {
-    const random = seeded(seed);
+test("stretches never overlap, and every time of two seconds without a holder has one", async () => {
+  const objects = Array.from({ length: 300 }, (_, i) => {
+    const random = seeded(i + 1);
     let at = 2000;
     /** @type {import("./made-up.js").ShortTurn[]} */
     const past = Array.from({ length: 1 + random(19) }, () => {
@@ -166,8 +155,12 @@ test("stretches never overlap, and every time of two seconds without a holder ha
       at = from - random(60);
       return [`pod-${random(3)}`, from, at, ["Released", "Vanished", "Suspended"][random(3)]];
     });
-    const [lane] = lanesOf(lockWithPods("a/b", { turns: past }));
-    assert.equal(lane.at(-1)?.until, Date.parse(minutesAgo(0)), `seed ${seed}`);
+    return lockWithPods(`seed-${i + 1}/b`, { turns: past });
+  });
+  const locks = await served(objects.flat());
+  for (let seed = 1; seed <= 300; seed++) {
+    const [lane] = lanes(locks[`seed-${seed}/b`], NOW);
+    assert.equal(lane.at(-1)?.until, NOW, `seed ${seed}`);
     for (let i = 1; i < lane.length; i++) assert.ok([0, 1000].includes(lane[i].from - lane[i - 1].until), `seed ${seed}`);
   }
 });

@@ -1,0 +1,216 @@
+package ui
+
+import (
+	"context"
+	"maps"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"holdfast.dev/kubectl-holdfast/internal/cluster"
+	"holdfast.dev/kubectl-holdfast/internal/rules"
+	"holdfast.dev/kubectl-holdfast/internal/survey"
+)
+
+const (
+	holdfastAPI  = "/apis/holdfast.dev/v1alpha1"
+	betweenPolls = 15 * time.Second
+	// afterAChange lets one poll serve several changes. The operator records an Event just before it changes a lock.
+	afterAChange = time.Second
+)
+
+// A feed knows one namespace, or all, for one tab of the browser. It watches locks and pods. It polls node sets, Events and
+// the operator's Lease when a lock changes, and every 15 seconds.
+type feed struct {
+	api *apiServer
+	// namespace is empty for all.
+	namespace string
+	// changed and lockChanged each hold at most one signal.
+	changed, lockChanged chan struct{}
+	// forbidden has the paths that a poll may not list. Each refusal is a line in the cluster's audit log, so it asks once.
+	forbidden sync.Map
+
+	// mutex guards the fields below.
+	mutex             sync.Mutex
+	locks             mirror[cluster.Lock]
+	pods              mirror[cluster.Pod]
+	nodeSets          []cluster.NodeSet
+	events            []cluster.ObjectEvent
+	lacksEvents       bool
+	operatorAwaySince time.Time
+	hasPolled         bool
+	// now is the time of the last picture that was live.
+	now time.Time
+}
+
+// startFeed returns a feed that reads until ctx ends. The selector is for locks, and may be empty.
+func startFeed(ctx context.Context, get getter, namespace, selector string) *feed {
+	f := &feed{api: &apiServer{get: get}, namespace: namespace, changed: make(chan struct{}, 1), lockChanged: make(chan struct{}, 1), now: time.Now()}
+	go watcher[cluster.Lock]{
+		api: f.api, of: resource{path: f.path(holdfastAPI, "distributedlocks"), labels: selector},
+		metadata: func(lock cluster.Lock) cluster.Metadata { return lock.Metadata },
+		mirror:   &f.locks, update: f.update, changed: f.lockChanged,
+	}.run(ctx)
+	go watcher[cluster.Pod]{
+		api: f.api, of: resource{path: f.path("/api/v1", "pods"), labels: cluster.InjectLabel + "=true"},
+		metadata: func(pod cluster.Pod) cluster.Metadata { return pod.Metadata },
+		mirror:   &f.pods, update: f.update,
+	}.run(ctx)
+	go f.poll(ctx)
+	return f
+}
+
+func (f *feed) path(group, kind string) string {
+	if f.namespace == "" {
+		return group + "/" + kind
+	}
+	return group + "/namespaces/" + f.namespace + "/" + kind
+}
+
+func (f *feed) update(change func()) {
+	f.mutex.Lock()
+	defer f.mutex.Unlock()
+	change()
+	signal(f.changed)
+}
+
+func signal(channel chan struct{}) {
+	select {
+	case channel <- struct{}{}:
+	default:
+	}
+}
+
+// poll begins after the first list of locks. After a failure, the last response stays, and the watches report the failure.
+func (f *feed) poll(ctx context.Context) {
+	select {
+	case <-ctx.Done():
+	case <-f.lockChanged:
+	}
+	for ctx.Err() == nil {
+		survey.Together(func() { f.pollNodeSets(ctx) }, func() { f.pollEvents(ctx) }, func() { f.pollLease(ctx) })
+		f.update(func() { f.hasPolled = true })
+		select {
+		case <-ctx.Done():
+		case <-time.After(betweenPolls):
+		case <-f.lockChanged:
+			survey.SystemClock{}.Sleep(ctx, afterAChange)
+		}
+	}
+}
+
+func listUnlessForbidden[T any](ctx context.Context, f *feed, of resource) ([]T, *failure) {
+	if refused, isKnown := f.forbidden.Load(of.path); isKnown {
+		return nil, refused.(*failure)
+	}
+	items, _, failed := list[T](ctx, f.api, of)
+	if failed.isForbidden() {
+		f.forbidden.Store(of.path, failed)
+	}
+	return items, failed
+}
+
+// pollNodeSets tries all namespaces first, because the cluster's Redis is in the operator's. Many people may not read that.
+func (f *feed) pollNodeSets(ctx context.Context) {
+	sets, failed := listUnlessForbidden[cluster.NodeSet](ctx, f, resource{path: holdfastAPI + "/redisnodesets"})
+	if failed.isForbidden() {
+		sets, failed = listUnlessForbidden[cluster.NodeSet](ctx, f, resource{path: f.path(holdfastAPI, "redisnodesets")})
+	}
+	if failed == nil || failed.isForbidden() {
+		f.update(func() { f.nodeSets = sets })
+	}
+}
+
+func (f *feed) pollEvents(ctx context.Context) {
+	f.mutex.Lock()
+	areNeeded := slices.ContainsFunc(slices.Collect(maps.Values(f.locks.byUID)), func(lock cluster.Lock) bool {
+		return !lock.IsMutex() && lock.Status.Transitions > 0 && !rules.HasHistory(lock)
+	})
+	f.mutex.Unlock()
+	if !areNeeded {
+		f.update(func() { f.lacksEvents = false })
+		return
+	}
+	events, failed := listUnlessForbidden[cluster.ObjectEvent](ctx, f,
+		resource{path: f.path("/api/v1", "events"), fields: "involvedObject.kind=" + cluster.LockKind})
+	if failed == nil || failed.isForbidden() {
+		f.update(func() { f.events, f.lacksEvents = events, failed != nil })
+	}
+}
+
+func (f *feed) pollLease(ctx context.Context) {
+	leases, failed := listUnlessForbidden[cluster.Lease](ctx, f,
+		resource{path: "/apis/coordination.k8s.io/v1/leases", fields: "metadata.name=holdfast-operator"})
+	if failed != nil && !failed.isForbidden() {
+		return
+	}
+	var awaySince time.Time
+	if len(leases) > 0 {
+		newest := slices.MaxFunc(leases, func(a, b cluster.Lease) int { return a.Spec.RenewTime.Compare(b.Spec.RenewTime) })
+		if (&survey.Survey{Now: f.api.now()}).IsAway(newest) {
+			awaySince = newest.Spec.RenewTime
+		}
+	}
+	f.update(func() { f.operatorAwaySince = awaySince })
+}
+
+// picture applies the rules to what the feed knows. With awaitsPoll, it has no locks before the first poll has ended.
+func (f *feed) picture(awaitsPoll bool) picture {
+	f.mutex.Lock()
+	defer f.mutex.Unlock()
+	// A refusal only leaves a part out.
+	isBroken := func(failed *failure) bool { return failed != nil && !failed.isForbidden() }
+	isOld := isBroken(f.locks.failed) || isBroken(f.pods.failed)
+	// An old picture keeps its time. Otherwise it would claim that the holders still hold.
+	if !isOld {
+		f.now = f.api.now()
+	}
+	result := picture{Now: f.now, Old: isOld, Notes: f.notes(), OperatorAwaySince: f.operatorAwaySince}
+	// Locks without their pods would seem faulty.
+	if f.locks.byUID == nil || f.pods.byUID == nil && f.pods.failed == nil || awaitsPoll && !f.hasPolled {
+		return result
+	}
+	known := survey.Survey{NodeSets: f.nodeSets}
+	known.SetPods(slices.Collect(maps.Values(f.pods.byUID)))
+	events := map[string][]cluster.ObjectEvent{}
+	for _, event := range f.events {
+		events[event.InvolvedObject.UID] = append(events[event.InvolvedObject.UID], event)
+	}
+	result.Locks = map[string]*shownLock{}
+	for uid, lock := range f.locks.byUID {
+		situation := known.Situation(lock)
+		situation.PodsUnknown = f.pods.byUID == nil
+		result.Locks[lock.String()] = show(situation, events[uid], f.now)
+	}
+	return result
+}
+
+// notes say what is missing from the picture, or why the picture is old.
+func (f *feed) notes() (notes []string) {
+	switch isRefused := f.locks.failed.isForbidden() && f.locks.byUID == nil; {
+	case isRefused && f.namespace == "":
+		return []string{"You may not list the locks of all namespaces. Enter one namespace above."}
+	case isRefused:
+		return []string{"You may not list the locks of namespace " + f.namespace + ". Enter another namespace above, or ask for the role view."}
+	}
+	explain := func(kind string, failed *failure, isListed bool) {
+		switch {
+		case failed == nil:
+		case failed.Code == http.StatusUnauthorized:
+			notes = append(notes, "This picture is old: your login has expired. Log in again, and start kubectl holdfast ui again.")
+		case !failed.isForbidden():
+			notes = append(notes, "This picture is old, and the page tries again: "+failed.Message)
+		case isListed:
+			notes = append(notes, "You may not watch "+kind+" here, so they change late or not at all.")
+		default:
+			notes = append(notes, "You may not list pods here, so the page cannot say why a pod does not hold its lock.")
+		}
+	}
+	explain("locks", f.locks.failed, f.locks.byUID != nil)
+	explain("pods", f.pods.failed, f.pods.byUID != nil)
+	if f.lacksEvents {
+		notes = append(notes, "You may not list Events here, so some locks show only their present holders.")
+	}
+	return slices.Compact(notes)
+}

@@ -1,0 +1,163 @@
+package ui
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"holdfast.dev/kubectl-holdfast/internal/cluster"
+	"holdfast.dev/kubectl-holdfast/internal/rules"
+)
+
+// A picture is all that the page draws at one instant. page/picture.js describes each field, for this file and for
+// ./holdfast local.
+type picture struct {
+	Now               time.Time             `json:"now"`
+	Old               bool                  `json:"old,omitempty"`
+	Notes             []string              `json:"notes,omitempty"`
+	OperatorAwaySince time.Time             `json:"operatorAwaySince,omitzero"`
+	Locks             map[string]*shownLock `json:"locks,omitzero"`
+}
+
+type shownLock struct {
+	Namespace     string    `json:"namespace"`
+	Name          string    `json:"name"`
+	Created       time.Time `json:"created"`
+	Mode          string    `json:"mode"`
+	Slots         int       `json:"slots"`
+	LeaseDuration string    `json:"leaseDuration"`
+	LockDelay     string    `json:"lockDelay,omitempty"`
+	Suspend       bool      `json:"suspend,omitempty"`
+
+	rules.Assessment
+	// Pods hides the field of the Assessment.
+	Pods        []shownPod `json:"pods"`
+	PodsUnknown bool       `json:"podsUnknown,omitempty"`
+	ForJobs     bool       `json:"forJobs,omitempty"`
+	Preferred   string     `json:"preferred,omitempty"`
+
+	Holders       []cluster.Turn `json:"holders"`
+	HolderUnknown bool           `json:"holderUnknown,omitempty"`
+	FreeSince     time.Time      `json:"freeSince,omitzero"`
+	PausedSince   *time.Time     `json:"pausedSince,omitempty"`
+	Turns         []rules.Turn   `json:"turns"`
+	Transitions   int            `json:"transitions"`
+
+	Redis   redis    `json:"redis"`
+	Sharing *sharing `json:"sharing,omitempty"`
+}
+
+type shownPod struct {
+	rules.Verdict
+	Node     string `json:"node,omitempty"`
+	RankText string `json:"rankText,omitempty"`
+	HandOver string `json:"handOver,omitempty"`
+}
+
+type redis struct {
+	NodeSet string      `json:"nodeSet,omitempty"`
+	Votes   string      `json:"votes,omitempty"`
+	Quorum  int         `json:"quorum,omitempty"`
+	Nodes   []redisNode `json:"nodes,omitempty"`
+}
+
+type redisNode struct {
+	Name   string `json:"name"`
+	State  string `json:"state"`
+	Reason string `json:"reason,omitempty"`
+}
+
+type sharing struct {
+	Here            string   `json:"here"`
+	Clusters        []share  `json:"clusters"`
+	Blind           bool     `json:"blind,omitempty"`
+	PausedElsewhere bool     `json:"pausedElsewhere,omitempty"`
+	Faults          []string `json:"faults,omitempty"`
+	PendingHandOver *string  `json:"pendingHandOver,omitempty"`
+}
+
+type share struct {
+	cluster.Share
+	Role     string `json:"role"`
+	HandOver string `json:"handOver,omitempty"`
+}
+
+func show(situation rules.Situation, events []cluster.ObjectEvent, now time.Time) *shownLock {
+	lock := situation.Lock
+	shown := &shownLock{
+		Namespace: lock.Metadata.Namespace, Name: lock.Metadata.Name, Created: lock.Metadata.CreationTimestamp,
+		Mode: lock.Spec.Mode, Slots: cmp.Or(lock.Spec.Holders, 1), Suspend: lock.Spec.Suspend,
+		LeaseDuration: lock.Spec.LeaseDuration, LockDelay: lock.Spec.LockDelay,
+		Assessment: rules.Assess(situation, now), Pods: []shownPod{}, PodsUnknown: situation.PodsUnknown, Preferred: rules.Preferred(lock),
+		Holders: append([]cluster.Turn{}, lock.Holders()...), FreeSince: lock.FreeSince(),
+		Turns: rules.Turns(lock, events), Transitions: lock.Status.Transitions,
+		Redis: redis{NodeSet: lock.Spec.NodeSet, Votes: lock.Condition("NodeSetReady").Message},
+	}
+	shown.HolderUnknown = lock.IsBlind() && !lock.IsPaused() || len(shown.Holders) == 0 && lock.Condition("Degraded").Reason == cluster.PodNotReporting
+	if lock.IsPaused() {
+		shown.PausedSince = new(lock.Condition("Suspended").LastTransitionTime)
+	}
+	if shown.Next == "" && lock.IsMutex() {
+		shown.Next = "kubectl holdfast keys " + shown.Name + " -n " + shown.Namespace
+	}
+	nodeOf := map[string]string{}
+	for _, pod := range situation.Pods {
+		nodeOf[pod.Metadata.Name] = pod.Spec.NodeName
+		shown.ForJobs = shown.ForJobs || slices.ContainsFunc(pod.Metadata.OwnerReferences, func(owner cluster.Owner) bool { return owner.Kind == "Job" })
+	}
+	for _, verdict := range shown.Assessment.Pods {
+		pod := shownPod{Verdict: verdict, Node: nodeOf[verdict.Pod], HandOver: handOverToPod(lock, verdict)}
+		if verdict.Rank != nil {
+			pod.RankText = rules.RankText(lock, *verdict.Rank)
+		}
+		shown.Pods = append(shown.Pods, pod)
+	}
+	if set := situation.NodeSet; set != nil {
+		shown.Redis.Quorum = set.Status.Quorum
+		for _, node := range set.Status.Nodes {
+			shown.Redis.Nodes = append(shown.Redis.Nodes, redisNode{node.Name, node.State, node.Reason})
+		}
+	}
+	if lock.IsShared() {
+		shown.Sharing = newSharing(lock, situation.NodeSet, shown.Why)
+	}
+	return shown
+}
+
+// newSharing leaves out the faults that the lock's reason names already.
+func newSharing(lock cluster.Lock, set *cluster.NodeSet, why string) *sharing {
+	s := &sharing{Here: lock.Status.Cluster, Clusters: []share{}, Blind: lock.IsBlind(), PausedElsewhere: len(lock.PausedBy()) > 0}
+	for _, each := range lock.Status.Clusters {
+		s.Clusters = append(s.Clusters, share{each, rules.Role(lock, each), handOverToCluster(lock, each)})
+	}
+	s.Faults = slices.DeleteFunc([]string{rules.NoStandby(lock), rules.Disagreement(set)}, func(fault string) bool { return strings.Contains(why, fault) })
+	if move := lock.Condition("HandedOver"); move.Status == "False" {
+		s.PendingHandOver = &move.Message
+	}
+	return s
+}
+
+// isShellSafe guards the commands that people copy into a shell. Whoever may change a pod or a status has written their words.
+var isShellSafe = regexp.MustCompile(`^[\w.:/-]*$`).MatchString
+
+// handOverToPod returns a command with the holder's token, so an old copy does nothing. It is empty if no hand-over would work.
+func handOverToPod(lock cluster.Lock, to rules.Verdict) string {
+	holders, name, namespace := lock.Holders(), lock.Metadata.Name, lock.Metadata.Namespace
+	_, isElsewhere := lock.Elsewhere()
+	if lock.IsShards() || len(holders) != 1 || isElsewhere || !to.CanTakeOver || !isShellSafe(name+namespace+to.Pod+holders[0].Pod) {
+		return ""
+	}
+	return fmt.Sprintf(`kubectl -n %s annotate --overwrite pod %s resign.holdfast.dev/%s="%d %s"`, namespace, holders[0].Pod, name, holders[0].FencingToken, to.Pod)
+}
+
+func handOverToCluster(lock cluster.Lock, to cluster.Share) string {
+	holders, name, namespace := lock.Holders(), lock.Metadata.Name, lock.Metadata.Namespace
+	isSuspended := lock.Spec.Suspend || len(lock.PausedBy()) > 0
+	if len(holders) == 0 || holders[0].Cluster == to.Name || to.Candidates == 0 || isSuspended || !isShellSafe(name+namespace+to.Name) {
+		return ""
+	}
+	return "kubectl holdfast hand-over " + name + " --to-cluster " + to.Name + " -n " + namespace
+}

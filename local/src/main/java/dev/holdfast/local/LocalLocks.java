@@ -1,0 +1,93 @@
+package dev.holdfast.local;
+
+import dev.holdfast.local.DeclaredResources.DeclaredNodeSet;
+import dev.holdfast.local.LiveTable.TableRow;
+import dev.holdfast.local.LockDiagnosis.SeenPod;
+import dev.holdfast.local.ShownLock.ShownNode;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Semaphore;
+
+/** Keeps what the page shows of the local locks up to date. */
+final class LocalLocks {
+    /** A change in the number of Redis nodes that vote starts an inspection at once. */
+    private static final Duration BETWEEN_INSPECTIONS = Duration.ofSeconds(15);
+
+    private final Map<String, LockTurns> turns = new HashMap<>();
+    private final Map<DeclaredNodeSet, List<ShownNode>> nodes = new ConcurrentHashMap<>();
+    private final Semaphore inspection = new Semaphore(1);
+    private final LocalCluster cluster;
+    private final Instant started;
+    private volatile List<ShownLock> shown = List.of();
+    private volatile Instant nextInspection = Instant.EPOCH;
+
+    LocalLocks(LocalCluster cluster, Instant started) {
+        this.cluster = cluster;
+        this.started = started;
+    }
+
+    /** Only one thread may call this. */
+    void saw(List<TableRow> rows, Instant now) {
+        var next = new ArrayList<ShownLock>();
+        for (var lock : cluster.resources().locks()) {
+            var about =
+                    rows.stream().filter(row -> row.lock().equals(lock.name())).toList();
+            var log = turns.computeIfAbsent(lock.name(), _ -> new LockTurns(lock.spec()));
+            log.saw(about, now);
+            var seen = about.stream().map(this::seen).toList();
+            next.add(new LockDiagnosis(lock, cluster.sizeOf(lock.nodeSet()), log, seen, started, now)
+                    .shown(nodes.getOrDefault(lock.nodeSet(), List.of())));
+        }
+        if (!votes(next).equals(votes(shown))) {
+            nextInspection = now;
+        }
+        shown = List.copyOf(next);
+    }
+
+    private SeenPod seen(TableRow row) {
+        var pod = cluster.pod(row.pod());
+        return new SeenPod(pod.name(), pod.api(), pod.program().isAlive(), row.state());
+    }
+
+    private static List<String> votes(List<ShownLock> locks) {
+        return locks.stream().map(lock -> lock.redis().votes()).toList();
+    }
+
+    /**
+     * Any thread may call this. The Redis nodes are inspected only while a page asks, and in the background, because that takes
+     * some seconds if a Redis node is frozen.
+     */
+    List<ShownLock> shown() {
+        if (Instant.now().isAfter(nextInspection) && inspection.tryAcquire()) {
+            nextInspection = Instant.now().plus(BETWEEN_INSPECTIONS);
+            Thread.ofVirtual().name("page-nodes").start(this::inspect);
+        }
+        return shown;
+    }
+
+    private void inspect() {
+        try {
+            cluster.resources().nodeSets().forEach(set -> nodes.put(set, inspect(set)));
+        } finally {
+            inspection.release();
+        }
+    }
+
+    private List<ShownNode> inspect(DeclaredNodeSet set) {
+        return cluster.inspect(set).stream()
+                .map(node -> new ShownNode(
+                        node.address(),
+                        switch (node.state()) {
+                            case VOTING -> "Voting";
+                            case QUARANTINED -> "Quarantined";
+                            case UNREACHABLE -> "Unreachable";
+                        },
+                        node.reason()))
+                .toList();
+    }
+}

@@ -1,0 +1,295 @@
+package dev.holdfast.local;
+
+import static java.util.stream.Collectors.counting;
+import static java.util.stream.Collectors.groupingBy;
+
+import dev.holdfast.contract.CandidateReport;
+import dev.holdfast.contract.DurationText;
+import dev.holdfast.contract.PodContract;
+import dev.holdfast.crds.DistributedLockSpec;
+import dev.holdfast.crds.DistributedLockSpec.Mode;
+import dev.holdfast.local.DeclaredResources.DeclaredLock;
+import dev.holdfast.local.ShownLock.LockVerdict;
+import dev.holdfast.local.ShownLock.PodVerdict;
+import dev.holdfast.local.ShownLock.ShownNode;
+import dev.holdfast.local.ShownLock.ShownRedis;
+import dev.holdfast.local.ShownLock.ShownShards;
+import dev.holdfast.local.SidecarApi.LockAnswer;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Says whether a local lock needs a person, and why each pod does or does not hold it. It uses the words of the kubectl plugin.
+ * Most causes of the plugin need Kubernetes, so they cannot occur here.
+ */
+final class LockDiagnosis {
+    /** The states of a pod, in the order in which the page lists them. */
+    private static final List<String> STATES = List.of("holds", "ready", "paused", "cannot", "ended");
+
+    /** How much longer than its lease and its delay a failover may take. */
+    private static final Duration GRACE = Duration.ofSeconds(10);
+
+    private final DeclaredLock lock;
+    private final DistributedLockSpec spec;
+    private final LockTurns turns;
+    private final List<LockAnswer> answers;
+    private final Instant started;
+    private final Instant now;
+    private final Instant freeSince;
+    private final int nodes;
+    private final ShardOwners owners;
+    private final List<PodVerdict> pods;
+
+    /** @param answer what the pod's sidecar says about the lock; null if it does not respond */
+    record SeenPod(
+            String name,
+            SidecarApi api,
+            boolean runs,
+            @Nullable LockAnswer answer) {}
+
+    /** @param nodes how many Redis nodes the lock has */
+    LockDiagnosis(DeclaredLock lock, int nodes, LockTurns turns, List<SeenPod> seen, Instant started, Instant now) {
+        this.lock = lock;
+        this.nodes = nodes;
+        this.turns = turns;
+        this.started = started;
+        this.now = now;
+        spec = lock.spec();
+        answers = seen.stream().map(SeenPod::answer).filter(Objects::nonNull).toList();
+        freeSince = turns.lastRelease().orElse(started);
+        owners = new ShardOwners(Objects.requireNonNullElse(spec.shards(), 0), turns.holders());
+        pods = seen.stream()
+                .map(this::judge)
+                .sorted(Comparator.<PodVerdict>comparingInt(pod -> STATES.indexOf(pod.state()))
+                        .thenComparing(PodVerdict::pod))
+                .toList();
+    }
+
+    ShownLock shown(List<ShownNode> inspected) {
+        var set = lock.nodeSet().name();
+        var restless = owners.restless(turns.turns(), now);
+        return new ShownLock(
+                lock.namespace(),
+                lock.name(),
+                started,
+                spec.mode().name(),
+                spec.holders(),
+                DurationText.format(spec.leaseDuration()),
+                DurationText.format(spec.lockDelay()),
+                spec.suspends(),
+                assess(restless),
+                in("ready").size(),
+                pods,
+                spec.preferred().isEmpty() ? null : "the operator has not said whether the best pod holds it",
+                turns.holders(),
+                freeSince,
+                spec.suspends() ? started : null,
+                turns.withGaps(),
+                turns.transitions(),
+                isShards() ? new ShownShards(owners.of(), owners.withoutOwner(), restless.shards()) : null,
+                new ShownRedis(
+                        set.equals(PodContract.CLUSTER_NODE_SET) ? null : set, votes(), nodes / 2 + 1, inspected));
+    }
+
+    private PodVerdict judge(SeenPod pod) {
+        var answer = pod.answer();
+        if (isShards() && !owners.shardsOf(pod.name()).isEmpty()) {
+            return verdict(pod, "holds", ShardOwners.named(owners.shardsOf(pod.name())));
+        }
+        if (!pod.runs()) {
+            return verdict(pod, "cannot", "its sidecar has not started");
+        }
+        if (spec.mode() == Mode.Mutex) {
+            return verdict(pod, "ready", "acquires keys on demand");
+        }
+        if (answer == null) {
+            return verdict(pod, "cannot", "its sidecar does not answer");
+        }
+        if (answer.fencingToken() == null) {
+            return whyNotHeld(pod, answer);
+        }
+        return turns.holders().stream()
+                .filter(turn -> turn.pod().equals(pod.name()))
+                .findAny()
+                .map(turn -> verdict(pod, "holds", "for " + span(turn.since())))
+                .orElseGet(() -> verdict(
+                        pod, "cannot", "another pod has taken the lock, and its sidecar has not reported since"));
+    }
+
+    private PodVerdict whyNotHeld(SeenPod pod, LockAnswer answer) {
+        if (answer.state().equals("Stopping")) {
+            return verdict(pod, "ended", "its sidecar stops");
+        }
+        if (!answer.state().equals("Following") && !answer.state().equals("Serving")) {
+            var report = CandidateReport.noQuorum(answer.nodesReachable(), nodes, nodes / 2 + 1);
+            return verdict(pod, "cannot", report.message());
+        }
+        if (spec.suspends()) {
+            // The sidecars have had this setting since their start, so none has campaigned.
+            return verdict(pod, "paused", "the lock is paused");
+        }
+        if (isShards()) {
+            // The API does not say whether a pod takes part. One that does gets shards within seconds.
+            return owners.hasNoneToSpare()
+                    ? verdict(pod, "ready", "takes part, and has no shard")
+                    : verdict(
+                            pod, "cannot", "its application does not ask for shards with GET /v1/locks/" + lock.name());
+        }
+        // The API does not say whether a sidecar campaigns. But all sidecars check the same application here, so only
+        // that
+        // check can keep a lock with a quorum free.
+        var health = spec.appHealth();
+        if (health != null && turns.holders().isEmpty() && isFreeFor(Duration.ZERO)) {
+            var check = health.httpGet();
+            return verdict(pod, "cannot", "its application does not answer GET :" + check.port() + check.path());
+        }
+        return verdict(pod, "ready", "can take over");
+    }
+
+    private PodVerdict verdict(SeenPod pod, String state, String why) {
+        var api = pod.api();
+        return new PodVerdict(
+                pod.name(),
+                state,
+                why,
+                state.equals("cannot"),
+                "127.0.0.1:" + api.port(),
+                // These pods have no labels.
+                spec.preferred().isEmpty() ? null : spec.preferred().size() + " (no entry matches)",
+                state.equals("holds") && !isShards()
+                        ? "curl -X POST " + api.url() + "/v1/locks/" + lock.name() + "/resign"
+                        : null);
+    }
+
+    private LockVerdict assess(ShardOwners.RestlessShards restless) {
+        if (spec.suspends()) {
+            return idle("paused for " + span(started));
+        }
+        if (voting() <= nodes / 2) {
+            return needsYou(votes());
+        }
+        if (!restless.shards().isEmpty()) {
+            return needsYou(have(restless.shards()) + " lost an owner " + restless.times()
+                    + " times in 10 min, which points to a poison message");
+        }
+        if (isShards()) {
+            return owners.withoutOwner().isEmpty() ? allOwned() : unowned(owners.withoutOwner());
+        }
+        if (!turns.holders().isEmpty()) {
+            return held();
+        }
+        if (in("ready").isEmpty()) {
+            return withoutCandidate("");
+        }
+        if (spec.mode() == Mode.Mutex) {
+            return fine(null);
+        }
+        return isFreeFor(GRACE)
+                ? needsYou("pods campaign, but none acquires it")
+                : idle("a pod is about to acquire it");
+    }
+
+    private LockVerdict held() {
+        if (in("cannot").isEmpty() || !in("ready").isEmpty()) {
+            return fine(null);
+        }
+        int empty = spec.holders() - in("holds").size();
+        return spec.holders() > 1 && empty > 0
+                ? needsYou(empty + (empty == 1 ? " slot" : " slots") + " without a holder; " + commonestFault())
+                : fine("no other pod can take over: " + in("cannot").getFirst().why());
+    }
+
+    private LockVerdict allOwned() {
+        if (!in("cannot").isEmpty()) {
+            return fine("all shards have an owner; " + commonestFault());
+        }
+        int asking = in("holds").size() + in("ready").size();
+        return fine(
+                asking > owners.of()
+                        ? asking + " pods share " + owners.of() + " shards, so more pods add no speed"
+                        : null);
+    }
+
+    private LockVerdict unowned(List<Integer> vacant) {
+        var lack = vacant.size() == owners.of() ? "no shard has an owner; " : have(vacant) + " no owner; ";
+        if (in("holds").isEmpty()) {
+            return withoutCandidate(lack);
+        }
+        if (!isFreeFor(GRACE)) {
+            return fine("pods are about to acquire " + ShardOwners.named(vacant));
+        }
+        return needsYou(lack
+                + (in("cannot").isEmpty()
+                        ? "the pods that ask send more=false, or their sidecars lack CPU; add pods, or raise the CPU limit"
+                        : commonestFault() + "; the others send more=false, or their sidecars lack CPU"));
+    }
+
+    private LockVerdict withoutCandidate(String lack) {
+        return in("cannot").isEmpty() ? idle("no pod uses it now") : needsYou(lack + commonestFault());
+    }
+
+    /** Among equally common faults, the first one wins. */
+    private String commonestFault() {
+        var counts = in("cannot").stream().collect(groupingBy(PodVerdict::why, LinkedHashMap::new, counting()));
+        var most = Collections.max(counts.entrySet(), Map.Entry.comparingByValue());
+        int living = pods.size() - in("ended").size();
+        return living == 1 ? most.getKey() : most.getValue() + " of " + living + " pods: " + most.getKey();
+    }
+
+    private List<PodVerdict> in(String state) {
+        return pods.stream().filter(pod -> pod.state().equals(state)).toList();
+    }
+
+    private boolean isShards() {
+        return spec.mode() == Mode.Shards;
+    }
+
+    /** The lease of a holder that has vanished must expire first, so the time counts from then. */
+    private boolean isFreeFor(Duration time) {
+        return now.isAfter(
+                freeSince.plus(spec.leaseDuration()).plus(spec.lockDelay()).plus(time));
+    }
+
+    private int voting() {
+        return answers.stream().mapToInt(LockAnswer::nodesReachable).max().orElse(0);
+    }
+
+    private String votes() {
+        return answers.isEmpty() ? "no sidecar answers" : voting() + " of " + nodes + " nodes vote";
+    }
+
+    /** Writes the time until now with one unit, rounded down. */
+    private String span(Instant since) {
+        var span = Duration.between(since, now);
+        if (span.toSeconds() < 100) {
+            return Math.max(0, span.toSeconds()) + " s";
+        }
+        if (span.toMinutes() < 100) {
+            return span.toMinutes() + " min";
+        }
+        return span.toHours() < 48 ? span.toHours() + " h" : span.toDays() + " days";
+    }
+
+    private static String have(List<Integer> shards) {
+        return ShardOwners.named(shards) + (shards.size() == 1 ? " has" : " have");
+    }
+
+    private static LockVerdict needsYou(String why) {
+        return new LockVerdict("needs-you", why);
+    }
+
+    private static LockVerdict fine(@Nullable String why) {
+        return new LockVerdict("fine", why);
+    }
+
+    private static LockVerdict idle(String why) {
+        return new LockVerdict("idle", why);
+    }
+}

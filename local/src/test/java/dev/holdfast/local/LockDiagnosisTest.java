@@ -1,0 +1,146 @@
+package dev.holdfast.local;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.holdfast.local.DeclaredResources.DeclaredLock;
+import dev.holdfast.local.LiveTable.TableRow;
+import dev.holdfast.local.LockDiagnosis.SeenPod;
+import dev.holdfast.local.ShownLock.PodVerdict;
+import dev.holdfast.local.ShownLock.ShownTurn;
+import dev.holdfast.local.SidecarApi.ListedShard;
+import dev.holdfast.local.SidecarApi.LockAnswer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class LockDiagnosisTest {
+    @TempDir
+    private Path directory;
+
+    /** A pod is written as its state, as "dead" or "silent", or as the slot or the shard that it holds. */
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+        lockDelay: 0s           |  0 | Following 0      | fine      |                                     | holds ready
+        lockDelay: 0s           |  0 | 0 silent         | fine      | no other pod can take over: its sidecar does not answer | holds cannot
+        holders: 2              |  0 | 0 dead           | needs-you | 1 slot without a holder; 1 of 2 pods: its sidecar has not started | holds cannot
+        lockDelay: 5s           | 24 | Following        | idle      | a pod is about to acquire it        | ready
+        lockDelay: 5s           | 26 | Following        | needs-you | pods campaign, but none acquires it | ready
+        lockDelay: 0s           |  0 | NoQuorum         | needs-you | 1 of 3 nodes vote                   | cannot
+        lockDelay: 0s           |  0 | dead             | needs-you | no sidecar answers                  | cannot
+        lockDelay: 0s           |  0 | Stopping         | idle      | no pod uses it now                  | ended
+        suspend: true           | 120 | Following       | idle      | paused for 2 min                    | paused
+        mode: Mutex             |  0 | Serving dead     | fine      |                                     | ready cannot
+        appHealth: {httpGet: {path: /up, port: 80}} | 60 | Following | needs-you | its application does not answer GET :80/up | cannot
+        mode: Shards, shards: 2 |  0 | 0 1 Serving      | fine      | 3 pods share 2 shards, so more pods add no speed | holds holds ready
+        mode: Shards, shards: 2 |  0 | 0 1 dead         | fine      | all shards have an owner; 1 of 3 pods: its sidecar has not started | holds holds cannot
+        mode: Shards, shards: 4 |  0 | 1                | fine      | pods are about to acquire shards 0, 2-3 | holds
+        mode: Shards, shards: 2 | 60 | 0 silent         | needs-you | shard 1 has no owner; 1 of 2 pods: its sidecar does not answer; the others send more=false, or their sidecars lack CPU | holds cannot
+        mode: Shards, shards: 2 |  0 | Serving          | needs-you | no shard has an owner; its application does not ask for shards with GET /v1/locks/pay | cannot
+        """)
+    void eachSituationHasItsVerdict(
+            String spec, int seconds, String pods, String group, @Nullable String why, String states) throws Exception {
+        var shown = new Scene(spec).at(seconds, pods.split(" ", -1));
+
+        assertThat(shown.verdict()).isEqualTo(new ShownLock.LockVerdict(group, why));
+        assertThat(shown.pods()).map(PodVerdict::state).containsExactly(states.split(" ", -1));
+    }
+
+    @Test
+    void onlyTheHolderOfALeaderLockHasAHandOverCommand() throws Exception {
+        assertThat(new Scene("mode: Leader").at(0, "Following", "0").pods())
+                .map(pod -> pod.node() + " " + pod.handOver())
+                .containsExactly(
+                        "127.0.0.1:4041 curl -X POST http://127.0.0.1:4041/v1/locks/pay/resign", "127.0.0.1:4040 null");
+        assertThat(new Scene("mode: Shards, shards: 2").at(0, "0", "1").pods())
+                .hasSize(2)
+                .allMatch(pod -> pod.handOver() == null);
+    }
+
+    @Test
+    void aShardThatLosesItsOwnerSixTimesInTenMinutesIsASuspect() throws Exception {
+        var scene = new Scene("mode: Shards, shards: 2");
+        for (int i = 0; i < 6; i++) {
+            assertThat(scene.at(10 * i, "0", "1").verdict().why()).isNull();
+            scene.at(10 * i + 7, "0", "Serving");
+        }
+
+        var shown = scene.at(60, "0", "1");
+
+        assertThat(shown.verdict().why())
+                .isEqualTo("shard 1 has lost an owner 6 times in 10 min, which points to a poison message");
+        assertThat(shown.turns()).map(ShownTurn::gapSeconds).containsExactly(null, null, 3L, 3L, 3L, 3L, 3L, 3L);
+        assertThat(scene.at(610, "0", "1").verdict().why()).isNull();
+    }
+
+    private final class Scene {
+        private final DeclaredLock lock;
+        private final LockTurns turns;
+
+        Scene(String spec) throws Exception {
+            var file = Files.writeString(directory.resolve("lock.yaml"), """
+                apiVersion: holdfast.dev/v1alpha1
+                kind: DistributedLock
+                metadata: {name: pay}
+                spec: {leaseDuration: 10s, %s}
+                """.formatted(spec));
+            lock = DeclaredResources.read(List.of(file)).locks().getFirst();
+            turns = new LockTurns(lock.spec());
+        }
+
+        ShownLock at(int seconds, String... pods) {
+            var seen = new ArrayList<SeenPod>();
+            for (int i = 0; i < pods.length; i++) {
+                var name = "pod-" + i;
+                seen.add(new SeenPod(
+                        name, new SidecarApi(4040 + i), !pods[i].equals("dead"), answer(name, pods[i], seconds)));
+            }
+            var now = Instant.ofEpochSecond(seconds);
+            turns.saw(
+                    seen.stream()
+                            .map(pod -> new TableRow(pod.name(), "pay", pod.answer()))
+                            .toList(),
+                    now);
+            return new LockDiagnosis(lock, 3, turns, seen, Instant.EPOCH, now).shown(List.of());
+        }
+
+        private @Nullable LockAnswer answer(String pod, String state, int seconds) {
+            if (Stream.of("dead", "silent").anyMatch(state::equals)) {
+                return null;
+            }
+            if (!Character.isDigit(state.charAt(0))) {
+                return new LockAnswer(
+                        "pay", state, false, null, Duration.ZERO, null, state.equals("NoQuorum") ? 1 : 3, null, false);
+            }
+            int slot = Integer.parseInt(state);
+            long token = turns.holders().stream()
+                    .filter(turn -> turn.pod().equals(pod))
+                    .mapToLong(TurnLog.SeenTurn::fencingToken)
+                    .findAny()
+                    .orElse(seconds + 1L);
+            var shards = lock.spec().shards();
+            return shards == null
+                    ? new LockAnswer("pay", "Leading", true, token, Duration.ZERO, pod, 3, slot, false)
+                    : new LockAnswer(
+                            "pay",
+                            "Serving",
+                            false,
+                            null,
+                            Duration.ZERO,
+                            null,
+                            3,
+                            null,
+                            false,
+                            shards,
+                            List.of(new ListedShard(slot, token, false)));
+        }
+    }
+}
