@@ -142,9 +142,8 @@ final class LockDiagnosis {
                     : verdict(
                             pod, "cannot", "its application does not ask for shards with GET /v1/locks/" + lock.name());
         }
-        // The API does not say whether a sidecar campaigns. But all sidecars check the same application here, so only
-        // that
-        // check can keep a lock with a quorum free.
+        // The API does not say whether a sidecar campaigns. But all sidecars check the same application here, so
+        // only that check can keep a lock with a quorum free.
         var health = spec.appHealth();
         if (health != null && turns.holders().isEmpty() && isFreeFor(Duration.ZERO)) {
             var check = health.httpGet();

@@ -50,7 +50,7 @@ final class ModeRules {
         if (spec.shards() == null) {
             throw document.wrong(
                     "spec.shards",
-                    "is missing, and mode Shards needs it; take 4 times as many as you will ever have pods, such as"
+                    "is missing, and mode Shards needs it; take 4 times as many shards as you have pods, such as"
                             + " shards: 16");
         }
         if (spec.holders() != 1) {
