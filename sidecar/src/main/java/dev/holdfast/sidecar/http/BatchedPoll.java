@@ -1,5 +1,6 @@
 package dev.holdfast.sidecar.http;
 
+import dev.holdfast.sidecar.request.BadRequestException;
 import java.util.List;
 import java.util.Set;
 
@@ -13,7 +14,7 @@ record BatchedPoll(String lock, String worker, Set<Long> tokens, boolean hasEnde
 
     private static final String EXAMPLE = "{\"polls\":[{\"lock\":\"payments\",\"worker\":\"a1\"}]}";
 
-    /** @throws IllegalArgumentException if any poll is invalid, so that none of them runs */
+    /** @throws BadRequestException if any poll is invalid, so that none of them runs */
     static List<BatchedPoll> allOf(Call call) {
         return Input.ofBody(call, EXAMPLE, "polls").objects("polls", "lock", "worker", "fencingToken", "ended").stream()
                 .map(BatchedPoll::of)
@@ -23,8 +24,7 @@ record BatchedPoll(String lock, String worker, Set<Long> tokens, boolean hasEnde
     private static BatchedPoll of(Input poll) {
         return new BatchedPoll(
                 poll.text("lock")
-                        .orElseThrow(
-                                () -> new IllegalArgumentException("a poll has no lock; send for example " + EXAMPLE)),
+                        .orElseThrow(() -> new BadRequestException("a poll has no lock; send for example " + EXAMPLE)),
                 WorkerHeaders.checkId("worker", poll.text("worker").orElse("")),
                 poll.number("fencingToken").map(Set::of).orElse(Set.of()),
                 poll.truth("ended").orElse(false));

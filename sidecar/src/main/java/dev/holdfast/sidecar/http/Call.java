@@ -1,7 +1,9 @@
 package dev.holdfast.sidecar.http;
 
+import dev.holdfast.sidecar.request.BadRequestException;
 import io.vertx.core.Context;
 import io.vertx.core.Future;
+import io.vertx.core.MultiMap;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpHeaders;
@@ -134,6 +136,11 @@ final class Call {
         return awaitsBody;
     }
 
+    /** The parameters of the query, decoded. Netty refuses an invalid percent-encoding. */
+    MultiMap query() {
+        return BadRequestException.ifRefused(request::params);
+    }
+
     /** A parameter of the path, decoded. */
     String parameter(String name) {
         for (int i = 0; i < names.size(); i++) {
@@ -166,12 +173,12 @@ final class Call {
         }
     }
 
-    /** Runs an action, and answers with a problem if it throws. */
+    /** Runs an action. Responds with status 400 if the action refuses the request, and with 500 if it has a bug. */
     void run(Consumer<Call> action) {
         assert Context.isOnEventLoopThread();
         try {
             action.accept(this);
-        } catch (IllegalArgumentException e) {
+        } catch (BadRequestException e) {
             refuse(new Problem(400, "Bad Request", String.valueOf(e.getMessage())));
         } catch (RuntimeException e) {
             fail(e);

@@ -1,6 +1,7 @@
 package dev.holdfast.sidecar.http;
 
 import dev.holdfast.sidecar.mutex.Key;
+import dev.holdfast.sidecar.request.BadRequestException;
 import io.vertx.core.json.JsonObject;
 import java.time.Duration;
 import java.util.Optional;
@@ -8,8 +9,8 @@ import java.util.regex.Pattern;
 
 /**
  * The body of a call of Dapr's lock API. Dapr reads it as Protobuf's JSON, in which each field has two names, and a
- * whole number may have quotes, an exponent or zeros after a point. Each mistake causes an {@link
- * IllegalArgumentException} that says what is allowed.
+ * whole number may have quotes, an exponent or zeros after a point. Each mistake causes a {@link
+ * BadRequestException} that says what is allowed.
  */
 record DaprBody(JsonObject json) {
 
@@ -37,12 +38,12 @@ record DaprBody(JsonObject json) {
             default -> 0;
         };
         if (seconds < 1 || seconds > Integer.MAX_VALUE || seconds != Math.rint(seconds)) {
-            throw new IllegalArgumentException("expiryInSeconds is " + Input.shown(value)
+            throw new BadRequestException("expiryInSeconds is " + Input.shown(value)
                     + "; give a whole number from 1 to " + Integer.MAX_VALUE);
         }
         Duration expiry = Duration.ofSeconds((long) seconds);
         if (maxHold.isPresent() && expiry.compareTo(maxHold.get()) > 0) {
-            throw new IllegalArgumentException("expiryInSeconds is " + expiry.toSeconds()
+            throw new BadRequestException("expiryInSeconds is " + expiry.toSeconds()
                     + ", above the lock's maxHold; give at most "
                     + maxHold.get().toSeconds() + ", or raise maxHold");
         }
@@ -52,10 +53,10 @@ record DaprBody(JsonObject json) {
     private String text(String name, String protoName) {
         Object value = value(name, protoName);
         if (!(value instanceof String text)) {
-            throw new IllegalArgumentException(name + " is " + value + "; give a text in quotes");
+            throw new BadRequestException(name + " is " + value + "; give a text in quotes");
         }
         if (text.isEmpty()) {
-            throw new IllegalArgumentException(name + " is empty; give a text");
+            throw new BadRequestException(name + " is empty; give a text");
         }
         Key.requireUnicode(name, text);
         return text;
@@ -70,7 +71,7 @@ record DaprBody(JsonObject json) {
         if (other != null) {
             return other;
         }
-        throw new IllegalArgumentException(
+        throw new BadRequestException(
                 name + " is missing from the fields " + json.fieldNames() + "; send for example " + EXAMPLE);
     }
 }

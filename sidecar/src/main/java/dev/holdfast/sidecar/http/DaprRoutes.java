@@ -10,6 +10,7 @@ import dev.holdfast.sidecar.mutex.KeyLease.ReleaseResult;
 import dev.holdfast.sidecar.mutex.Mutex;
 import dev.holdfast.sidecar.mutex.Mutex.Outcome;
 import dev.holdfast.sidecar.mutex.Mutex.Terms;
+import dev.holdfast.sidecar.request.BadRequestException;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.time.Duration;
@@ -148,7 +149,7 @@ final class DaprRoutes {
             }
             try {
                 action.on(call, store, DaprBody.of(call));
-            } catch (IllegalArgumentException e) {
+            } catch (BadRequestException e) {
                 call.refuse(error(400, "ERR_MALFORMED_REQUEST", String.valueOf(e.getMessage())));
             }
         };

@@ -1,5 +1,6 @@
 package dev.holdfast.sidecar.http;
 
+import dev.holdfast.sidecar.request.BadRequestException;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.json.DecodeException;
 import io.vertx.core.json.JsonObject;
@@ -11,7 +12,7 @@ import java.util.Optional;
 
 /**
  * Reads the bytes of paths and bodies. It refuses those that are not UTF-8, because a lenient decoder would make one key
- * of different ones. Each mistake causes an {@link IllegalArgumentException} that says what to send.
+ * of different ones. Each mistake causes a {@link BadRequestException} that says what to send.
  */
 final class Decoding {
 
@@ -38,7 +39,7 @@ final class Decoding {
             next += isEscape ? 3 : 1;
         }
         return utf8(bytes.flip())
-                .orElseThrow(() -> new IllegalArgumentException("the " + name
+                .orElseThrow(() -> new BadRequestException("the " + name
                         + " is not UTF-8; percent-encode its UTF-8 bytes, for example ä as %C3%A4 and not as %E4"));
     }
 
@@ -55,7 +56,7 @@ final class Decoding {
         if (from + 2 > sent.length()
                 || !HexFormat.isHexDigit(sent.charAt(from))
                 || !HexFormat.isHexDigit(sent.charAt(from + 1))) {
-            throw new IllegalArgumentException("the " + name
+            throw new BadRequestException("the " + name
                     + " has a percent sign without two hexadecimal digits after it; write a percent sign as %25");
         }
         return HexFormat.fromHexDigits(sent, from, from + 2);
@@ -72,13 +73,13 @@ final class Decoding {
         }
         String text = text(body).replace("\uFEFF", "").strip();
         try {
-            return text.isEmpty() ? new JsonObject() : body.toJsonObject();
+            return text.isEmpty() ? new JsonObject() : BadRequestException.ifRefused(body::toJsonObject);
         } catch (DecodeException | ClassCastException e) {
             // A shell may have removed the quotes, which the caller sees only here.
             String shown = text.codePointCount(0, text.length()) > SHOWN
                     ? text.substring(0, text.offsetByCodePoints(0, SHOWN)) + "…"
                     : text;
-            throw new IllegalArgumentException(
+            throw new BadRequestException(
                     "the body is not a JSON object, but " + shown + "; send for example " + example, e);
         }
     }
@@ -90,7 +91,7 @@ final class Decoding {
             return body.toString(StandardCharsets.UTF_16);
         }
         return utf8(ByteBuffer.wrap(body.getBytes()))
-                .orElseThrow(() -> new IllegalArgumentException("the body is not UTF-8; encode the JSON as UTF-8"));
+                .orElseThrow(() -> new BadRequestException("the body is not UTF-8; encode the JSON as UTF-8"));
     }
 
     private static Optional<String> utf8(ByteBuffer bytes) {

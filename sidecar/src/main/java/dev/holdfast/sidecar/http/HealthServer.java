@@ -97,7 +97,7 @@ public final class HealthServer {
         Optional<String> why = obstacle.get();
         if (why.isPresent()) {
             answer(call, why);
-        } else if (mayStart() || !call.request().params().contains("wait")) {
+        } else if (mayStart() || !call.query().contains("wait")) {
             answerStart(call);
         } else if (call.mayWait()) {
             LockEvents.await(call, awaited, this::mayStart, LONGEST_WAIT, () -> {

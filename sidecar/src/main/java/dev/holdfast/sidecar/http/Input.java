@@ -2,6 +2,7 @@ package dev.holdfast.sidecar.http;
 
 import dev.holdfast.contract.DurationText;
 import dev.holdfast.redlock.LeaseTiming;
+import dev.holdfast.sidecar.request.BadRequestException;
 import io.vertx.core.MultiMap;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
@@ -12,7 +13,7 @@ import java.util.Optional;
 import java.util.regex.Pattern;
 
 /**
- * The query parameters of a call, or the fields of its body. Each mistake causes an {@link IllegalArgumentException}
+ * The query parameters of a call, or the fields of its body. Each mistake causes a {@link BadRequestException}
  * that says what is allowed. An unknown name is a mistake too. Otherwise a call with a misspelt field would run with
  * defaults.
  */
@@ -30,7 +31,7 @@ final class Input {
         this.values = values;
         for (String name : values.fieldNames()) {
             if (!known.contains(name)) {
-                throw new IllegalArgumentException("unknown " + kind + " \"" + name + "\"; known: "
+                throw new BadRequestException("unknown " + kind + " \"" + name + "\"; known: "
                         + (known.isEmpty() ? "none" : String.join(", ", known)));
             }
         }
@@ -40,10 +41,10 @@ final class Input {
     static Input ofQuery(Call call, String... known) {
         JsonObject values = new JsonObject();
         if (call.request().query() != null) {
-            MultiMap query = call.request().params();
+            MultiMap query = call.query();
             for (String name : query.names()) {
                 if (query.getAll(name).size() > 1) {
-                    throw new IllegalArgumentException("query parameter " + name + " is given twice; give it once");
+                    throw new BadRequestException("query parameter " + name + " is given twice; give it once");
                 }
                 values.put(name, query.get(name));
             }
@@ -66,7 +67,7 @@ final class Input {
         return switch (value) {
             case null -> Optional.empty();
             case String text -> Optional.of(text);
-            default -> throw new IllegalArgumentException(name + " is " + value + "; give a text in quotes");
+            default -> throw new BadRequestException(name + " is " + value + "; give a text in quotes");
         };
     }
 
@@ -75,7 +76,7 @@ final class Input {
         if (values.getValue(name) instanceof JsonArray list && list.stream().allMatch(String.class::isInstance)) {
             return list.stream().map(String.class::cast).toList();
         }
-        throw new IllegalArgumentException(name + " must be a list of texts, such as [\"a\",\"b\"]");
+        throw new BadRequestException(name + " must be a list of texts, such as [\"a\",\"b\"]");
     }
 
     /**
@@ -90,8 +91,7 @@ final class Input {
                     .map(each -> new Input((JsonObject) each, "field", fields))
                     .toList();
         }
-        throw new IllegalArgumentException(
-                name + " must be a list of objects with the fields " + String.join(", ", known));
+        throw new BadRequestException(name + " must be a list of objects with the fields " + String.join(", ", known));
     }
 
     /** Also {@code 7.0}, as languages without integers write it, and {@code "7"}, as protobuf and shell scripts do. */
@@ -104,7 +104,7 @@ final class Input {
             case Double number
             when number == Math.rint(number) && Math.abs(number) < 0x1p53 -> Optional.of(number.longValue());
             case String text when text.matches("\\d{1,18}") -> Optional.of(Long.parseLong(text));
-            default -> throw new IllegalArgumentException(name + " is " + shown(value) + "; give a whole number");
+            default -> throw new BadRequestException(name + " is " + shown(value) + "; give a whole number");
         };
     }
 
@@ -114,7 +114,7 @@ final class Input {
                 .map(value -> switch (value.toString().toLowerCase(Locale.ROOT)) {
                     case "true", "1" -> true;
                     case "false", "0" -> false;
-                    default -> throw new IllegalArgumentException(name + " is \"" + value + "\"; allowed: true, false");
+                    default -> throw new BadRequestException(name + " is \"" + value + "\"; allowed: true, false");
                 });
     }
 
@@ -148,13 +148,13 @@ final class Input {
             duration =
                     DurationText.parse(CLOCK_TIME.matcher(String.valueOf(value)).replaceFirst("$1h$2m$3s"));
         } catch (IllegalArgumentException e) {
-            throw new IllegalArgumentException(name + ": " + e.getMessage(), e);
+            throw new BadRequestException(name + ": " + e.getMessage(), e);
         }
         boolean isTooLong = duration.compareTo(most) > 0;
         if (isTooLong || duration.compareTo(least) < 0) {
             String longest = most.toMillisPart() == 0 ? most.toSeconds() + "s" : most.toMillis() + "ms";
-            throw new IllegalArgumentException(name + " is " + value + "; allowed: " + least.toMillis() + "ms to "
-                    + longest + (isTooLong ? ifTooLong : ""));
+            throw new BadRequestException(name + " is " + value + "; allowed: " + least.toMillis() + "ms to " + longest
+                    + (isTooLong ? ifTooLong : ""));
         }
         return Optional.of(duration);
     }

@@ -5,6 +5,7 @@ import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Leadership;
 import dev.holdfast.sidecar.http.EventStream.State;
 import dev.holdfast.sidecar.mutex.Mutex;
+import dev.holdfast.sidecar.request.BadRequestException;
 import dev.holdfast.sidecar.workers.Workers;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
@@ -88,10 +89,10 @@ final class LeaderRoutes {
         Optional<String> until = query.text("until");
         Optional<Duration> timeout = query.duration("timeout", Input.SHORTEST, Input.LONGEST_WAIT);
         if (until.isEmpty() && timeout.isPresent()) {
-            throw new IllegalArgumentException("timeout is for ?until=held only");
+            throw new BadRequestException("timeout is for ?until=held only");
         }
         if (until.isPresent() && !until.get().equals("held")) {
-            throw new IllegalArgumentException("until is \"" + until.get() + "\"; allowed: held");
+            throw new BadRequestException("until is \"" + until.get() + "\"; allowed: held");
         }
         if (until.isEmpty() || call.worker().isPresent()) {
             poll(call, lock, _ -> 200);

@@ -15,6 +15,7 @@ import dev.holdfast.sidecar.mutex.KeyLease;
 import dev.holdfast.sidecar.mutex.Mutex;
 import dev.holdfast.sidecar.mutex.Mutex.Outcome;
 import dev.holdfast.sidecar.mutex.Mutex.Terms;
+import dev.holdfast.sidecar.request.BadRequestException;
 import io.vertx.core.http.HttpHeaders;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
@@ -164,10 +165,10 @@ final class MutexRoutes {
             case "vanished" -> Contender.WHILE_VANISHED;
             case "overdue" -> Contender.WHILE_OVERDUE;
             default ->
-                throw new IllegalArgumentException("waitFor is \"" + waitFor.get() + "\"; allowed: vanished, overdue");
+                throw new BadRequestException("waitFor is \"" + waitFor.get() + "\"; allowed: vanished, overdue");
         };
         if (wait.isPresent()) {
-            throw new IllegalArgumentException("use either wait or waitFor, not both");
+            throw new BadRequestException("use either wait or waitFor, not both");
         }
         return patience;
     }

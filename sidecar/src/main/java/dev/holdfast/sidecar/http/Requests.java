@@ -4,6 +4,7 @@ import dev.holdfast.redlock.Tick;
 import dev.holdfast.sidecar.mutex.Key;
 import dev.holdfast.sidecar.mutex.Mutex.Outcome;
 import dev.holdfast.sidecar.mutex.Mutex.Terms;
+import dev.holdfast.sidecar.request.BadRequestException;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -33,7 +34,7 @@ final class Requests {
     /** The oldest first. */
     private final SequencedMap<Digest, Ended> ended = new LinkedHashMap<>();
 
-    /** @throws IllegalArgumentException if the text is no id. The message says what is allowed */
+    /** @throws BadRequestException if the text is no id. The message says what is allowed */
     static Digest id(String lock, Key key, String text) {
         return Digest.of(lock, key, checked(text));
     }
@@ -48,8 +49,7 @@ final class Requests {
 
     private static String checked(String text) {
         if (!ID.matcher(text).matches()) {
-            throw new IllegalArgumentException(
-                    "requestId is \"" + text + "\"; use 1 to 64 letters, digits, '-' and '_'");
+            throw new BadRequestException("requestId is \"" + text + "\"; use 1 to 64 letters, digits, '-' and '_'");
         }
         return text;
     }

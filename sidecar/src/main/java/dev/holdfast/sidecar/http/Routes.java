@@ -1,6 +1,7 @@
 package dev.holdfast.sidecar.http;
 
 import dev.holdfast.connections.ConnectionLimiter;
+import dev.holdfast.sidecar.request.BadRequestException;
 import io.netty.handler.codec.http.TooLongHttpHeaderException;
 import io.netty.handler.codec.http.TooLongHttpLineException;
 import io.vertx.core.Context;
@@ -20,7 +21,7 @@ import java.util.function.Function;
 import java.util.stream.Collectors;
 
 /**
- * The routes of one server. If an action throws an {@link IllegalArgumentException}, the server answers with status 400
+ * The routes of one server. If an action throws a {@link BadRequestException}, the server answers with status 400
  * and the message. Use it on the server's event loop only.
  *
  * <p>Vert.x has a router, but its regular expressions took a quarter of the event loop's time.

@@ -1,6 +1,7 @@
 package dev.holdfast.sidecar.http;
 
 import dev.holdfast.redlock.election.Election;
+import dev.holdfast.sidecar.request.BadRequestException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -25,7 +26,7 @@ final class ShardRoutes {
 
     /** Asking is joining. A refused call does not count, so it checks its input first. */
     static void state(Call call, ShardState lock) {
-        if (call.request().query() != null && call.request().params().contains("until")) {
+        if (call.request().query() != null && call.query().contains("until")) {
             String detail = "until is for mode Leader; " + advice(lock.shards().lock());
             call.refuse(new Problem(400, "Bad Request", detail).withCode(HAS_SHARDS));
             return;
@@ -80,7 +81,7 @@ final class ShardRoutes {
         } else if (shard.isEmpty() && token.isEmpty()) {
             handOver(call, lock, standDown);
         } else {
-            throw new IllegalArgumentException((shard.isEmpty() ? "shard" : "fencingToken") + " is missing; send "
+            throw new BadRequestException((shard.isEmpty() ? "shard" : "fencingToken") + " is missing; send "
                     + ONE_SHARD + " to release one shard, or {} to hand over all");
         }
     }
@@ -88,7 +89,7 @@ final class ShardRoutes {
     private static void release(Call call, ShardState lock, long shard, long token, Optional<Duration> standDown) {
         List<Election> elections = lock.shards().elections();
         if (shard < 0 || shard >= elections.size()) {
-            throw new IllegalArgumentException("shard is " + shard + "; allowed: 0 to " + (elections.size() - 1));
+            throw new BadRequestException("shard is " + shard + "; allowed: 0 to " + (elections.size() - 1));
         }
         Election election = elections.get((int) shard);
         if (!lock.workers().takesShardsAfter(call, election, (int) shard, token)) {

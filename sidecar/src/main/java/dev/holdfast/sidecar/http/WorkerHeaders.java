@@ -1,5 +1,6 @@
 package dev.holdfast.sidecar.http;
 
+import dev.holdfast.sidecar.request.BadRequestException;
 import io.vertx.core.http.HttpServerRequest;
 import java.util.Optional;
 import java.util.Set;
@@ -25,7 +26,7 @@ record WorkerHeaders(String id, Set<Long> tokens) {
     /**
      * Empty for a request without an id.
      *
-     * @throws IllegalArgumentException if a header is invalid; the message says what to send
+     * @throws BadRequestException if a header is invalid; the message says what to send
      */
     static Optional<WorkerHeaders> of(HttpServerRequest request) {
         return Optional.ofNullable(request.getHeader(WORKER))
@@ -38,10 +39,10 @@ record WorkerHeaders(String id, Set<Long> tokens) {
         return new WorkerHeaders(id, each.map(WorkerHeaders::token).collect(Collectors.toUnmodifiableSet()));
     }
 
-    /** Returns the id, or throws an {@link IllegalArgumentException} that begins with the name. */
+    /** Returns the id, or throws a {@link BadRequestException} that begins with the name. */
     static String checkId(String name, String id) {
         if (!ID.matcher(id).matches()) {
-            throw new IllegalArgumentException(
+            throw new BadRequestException(
                     name + " is invalid; send a random id of 1 to 64 letters, digits, hyphens and underscores");
         }
         return id;
@@ -49,7 +50,7 @@ record WorkerHeaders(String id, Set<Long> tokens) {
 
     private static long token(String text) {
         if (!TOKEN.matcher(text.strip()).matches()) {
-            throw new IllegalArgumentException(
+            throw new BadRequestException(
                     TOKENS + " is invalid; send up to " + MOST_TOKENS + " fencing tokens, separated by commas");
         }
         return Long.parseLong(text.strip());

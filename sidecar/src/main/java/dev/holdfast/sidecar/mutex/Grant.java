@@ -4,6 +4,7 @@ import dev.holdfast.redlock.Lease.Renewal;
 import dev.holdfast.sidecar.mutex.KeyLease.Ending;
 import dev.holdfast.sidecar.mutex.KeyLease.ReleaseResult;
 import dev.holdfast.sidecar.mutex.Mutex.Terms;
+import dev.holdfast.sidecar.request.BadRequestException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Optional;
@@ -44,7 +45,7 @@ public sealed interface Grant permits KeyLease, KeyGroup {
      *
      * @param longer the new lease duration; absent: as before
      * @return {@link Renewal.Missed} if too few nodes answered. Then the key is still held, and the engine tries again
-     * @throws IllegalArgumentException if the duration does not fit the lock or its node set. The message says what to change
+     * @throws BadRequestException if the duration does not fit the lock or its node set. The message says what to change
      */
     CompletableFuture<Renewal> renew(Optional<Duration> longer);
 

@@ -1,5 +1,6 @@
 package dev.holdfast.sidecar.mutex;
 
+import dev.holdfast.sidecar.request.BadRequestException;
 import java.net.URLDecoder;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
@@ -24,12 +25,12 @@ public record Key(String text) {
     /**
      * Checks the text.
      *
-     * @throws IllegalArgumentException if the key is empty or not Unicode. The message says what is allowed
+     * @throws BadRequestException if the key is empty or not Unicode. The message says what is allowed
      */
     public Key {
         requireUnicode("the key", text);
         if (text.isEmpty()) {
-            throw new IllegalArgumentException("the key is empty; name what you lock, such as the id of an order");
+            throw new BadRequestException("the key is empty; name what you lock, such as the id of an order");
         }
         if (stored(text).length() > LONGEST) {
             text = "sha256:" + sha256(text);
@@ -49,12 +50,12 @@ public record Key(String text) {
      * Refuses half of a surrogate pair. UTF-8 has no bytes for it, so different texts would become the same name.
      *
      * @param what begins the message
-     * @throws IllegalArgumentException if the text contains one
+     * @throws BadRequestException if the text contains one
      */
     public static void requireUnicode(String what, String text) {
         for (int i = 0; i < text.length(); i += Character.charCount(text.codePointAt(i))) {
             if (Character.getType(text.codePointAt(i)) == Character.SURROGATE) {
-                throw new IllegalArgumentException(what + " is not UTF-8, because it contains half of a surrogate pair;"
+                throw new BadRequestException(what + " is not UTF-8, because it contains half of a surrogate pair;"
                         + " send whole characters, or encode binary data as hexadecimal digits");
             }
         }

@@ -5,6 +5,7 @@ import dev.holdfast.redlock.Lease.Renewal;
 import dev.holdfast.sidecar.mutex.KeyLease.Ending;
 import dev.holdfast.sidecar.mutex.KeyLease.ReleaseResult;
 import dev.holdfast.sidecar.mutex.Mutex.Terms;
+import dev.holdfast.sidecar.request.BadRequestException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Comparator;
@@ -38,7 +39,7 @@ public final class KeyGroup implements Grant {
      * Returns the distinct keys in the order in which they are acquired. The order must never change, or sidecars of two
      * versions could wait for each other.
      *
-     * @throws IllegalArgumentException if there are none, or too many
+     * @throws BadRequestException if there are none, or too many
      */
     public static List<Key> sorted(List<Key> keys) {
         List<Key> sorted = keys.stream()
@@ -46,8 +47,7 @@ public final class KeyGroup implements Grant {
                 .sorted(Comparator.comparing(Key::stored))
                 .toList();
         if (sorted.isEmpty() || sorted.size() > MOST_KEYS) {
-            throw new IllegalArgumentException(
-                    "the request names " + sorted.size() + " keys; allowed: 1 to " + MOST_KEYS);
+            throw new BadRequestException("the request names " + sorted.size() + " keys; allowed: 1 to " + MOST_KEYS);
         }
         return sorted;
     }
@@ -116,7 +116,7 @@ public final class KeyGroup implements Grant {
     @Override
     public CompletableFuture<ReleaseResult> release(Optional<Duration> keepFor) {
         if (keepFor.isPresent()) {
-            throw new IllegalArgumentException("keepFor is only for a single key; release this lease without it");
+            throw new BadRequestException("keepFor is only for a single key; release this lease without it");
         }
         return worstOf(
                 member -> member.release(keepFor), BinaryOperator.<ReleaseResult>maxBy(Comparator.naturalOrder()));

@@ -9,6 +9,7 @@ import dev.holdfast.redlock.LeaseEvent;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.Tick;
 import dev.holdfast.sidecar.mutex.Mutex.Terms;
+import dev.holdfast.sidecar.request.BadRequestException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Collections;
@@ -224,14 +225,14 @@ public final class KeyLease implements Grant {
         }
         Duration longest = longestLease.get();
         if (longer.filter(asked -> asked.compareTo(longest) > 0).isPresent()) {
-            throw new IllegalArgumentException(
+            throw new BadRequestException(
                     "leaseDuration " + DurationText.format(longer.get())
                             + " is above the maxLeaseDuration " + DurationText.format(longest)
                             + " of the lock or its node set; shorten leaseDuration, and renew the lease for as long as you need the key");
         }
         // The limit may have been lowered since the last request.
-        CompletableFuture<Renewal> renewal =
-                lease.renew(Collections.min(List.of(longer.orElse(leaseDuration), longest)));
+        Duration allowed = Collections.min(List.of(longer.orElse(leaseDuration), longest));
+        CompletableFuture<Renewal> renewal = BadRequestException.ifRefused(() -> lease.renew(allowed));
         leaseDuration = longer.orElse(leaseDuration);
         renewedAt = environment.now();
         save();

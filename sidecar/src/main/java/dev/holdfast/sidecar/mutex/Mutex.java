@@ -10,6 +10,7 @@ import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.Redlock.Inspection;
 import dev.holdfast.redlock.SavedLeases;
 import dev.holdfast.redlock.Tick;
+import dev.holdfast.sidecar.request.BadRequestException;
 import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -130,14 +131,14 @@ public final class Mutex {
      * This process then renews the longest lease until that time has passed. A shorter lease would end sooner after a
      * fault, of which an owner never learns.
      *
-     * @throws IllegalArgumentException if the lease is too short or too long. The message says what is allowed
+     * @throws BadRequestException if the lease is too short or too long. The message says what is allowed
      */
     public CompletableFuture<Outcome> acquire(Key key, Terms terms, Caller caller) {
         Lock asked = lock;
         boolean spansLeases =
                 caller.kind() == Caller.Kind.OWNER && terms.leaseDuration().compareTo(longestLease) > 0;
         Lock of = lockOf(key, spansLeases ? longestLease : terms.leaseDuration());
-        redlock.check(of);
+        BadRequestException.ifRefused(() -> redlock.check(of));
         if (leases.isStopping()) {
             return CompletableFuture.completedFuture(new Outcome.Stopping());
         }
@@ -171,7 +172,7 @@ public final class Mutex {
      * Acquires all of these keys, or none. The wait of the terms covers all of them. If the caller cancels the future, the
      * wait ends, and the keys are released.
      *
-     * @throws IllegalArgumentException if the lock allows several holders, or if the lease or the number of keys is out
+     * @throws BadRequestException if the lock allows several holders, or if the lease or the number of keys is out
      *     of range. The message says what is allowed
      */
     public CompletableFuture<Outcome> acquireAll(List<Key> keys, Terms terms, Caller caller) {
@@ -179,9 +180,9 @@ public final class Mutex {
         SequencedMap<Key, Lock> locks = new LinkedHashMap<>();
         for (Key key : KeyGroup.sorted(keys)) {
             Lock of = lockOf(key, terms.leaseDuration());
-            redlock.check(of);
+            BadRequestException.ifRefused(() -> redlock.check(of));
             if (of.holders() > 1) {
-                throw new IllegalArgumentException("lock \"" + lock() + "\" has " + of.holders()
+                throw new BadRequestException("lock \"" + lock() + "\" has " + of.holders()
                         + " holders for each key; several keys at once need a lock with holders: 1");
             }
             locks.put(key, of);
@@ -267,8 +268,9 @@ public final class Mutex {
 
     private Lock lockOf(Key key, Duration leaseDuration) {
         Lock now = lock;
-        return new Lock(
-                now.name() + '/' + key.stored(), leaseDuration, now.lockDelay(), now.maxHold(), now.holders(), false);
+        String name = now.name() + '/' + key.stored(); // The engine limits its length.
+        return BadRequestException.ifRefused(
+                () -> new Lock(name, leaseDuration, now.lockDelay(), now.maxHold(), now.holders(), false));
     }
 
     /** Passes the events of a lease to the key that the result has created. */

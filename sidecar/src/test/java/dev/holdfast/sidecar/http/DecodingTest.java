@@ -7,6 +7,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.holdfast.sidecar.request.BadRequestException;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.json.JsonObject;
 import java.util.Arrays;
@@ -42,7 +43,7 @@ class DecodingTest {
     })
     void explainsAWrongSegment(String sent, String cause) {
         assertThatThrownBy(() -> Decoding.segment("key", sent))
-                .isInstanceOf(IllegalArgumentException.class)
+                .isInstanceOf(BadRequestException.class)
                 .hasMessageStartingWith("the key ")
                 .hasMessageContaining(cause);
     }

@@ -1,8 +1,9 @@
 package dev.holdfast.sidecar.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
+import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
+import dev.holdfast.sidecar.request.BadRequestException;
 import java.util.List;
 import java.util.Random;
 import java.util.Set;
@@ -42,7 +43,7 @@ class WorkerHeadersTest {
         for (int i = 0; i < 2_000; i++) {
             String id = text(OF_IDS, random.nextInt(4)) + text(" =,.\n\0ä٣", 1) + text(OF_IDS, random.nextInt(4));
 
-            assertThatIllegalArgumentException()
+            assertThatExceptionOfType(BadRequestException.class)
                     .isThrownBy(() -> WorkerHeaders.parse(id, ""))
                     .withMessageStartingWith("Holdfast-Worker is invalid");
         }
@@ -51,19 +52,21 @@ class WorkerHeadersTest {
     @ParameterizedTest
     @ValueSource(ints = {0, 65})
     void idOfAnotherLengthIsRefused(int length) {
-        assertThatIllegalArgumentException().isThrownBy(() -> WorkerHeaders.parse("a".repeat(length), ""));
+        assertThatExceptionOfType(BadRequestException.class)
+                .isThrownBy(() -> WorkerHeaders.parse("a".repeat(length), ""));
     }
 
     @ParameterizedTest
     @ValueSource(strings = {",", "1,", "1 2", "-1", "+1", "1.0", "1e3", "٣", "99999999999999999999"})
     void anythingButAListOfTokensIsRefused(String tokens) {
-        assertThatIllegalArgumentException()
+        assertThatExceptionOfType(BadRequestException.class)
                 .isThrownBy(() -> WorkerHeaders.parse("a", tokens))
                 .withMessageStartingWith("Holdfast-Tokens is invalid");
     }
 
     @Test
     void tooManyTokensAreRefused() {
-        assertThatIllegalArgumentException().isThrownBy(() -> WorkerHeaders.parse("a", "1,".repeat(128) + "1"));
+        assertThatExceptionOfType(BadRequestException.class)
+                .isThrownBy(() -> WorkerHeaders.parse("a", "1,".repeat(128) + "1"));
     }
 }

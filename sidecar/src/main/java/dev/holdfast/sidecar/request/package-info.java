@@ -1,0 +1,5 @@
+/** What the packages that check the input of a request share. */
+@NullMarked
+package dev.holdfast.sidecar.request;
+
+import org.jspecify.annotations.NullMarked;
