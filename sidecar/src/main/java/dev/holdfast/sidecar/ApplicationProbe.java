@@ -6,12 +6,12 @@ import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Election.Condition;
 import dev.holdfast.redlock.election.Leadership;
 import java.io.IOException;
-import java.net.ConnectException;
 import java.net.HttpURLConnection;
 import java.net.Proxy;
 import java.net.URI;
 import java.time.Duration;
 import java.util.Optional;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -34,7 +34,7 @@ final class ApplicationProbe implements AutoCloseable {
     private final Runnable onSuccess;
     private final Thread thread = Thread.ofVirtual().name("application-probe").unstarted(this::run);
     private AppHealth health;
-    private final boolean startsWhenHeld;
+    private final Predicate<Exception> meansStarting;
     private boolean isStarting;
     private @Nullable Boolean reported;
     private int failures;
@@ -47,18 +47,20 @@ final class ApplicationProbe implements AutoCloseable {
      *
      * @param presumedHealthy whether the application counts as healthy until the probe fails. Otherwise it counts as
      *     healthy only after the first success
-     * @param startsWhenHeld whether Kubernetes starts the application only while this pod holds the lock. Then, after a
-     *     refused connection, failures do not count until the next success. The pod must keep the lock while a container
-     *     starts or restarts, because the container does not ask again
+     * @param meansStarting whether a failure means that a container starts. Then failures do not count until the next success
      * @param onSuccess runs after each request that succeeds
      */
     ApplicationProbe(
-            Election election, AppHealth health, boolean presumedHealthy, boolean startsWhenHeld, Runnable onSuccess) {
+            Election election,
+            AppHealth health,
+            boolean presumedHealthy,
+            Predicate<Exception> meansStarting,
+            Runnable onSuccess) {
         this.onSuccess = onSuccess;
         this.election = election;
         this.health = health;
         this.reported = presumedHealthy ? true : null;
-        this.startsWhenHeld = startsWhenHeld;
+        this.meansStarting = meansStarting;
     }
 
     /** Sends the first request at once, and then one in each period. */
@@ -149,8 +151,7 @@ final class ApplicationProbe implements AutoCloseable {
 
     private synchronized void judge(Optional<Exception> failure) {
         failures = failure.isEmpty() ? 0 : failures + 1;
-        boolean isRefused = failure.filter(ConnectException.class::isInstance).isPresent();
-        isStarting = failure.isPresent() && (isStarting || (startsWhenHeld && isRefused));
+        isStarting = failure.isPresent() && (isStarting || meansStarting.test(failure.get()));
         boolean isDecided = failure.isEmpty() || (!isStarting && failures >= health.failureThreshold());
         boolean isHealthy = failure.isEmpty();
         if (isClosed || !isDecided || Boolean.valueOf(isHealthy).equals(reported)) {

@@ -2,22 +2,24 @@ package dev.holdfast.sidecar;
 
 import dev.holdfast.redlock.Standing;
 import dev.holdfast.redlock.election.Election;
+import dev.holdfast.sidecar.pod.StartPolicy;
 import dev.holdfast.sidecar.workers.WorkerReport;
 import java.util.Collections;
 import java.util.List;
+import java.util.Optional;
 
 /** Sets this pod's priority for one Leader lock to the lowest that any cause asks for. Thread-safe, and never blocks. */
 final class Priority {
 
     private final Election election;
-    private final boolean startsWhenHeld;
+    private final StartPolicy start;
     private Standing ofPod = Standing.WORKS;
     private Standing ofWorkers = Standing.WORKS;
     private Standing ofCpu = Standing.WORKS;
 
-    Priority(Election election, boolean startsWhenHeld) {
+    Priority(Election election, StartPolicy start) {
         this.election = election;
-        this.startsWhenHeld = startsWhenHeld;
+        this.start = start;
     }
 
     /** What the pod's containers show. */
@@ -26,11 +28,10 @@ final class Priority {
         apply();
     }
 
-    /** With WhenHeld, workers count for nothing, because the pod's containers would run on without the lock. */
     synchronized void onWorkers(WorkerReport report) {
-        if (!startsWhenHeld) {
-            ofWorkers =
-                    report.haveGone() ? Standing.FAILING : report.isCrashLooping() ? Standing.DEGRADED : Standing.WORKS;
+        Optional<Standing> now = start.priorityFor(report);
+        if (now.isPresent()) {
+            ofWorkers = now.get();
             apply();
         }
     }

@@ -7,6 +7,7 @@ import dev.holdfast.redlock.election.ActiveTerm;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Election.Condition;
 import dev.holdfast.sidecar.config.LockConfig;
+import dev.holdfast.sidecar.pod.StartPolicy;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -21,7 +22,7 @@ final class ServedLeader implements ServedLock {
 
     private final Election election;
     private final PreferenceRank rank;
-    private final boolean startsWhenHeld;
+    private final StartPolicy startPolicy;
     private final Runnable onHealthy;
     private volatile LockConfig config;
     private @Nullable ApplicationProbe probe;
@@ -29,12 +30,12 @@ final class ServedLeader implements ServedLock {
     private final Priority priority;
 
     /** @param onHealthy runs after each health check that succeeds */
-    ServedLeader(Election election, LockConfig config, boolean startsWhenHeld, Runnable onHealthy) {
+    ServedLeader(Election election, LockConfig config, StartPolicy startPolicy, Runnable onHealthy) {
         this.election = election;
         this.rank = new PreferenceRank(election.lock(), election::prefer);
-        this.priority = new Priority(election, startsWhenHeld);
+        this.priority = new Priority(election, startPolicy);
         this.config = config;
-        this.startsWhenHeld = startsWhenHeld;
+        this.startPolicy = startPolicy;
         this.onHealthy = onHealthy;
     }
 
@@ -67,7 +68,7 @@ final class ServedLeader implements ServedLock {
         election.suspend(config.suspend());
         rank.onPrefer(config.prefer());
         config.appHealth().ifPresent(health -> {
-            boolean presumedHealthy = startsWhenHeld || isResumed;
+            boolean presumedHealthy = startPolicy.isHealthyBeforeFirstProbe() || isResumed;
             election.allow(Condition.HEALTHY, presumedHealthy);
             startProbe(health, presumedHealthy);
         });
@@ -101,7 +102,7 @@ final class ServedLeader implements ServedLock {
     }
 
     private void startProbe(AppHealth health, boolean presumedHealthy) {
-        probe = new ApplicationProbe(election, health, presumedHealthy, startsWhenHeld, onHealthy);
+        probe = new ApplicationProbe(election, health, presumedHealthy, startPolicy::meansStarting, onHealthy);
         probe.start();
     }
 

@@ -2,16 +2,15 @@ package dev.holdfast.sidecar;
 
 import dev.holdfast.contract.ResignRequest;
 import dev.holdfast.contract.Sharing;
-import dev.holdfast.contract.Start;
 import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.Standing;
 import dev.holdfast.redlock.election.Election;
-import dev.holdfast.redlock.election.Election.Condition;
-import dev.holdfast.redlock.election.ElectionEvent;
-import dev.holdfast.redlock.election.Leadership;
 import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.sidecar.config.LockConfig;
+import dev.holdfast.sidecar.metrics.SidecarMetrics;
+import dev.holdfast.sidecar.state.SavedState;
 import dev.holdfast.sidecar.workers.WorkerReport;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
@@ -47,10 +46,25 @@ record ServedLocks(List<ServedLock> all, Map<String, Redlock> engines) {
         return all.stream().flatMap(lock -> lock.elections().stream());
     }
 
-    void start(Start start) {
-        if (start == Start.WhenHeld) {
-            takeInOrder(leaders());
+    /** Resumes the leases of the last process. It waits for no Redis node. */
+    SavedState.Resumed resume(SidecarMetrics metrics) {
+        List<String> led = new ArrayList<>();
+        long keys = 0;
+        long shards = 0;
+        for (ServedLock lock : all) {
+            long resumed = lock.resume();
+            metrics.resumed(lock.name(), resumed);
+            switch (lock) {
+                case ServedLeader _ when resumed > 0 -> led.add(lock.name());
+                case ServedLeader _ -> {}
+                case ServedMutex _ -> keys += resumed;
+                case ServedShards _ -> shards += resumed;
+            }
         }
+        return new SavedState.Resumed(led, keys, shards);
+    }
+
+    void start() {
         List<Shards> sharded = only(ServedShards.class)
                 .map(ServedShards::shards)
                 .sorted(Comparator.comparing(Shards::lock))
@@ -67,28 +81,6 @@ record ServedLocks(List<ServedLock> all, Map<String, Redlock> engines) {
         for (Shards lock : locks) {
             lock.spreadAfter(earlier);
             earlier += lock.elections().size();
-        }
-    }
-
-    /**
-     * Acquires locks in the order of their names. If this pod loses one, it hands over all later ones. So two pods
-     * never wait for each other's locks.
-     */
-    static void takeInOrder(List<Election> elections) {
-        List<Election> ordered =
-                elections.stream().sorted(Comparator.comparing(Election::lock)).toList();
-        for (int i = 0; i + 1 < ordered.size(); i++) {
-            Election next = ordered.get(i + 1);
-            // An earlier lock that was resumed is held already, although its event is still to come.
-            next.allow(Condition.IN_ORDER, ordered.get(i).leadership() instanceof Leadership.Leading);
-            // The next election hands over as well, and its own event then stops the one after it.
-            ordered.get(i).observe(event -> {
-                switch (event) {
-                    case ElectionEvent.Acquired _ -> next.allow(Condition.IN_ORDER, true);
-                    case ElectionEvent.HandingOver _, ElectionEvent.Lost _ -> next.allow(Condition.IN_ORDER, false);
-                    default -> {}
-                }
-            });
         }
     }
 
@@ -124,8 +116,8 @@ record ServedLocks(List<ServedLock> all, Map<String, Redlock> engines) {
         only(ServedLeader.class).forEach(lock -> lock.onLabels(labels));
     }
 
-    /** Sets what the pod's containers show, for all Leader locks. */
-    void stand(Standing ofPod) {
+    /** Sets the priority that the pod's containers earn it, for all Leader locks. */
+    void setPriority(Standing ofPod) {
         only(ServedLeader.class).forEach(lock -> lock.priority().onPod(ofPod));
     }
 

@@ -10,6 +10,9 @@ import dev.holdfast.sidecar.kubernetes.Containers;
 import dev.holdfast.sidecar.kubernetes.OwnPod;
 import dev.holdfast.sidecar.kubernetes.PodConditions;
 import dev.holdfast.sidecar.mutex.Leases;
+import dev.holdfast.sidecar.pod.PodEnd;
+import dev.holdfast.sidecar.pod.StartPolicy;
+import dev.holdfast.sidecar.state.SavedState;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.Collections;
@@ -34,7 +37,7 @@ record Shutdown(
         Optional<PodConditions> conditions,
         PodEnd end,
         SavedState state,
-        boolean startsWhenHeld) {
+        StartPolicy startPolicy) {
 
     private static final Logger log = LoggerFactory.getLogger("holdfast");
 
@@ -132,7 +135,7 @@ record Shutdown(
         if (isTrueInTime(hasEnded.copy(), signal)) {
             releaseAll();
         } else {
-            Duration left = end.untilRelease(signal, startsWhenHeld);
+            Duration left = end.untilRelease(signal, startPolicy.mayWorkWithoutPolling());
             environment.after(left.toNanos(), () -> killed.complete(null));
             locks.engines().values().forEach(engine -> engine.expireAfter(left));
             if (hasEnded.isDone() && !hasEnded.join() && end.isKilledSoon() && outlastsPod()) {

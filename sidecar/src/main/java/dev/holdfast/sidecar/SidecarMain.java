@@ -3,14 +3,12 @@ package dev.holdfast.sidecar;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.contract.ResignRequest;
 import dev.holdfast.contract.SidecarVariables;
-import dev.holdfast.contract.Start;
 import dev.holdfast.redlock.Environment;
 import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.RedlockObserver;
 import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.redlock.Tick;
 import dev.holdfast.redlock.election.Election;
-import dev.holdfast.redlock.election.ElectionEvent;
 import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.sidecar.config.ClusterIps;
@@ -28,6 +26,12 @@ import dev.holdfast.sidecar.kubernetes.PodConditions;
 import dev.holdfast.sidecar.metrics.SidecarMetrics;
 import dev.holdfast.sidecar.mutex.Leases;
 import dev.holdfast.sidecar.mutex.Mutex;
+import dev.holdfast.sidecar.pod.CpuWatch;
+import dev.holdfast.sidecar.pod.PodEnd;
+import dev.holdfast.sidecar.pod.PodWatch;
+import dev.holdfast.sidecar.pod.StartPolicy;
+import dev.holdfast.sidecar.state.SavedState;
+import dev.holdfast.sidecar.state.SeenWorkers;
 import dev.holdfast.sidecar.workers.WorkerReport;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
@@ -49,6 +53,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.IntConsumer;
+import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -72,6 +77,7 @@ public final class SidecarMain {
                     + " as a copy by kubectl debug does; to debug a pod with its locks, run kubectl debug without --copy-to";
 
     private final SidecarConfig config;
+    private final StartPolicy startPolicy;
     private final EarlySocket sockets;
 
     /** Callbacks run on the engine's own threads, because none of them blocks here. */
@@ -94,8 +100,7 @@ public final class SidecarMain {
     private final Optional<PodConditions> conditions;
     private final CpuWatch cpu;
     private final PodEnd end;
-    private final Optional<UnstartedHolder> unstarted;
-    private final Runnable onSignOfLife;
+    private final PodWatch podWatch;
     private final ConfigWatch watch;
 
     /** Present if nothing but the application itself would stop its work after a hand-over. */
@@ -103,17 +108,17 @@ public final class SidecarMain {
 
     private SidecarMain(SidecarConfig config, EarlySocket sockets) {
         this.config = config;
+        this.startPolicy = StartPolicy.of(config.start(), System.getenv());
         this.sockets = sockets;
         this.metrics = new SidecarMetrics(
                 config.locks().stream().flatMap(lock -> lock.cluster().stream()).findFirst());
         this.vertx = startVertx(sockets);
         this.state = new SavedState(config, Clock.systemUTC());
         this.conditions = conditions(config.cluster());
-        this.cpu = new CpuWatch(environment, CpuWatch::waitedByThisThread, this::onStarved);
+        this.cpu = new CpuWatch(environment, this::onStarved);
         metrics.addStarvation(cpu::starvedSeconds);
         this.leases = new Leases(environment, Clock.systemUTC(), metrics::ended);
         this.locks = new ServedLocks(config.locks().stream().map(this::open).toList(), Map.copyOf(nodeSets));
-        List<Election> elections = locks.leaders();
         conditions.ifPresent(kept -> {
             metrics.addPodConditionFailures(kept::failures);
             kept.watchApplication(() -> !leases.held().isEmpty(), this::onRunning);
@@ -124,17 +129,8 @@ public final class SidecarMain {
         metrics.addOrphanedKeys(
                 locks.only(ServedMutex.class).map(ServedMutex::name).toList(), orphans::count);
         this.end = new PodEnd(environment, pod, this::onEndKnown);
-        this.unstarted = state.unstartedNote()
-                .filter(_ -> startsWhenHeld() && conditions.isPresent())
-                .map(note -> new UnstartedHolder(
-                        environment,
-                        pod,
-                        new UnstartedHolder.Elections(elections, locks::stand),
-                        note,
-                        "".equals(System.getenv(SidecarVariables.MAY_START))));
-        // With WhenHeld, Kubernetes restarts containers without asking again, so the pod keeps its locks.
-        this.onSignOfLife =
-                startsWhenHeld() || elections.isEmpty() ? () -> {} : candidacy(pod, elections)::onSignOfLife;
+        this.podWatch = startPolicy.watch(
+                environment, pod, locks.leaders(), locks::setPriority, conditions.flatMap(_ -> state.unstartedNote()));
         this.watch = new ConfigWatch(config, locks::change, this::onHandOverRequest, locks::onLabels);
     }
 
@@ -186,13 +182,9 @@ public final class SidecarMain {
         return before;
     }
 
-    /**
-     * Where the {@code preStop} hook of a pod arrives. With {@code WhenHeld}, no application ends before the first
-     * sidecar has started, and the probes of a running one must not wait for a restart.
-     */
+    /** Where the pod's {@code preStop} hook arrives; empty if that port opens later. */
     private static Optional<InetSocketAddress> earlyHealthAddress(Map<String, String> variables) {
-        return variables.containsKey(SidecarVariables.HEALTH_ADDRESS)
-                        || Start.WhenHeld.name().equals(variables.get(SidecarVariables.START))
+        return variables.containsKey(SidecarVariables.HEALTH_ADDRESS) || !StartPolicy.opensHealthPortEarly(variables)
                 ? Optional.empty()
                 : Optional.of(new InetSocketAddress(SidecarConfig.healthPort(variables)));
     }
@@ -238,7 +230,7 @@ public final class SidecarMain {
 
     private ServedLock open(LockConfig lock) {
         return switch (lock.mode()) {
-            case Leader -> new ServedLeader(election(lock), lock, startsWhenHeld(), () -> onSignOfLife.run());
+            case Leader -> new ServedLeader(election(lock), lock, startPolicy, () -> podWatch.onSignOfLife());
             case Mutex -> new ServedMutex(mutex(lock));
             case Shards -> shards(lock);
         };
@@ -250,16 +242,6 @@ public final class SidecarMain {
         metrics.add(election);
         election.observe(new ElectionLog(election, cpu::isStarved));
         return election;
-    }
-
-    private Candidacy candidacy(OwnPod pod, List<Election> elections) {
-        Candidacy candidacy = new Candidacy(environment, pod, locks::stand, () -> elections.forEach(Election::giveWay));
-        elections.forEach(election -> election.observe(event -> {
-            if (event instanceof ElectionEvent.Acquired || event instanceof ElectionEvent.Lost) {
-                candidacy.onHeld(event instanceof ElectionEvent.Acquired);
-            }
-        }));
-        return candidacy;
     }
 
     private ServedShards shards(LockConfig lock) {
@@ -290,12 +272,12 @@ public final class SidecarMain {
     }
 
     private void serve() throws InterruptedException {
-        state.resume(locks.all(), metrics);
-        ApiServer api = apiServer().onCall(onSignOfLife);
-        if (startsWhenHeld() && System.getenv(SidecarVariables.STOP_WITHIN) == null) {
+        state.resume(() -> locks.resume(metrics));
+        ApiServer api = apiServer().onCall(podWatch::onSignOfLife);
+        if (startPolicy.delaysHandOvers()) {
             unguarded = Optional.of(api);
         }
-        HealthServer health = guarded(healthServer()).onEnding(end::onHook).serveHere(api);
+        HealthServer health = healthServer().onEnding(end::onHook).serveHere(api);
         // The API comes first, because the first server adopts the early socket.
         Future<?> listening = api.listen(config.port(), config.forContainers()).compose(_ -> {
             sockets.beginToAccept();
@@ -314,12 +296,13 @@ public final class SidecarMain {
             return;
         }
         if (config.isCopy()) {
-            log.warn(startsWhenHeld() ? COPY + "; with WhenHeld, the containers of this pod never start" : COPY);
+            log.warn(startPolicy.warningWithoutLocks(COPY));
             return;
         }
         serving.complete(null);
         watch.readFirstLabels();
-        locks.start(config.start());
+        startPolicy.orderLocks(locks.leaders());
+        locks.start();
         // Last, because TLS takes the event loop's time from the first callers.
         conditions.ifPresent(PodConditions::start);
         watch.start();
@@ -340,33 +323,26 @@ public final class SidecarMain {
     }
 
     private ApiServer.WorkerSettings workerSettings() {
-        SeenWorkers seen = new SeenWorkers(state.seenWorkers());
+        SeenWorkers seen = state.readSeenWorkers();
         WorkerLog workerLog = new WorkerLog();
-        return new ApiServer.WorkerSettings(startsWhenHeld(), seen.histories(), cpu::isStarved, (lock, report) -> {
-            seen.put(lock, report.history());
-            workerLog.onReport(lock, report);
-            locks.onWorkers(lock, report);
-            conditions.ifPresent(kept -> kept.reportWorkers(lock, report.status() == WorkerReport.Status.ABSENT));
-        });
+        return new ApiServer.WorkerSettings(
+                startPolicy.workerKind(), seen.histories(), cpu::isStarved, (lock, report) -> {
+                    seen.put(lock, report.history());
+                    workerLog.onReport(lock, report);
+                    locks.onWorkers(lock, report);
+                    conditions.ifPresent(
+                            kept -> kept.reportWorkers(lock, report.status() == WorkerReport.Status.ABSENT));
+                });
     }
 
     private HealthServer healthServer() {
-        if (!startsWhenHeld()) {
-            return new HealthServer(vertx, List.of(), metrics::scrape)
-                    .failWhile(Optional::empty, () -> quorumWait.whyNotStart(nodeSets.values()));
-        }
-        return config.isCopy()
-                ? HealthServer.neverStarting(vertx, COPY, metrics::scrape)
-                : new HealthServer(vertx, locks.leaders(), metrics::scrape);
-    }
-
-    private HealthServer guarded(HealthServer server) {
-        unstarted.ifPresent(holder -> server.failWhile(holder::whyRestart, holder::whyNotStart));
+        Optional<String> whyNoLocks = Optional.of(COPY).filter(_ -> config.isCopy());
+        Supplier<Optional<String>> whyNotStart = () -> startPolicy
+                .whyNotStart(whyNoLocks, () -> quorumWait.whyNotStart(nodeSets.values()))
+                .or(podWatch::whyNotStart);
+        HealthServer server = new HealthServer(vertx, startPolicy.awaitedLocks(locks.leaders()), metrics::scrape)
+                .failWhile(podWatch::whyRestart, whyNotStart);
         return WorkGuard.of(System.getenv(), locks.leaders()).map(server::guard).orElse(server);
-    }
-
-    private boolean startsWhenHeld() {
-        return config.start() == Start.WhenHeld;
     }
 
     private void onHandOverRequest(String lock, ResignRequest request) {
@@ -398,9 +374,8 @@ public final class SidecarMain {
     private void onEndKnown(Duration left) {
         nodeSets.values().forEach(nodes -> nodes.promiseNoMoreThan(left));
         locks.all().forEach(ServedLock::takeNoMore);
-        // With WhenHeld the application may work without asking, so only the kubelet's signal shows that it is being
-        // killed.
-        if (!startsWhenHeld()) {
+        // If the application may work without polling, only the kubelet's signal shows that it is being killed.
+        if (!startPolicy.mayWorkWithoutPolling()) {
             nodeSets.values().forEach(nodes -> nodes.expireAfter(left));
             environment.after(left.toNanos(), () -> {
                 locks.stop(Election::stop);
@@ -413,10 +388,8 @@ public final class SidecarMain {
         Tick signal = environment.now();
         started.join();
         watch.close();
-        new Shutdown(environment, locks, leases, conditions, end, state, startsWhenHeld())
-                .run(
-                        signal,
-                        unstarted.filter(UnstartedHolder::hasAskedForRestart).isPresent());
+        new Shutdown(environment, locks, leases, conditions, end, state, startPolicy)
+                .run(signal, podWatch.hasAskedForRestart());
     }
 
     private static void fail(String message, int code) {

@@ -13,7 +13,10 @@ import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
+import dev.holdfast.contract.Start;
 import dev.holdfast.redlock.election.Election;
+import dev.holdfast.sidecar.config.SidecarConfig;
+import dev.holdfast.sidecar.pod.StartPolicy;
 
 /** Restricts the dependencies between packages. */
 @AnalyzeClasses(
@@ -38,24 +41,32 @@ class ArchitectureTest {
             .definedBy("..mutex..")
             .layer("workers")
             .definedBy("..workers..")
+            .layer("pod")
+            .definedBy("..pod..")
+            .layer("state")
+            .definedBy("..state..")
             .layer("request")
             .definedBy("..request..")
             .whereLayer("request")
             .mayOnlyBeAccessedByLayers("http", "mutex")
+            .whereLayer("pod")
+            .mayOnlyBeAccessedByLayers("main")
+            .whereLayer("state")
+            .mayOnlyBeAccessedByLayers("main")
             .whereLayer("workers")
-            .mayOnlyBeAccessedByLayers("main", "http")
+            .mayOnlyBeAccessedByLayers("main", "http", "pod", "state")
             .whereLayer("main")
             .mayNotBeAccessedByAnyLayer()
             .whereLayer("http")
             .mayOnlyBeAccessedByLayers("main")
             .whereLayer("kubernetes")
-            .mayOnlyBeAccessedByLayers("main")
+            .mayOnlyBeAccessedByLayers("main", "pod")
             .whereLayer("metrics")
             .mayOnlyBeAccessedByLayers("main")
             .whereLayer("config")
-            .mayOnlyBeAccessedByLayers("main", "http", "kubernetes")
+            .mayOnlyBeAccessedByLayers("main", "http", "kubernetes", "state")
             .whereLayer("mutex")
-            .mayOnlyBeAccessedByLayers("main", "http", "metrics");
+            .mayOnlyBeAccessedByLayers("main", "http", "metrics", "state");
 
     @ArchTest
     static final ArchRule ONLY_MAIN_AND_CONFIG_USE_REDIS = noClasses()
@@ -78,9 +89,9 @@ class ArchitectureTest {
             noClasses().should().dependOnClassesThat().resideInAPackage("dev.holdfast.logging..");
 
     @ArchTest
-    static final ArchRule MUTEX_WORKERS_AND_METRICS_DO_NOT_USE_VERTX = noClasses()
+    static final ArchRule RULES_AND_METRICS_DO_NOT_USE_VERTX = noClasses()
             .that()
-            .resideInAnyPackage("..mutex..", "..workers..", "..metrics..")
+            .resideInAnyPackage("..mutex..", "..workers..", "..pod..", "..state..", "..request..", "..metrics..")
             .should()
             .dependOnClassesThat()
             .resideInAPackage("io.vertx..");
@@ -109,6 +120,14 @@ class ArchitectureTest {
             .doNotBelongToAnyOf(Priority.class)
             .should()
             .accessTargetWhere(target(owner(type(Election.class))).and(target(name("stand"))));
+
+    /** All other code asks the policy what to do, and not how the pod starts. */
+    @ArchTest
+    static final ArchRule ONE_CLASS_CHOOSES_HOW_THE_POD_STARTS = noClasses()
+            .that()
+            .doNotBelongToAnyOf(StartPolicy.class, SidecarConfig.class)
+            .should()
+            .accessTargetWhere(target(owner(type(Start.class))));
 
     @ArchTest
     static final ArchRule NO_CYCLES =

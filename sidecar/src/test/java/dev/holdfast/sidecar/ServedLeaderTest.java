@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.holdfast.contract.LockMode;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.contract.ResignRequest;
+import dev.holdfast.contract.Start;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.Standing;
 import dev.holdfast.redlock.VirtualNodes;
@@ -16,11 +17,13 @@ import dev.holdfast.redlock.election.VirtualElection;
 import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.redlock.redis.NodeSet.Security;
 import dev.holdfast.sidecar.config.LockConfig;
+import dev.holdfast.sidecar.pod.StartPolicy;
 import dev.holdfast.sidecar.workers.WorkerReport;
 import dev.holdfast.sidecar.workers.WorkerReport.History;
 import dev.holdfast.sidecar.workers.WorkerReport.Status;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -38,11 +41,11 @@ class ServedLeaderTest {
     private final Election election =
             new VirtualElection(nodes.client("pod-a", LEASE, process), LOCK, process, ElectionFault.NONE).election;
 
-    private ServedLeader start(boolean startsWhenHeld) {
+    private ServedLeader start(Start start) {
         var unused = new NodeSet(
                 "set", "uid", List.of(new NodeSet.Endpoint("localhost", 1)), LEASE, false, true, Security.none());
         var config = new LockConfig(LockMode.Leader, LOCK, unused, Optional.empty(), false, 0, List.of(), 0, LEASE);
-        ServedLeader leader = new ServedLeader(election, config, startsWhenHeld, () -> {});
+        ServedLeader leader = new ServedLeader(election, config, StartPolicy.of(start, Map.of()), () -> {});
         leader.start();
         nodes.pass(Duration.ofSeconds(1));
         return leader;
@@ -60,7 +63,7 @@ class ServedLeaderTest {
     @ParameterizedTest
     @CsvSource({"WORKS, FAILING", "STARTING, FAILING", "LEAVING, LEAVING"})
     void priorityIsLowWhileAllWorkersHaveGone(Standing ofPod, Standing withoutWorkers) {
-        Priority priority = start(false).priority();
+        Priority priority = start(Start.Always).priority();
 
         priority.onWorkers(workers(Status.LEAVING, false));
         assertThat(standing()).isEqualTo(Standing.FAILING);
@@ -73,7 +76,7 @@ class ServedLeaderTest {
     @ParameterizedTest
     @CsvSource({"true, false", "false, true"})
     void podThatWorksBadlyComesAfterOneThatWorksAndBeforeOneThatHasNotStarted(boolean isStarved, boolean crashes) {
-        Priority priority = start(false).priority();
+        Priority priority = start(Start.Always).priority();
 
         priority.onStarved(isStarved);
         priority.onWorkers(workers(Status.PRESENT, crashes));
@@ -87,15 +90,15 @@ class ServedLeaderTest {
 
     @Test
     void priorityStaysWithWhenHeld() {
-        start(true).priority().onWorkers(workers(Status.ABSENT, false));
+        start(Start.WhenHeld).priority().onWorkers(workers(Status.ABSENT, false));
 
         assertThat(standing()).isEqualTo(Standing.WORKS);
     }
 
     @Test
     void podThatCannotStartStaysLastWhateverItsCpu() {
-        Priority priority = start(true).priority();
-        new UnstartedHolder.Elections(List.of(election), priority::onPod).giveBack();
+        Priority priority = start(Start.WhenHeld).priority();
+        priority.onPod(Standing.FAILING);
 
         priority.onStarved(true);
         priority.onStarved(false);
@@ -106,7 +109,7 @@ class ServedLeaderTest {
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
     void handOverWaitsForAWorkerUnlessItIsForAPause(boolean isPause) {
-        ServedLeader leader = start(false);
+        ServedLeader leader = start(Start.Always);
         ActiveTerm term = election.term().orElseThrow();
         term.promise();
 

@@ -5,6 +5,7 @@ import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.sidecar.mutex.Leases;
 import dev.holdfast.sidecar.mutex.Mutex;
 import dev.holdfast.sidecar.workers.WorkerReport;
+import dev.holdfast.sidecar.workers.Workers;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
@@ -48,15 +49,17 @@ public final class ApiServer {
     /**
      * What workers need from the rest of the sidecar.
      *
+     * @param ofLeaderLocks what becomes of the term of a Leader lock when its worker has gone
      * @param histories what an earlier sidecar of this pod has saved, by the name of the lock
      * @param onReport receives the name of a lock and each change, on the event loop
      */
     public record WorkerSettings(
-            boolean startsWhenHeld,
+            Workers.Kind ofLeaderLocks,
             Map<String, WorkerReport.History> histories,
             BooleanSupplier lacksCpu,
             BiConsumer<String, WorkerReport> onReport) {
-        static final WorkerSettings DEFAULT = new WorkerSettings(false, Map.of(), () -> false, (_, _) -> {});
+        static final WorkerSettings DEFAULT =
+                new WorkerSettings(Workers.Kind.LEADER, Map.of(), () -> false, (_, _) -> {});
     }
 
     /**

@@ -31,7 +31,7 @@ public final class HealthServer {
     private static final Duration LONGEST_WAIT = Duration.ofSeconds(25);
 
     private final List<LockEvents> awaited;
-    private Supplier<Optional<String>> obstacle;
+    private Supplier<Optional<String>> obstacle = Optional::empty;
     private Supplier<Optional<String>> whyRestart = Optional::empty;
     private final Routes routes;
     private Optional<WorkGuard> guard = Optional.empty();
@@ -43,16 +43,6 @@ public final class HealthServer {
      * @param metrics returns the current metrics in the Prometheus text format
      */
     public HealthServer(Vertx vertx, List<Election> awaited, Supplier<String> metrics) {
-        this(vertx, awaited, Optional.empty(), metrics);
-    }
-
-    /** Creates the server of a pod whose application waits for locks that the pod does not take, for this reason. */
-    public static HealthServer neverStarting(Vertx vertx, String reason, Supplier<String> metrics) {
-        return new HealthServer(vertx, List.of(), Optional.of(reason), metrics);
-    }
-
-    private HealthServer(Vertx vertx, List<Election> awaited, Optional<String> obstacle, Supplier<String> metrics) {
-        this.obstacle = () -> obstacle;
         this.awaited = awaited.stream().map(LockEvents::new).toList();
         Connections connections =
                 new Connections(vertx, new Connections.Limits(MOST_CONNECTIONS, MOST_WAITING, MOST_BYTES));

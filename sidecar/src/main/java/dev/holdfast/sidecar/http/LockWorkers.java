@@ -80,9 +80,8 @@ final class LockWorkers implements WorkerHost {
         this.origin = first.now().monotonic();
         String lock = shards.map(Shards::lock).orElseGet(first::lock);
         this.onReport = report -> settings.onReport().accept(lock, report);
-        Workers.Kind ofLeader = settings.startsWhenHeld() ? Workers.Kind.WHEN_HELD : Workers.Kind.LEADER;
         this.workers = new Workers(
-                shards.isPresent() ? Workers.Kind.SHARDS : ofLeader,
+                shards.isPresent() ? Workers.Kind.SHARDS : settings.ofLeaderLocks(),
                 this,
                 settings.histories().getOrDefault(lock, WorkerReport.History.NONE));
         later(workers::update);

@@ -1,4 +1,4 @@
-package dev.holdfast.sidecar;
+package dev.holdfast.sidecar.pod;
 
 import dev.holdfast.redlock.Environment;
 import dev.holdfast.redlock.Standing;
@@ -15,18 +15,18 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Decides this pod's {@link Standing} among the candidates, and when it offers its locks to a better one. A call of the
- * application shows that it works, so neither needs the API server. The pod's status tells the rest. Thread-safe, and
- * never blocks.
+ * Decides this pod's priority among the candidates, and when the pod offers its locks to a better candidate. A request of
+ * the application shows that it works, so neither decision needs the API server. The pod's status tells the rest.
+ * Thread-safe, and never blocks.
  */
-final class Candidacy {
+final class Candidacy implements PodWatch {
 
     private static final Logger log = LoggerFactory.getLogger("application");
 
     /** How often a holder looks for a better candidate, and notices that its application is silent. */
     private static final Duration PERIOD = Duration.ofSeconds(1);
 
-    /** After so many periods without a call, the last promise of a default lease ends. */
+    /** After so many periods without a request, the last validity of a default lease ends. */
     private static final int SILENT_PERIODS = 8;
 
     private static final Duration FIRST_READ = Duration.ofSeconds(2);
@@ -35,22 +35,22 @@ final class Candidacy {
 
     private final Environment environment;
     private final OwnPod pod;
-    private final Consumer<Standing> onStanding;
+    private final Consumer<Standing> onPriority;
     private final Runnable giveWay;
 
-    /** Whether a call changes nothing, so that it needs no monitor. */
+    /** Whether a request changes nothing, so that {@link #onSignOfLife} needs no monitor. */
     private volatile boolean isProven;
 
     private volatile boolean hasCalledLately;
 
-    private Standing standing = Standing.STARTING;
+    private Standing priority = Standing.STARTING;
     private Containers containers = Containers.WAITING;
     private boolean isEnding;
 
-    /** From a failure until the application has run for a while. Until then a call proves little. */
+    /** From a failure until the application has run for a while. Until then a request proves little. */
     private boolean hasFailed;
 
-    private @Nullable Tick firstCall;
+    private @Nullable Tick firstRequest;
     private int held;
     private int periodsHeld;
     private int periodsSilent = SILENT_PERIODS;
@@ -59,29 +59,29 @@ final class Candidacy {
     private Environment.Timer nextPeriod = () -> {};
 
     /** @param giveWay hands over each lock for which a better candidate waits */
-    Candidacy(Environment environment, OwnPod pod, Consumer<Standing> onStanding, Runnable giveWay) {
+    Candidacy(Environment environment, OwnPod pod, Consumer<Standing> onPriority, Runnable giveWay) {
         this.environment = environment;
         this.pod = pod;
-        this.onStanding = onStanding;
+        this.onPriority = onPriority;
         this.giveWay = giveWay;
-        onStanding.accept(standing);
+        onPriority.accept(priority);
         pod.observe(this::onPod);
     }
 
-    /** The application has called the API, or has passed its health check. */
-    void onSignOfLife() {
+    @Override
+    public void onSignOfLife() {
         hasCalledLately = true;
         if (!isProven) {
-            onUnprovenCall();
+            onUnprovenRequest();
         }
     }
 
-    private synchronized void onUnprovenCall() {
+    private synchronized void onUnprovenRequest() {
         Tick now = environment.now();
-        if (firstCall == null) {
-            firstCall = now;
+        if (firstRequest == null) {
+            firstRequest = now;
         }
-        hasFailed &= now.leastSince(firstCall) < Containers.PROOF.toNanos();
+        hasFailed &= now.leastSince(firstRequest) < Containers.PROOF.toNanos();
         if (containers == Containers.FAILING) {
             containers = Containers.NEW;
             readAfter = FIRST_READ;
@@ -111,7 +111,7 @@ final class Candidacy {
         if (containers == Containers.FAILING) {
             hasFailed = true;
             isProven = false;
-            firstCall = null;
+            firstRequest = null;
         } else if (containers == Containers.STEADY) {
             hasFailed = false;
             isProven = true;
@@ -125,12 +125,12 @@ final class Candidacy {
         Standing now = isEnding
                 ? Standing.LEAVING
                 : containers == Containers.FAILING ? Standing.FAILING : isProven ? Standing.WORKS : Standing.STARTING;
-        if (now != standing) {
-            standing = now;
+        if (now != priority) {
+            priority = now;
             log.atInfo()
                     .addKeyValue("standing", now.name().toLowerCase(Locale.ROOT))
                     .log("this pod's standing among the candidates has changed");
-            onStanding.accept(now);
+            onPriority.accept(now);
         }
     }
 
@@ -173,7 +173,7 @@ final class Candidacy {
     private void offer() {
         boolean hadItsChance =
                 containers != Containers.NEW && PERIOD.multipliedBy(periodsHeld).compareTo(Containers.PROOF) >= 0;
-        if (held > 0 && (standing == Standing.FAILING || (standing == Standing.STARTING && hadItsChance))) {
+        if (held > 0 && (priority == Standing.FAILING || (priority == Standing.STARTING && hadItsChance))) {
             giveWay.run();
         }
     }

@@ -1,7 +1,8 @@
-package dev.holdfast.sidecar;
+package dev.holdfast.sidecar.pod;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.holdfast.sidecar.FakeTime;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;

@@ -1,5 +1,6 @@
-package dev.holdfast.sidecar;
+package dev.holdfast.sidecar.pod;
 
+import dev.holdfast.sidecar.FakeTime;
 import dev.holdfast.sidecar.kubernetes.Containers;
 import dev.holdfast.sidecar.kubernetes.OwnPod;
 import dev.holdfast.sidecar.kubernetes.PodView;

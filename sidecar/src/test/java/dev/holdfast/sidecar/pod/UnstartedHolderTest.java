@@ -1,12 +1,16 @@
-package dev.holdfast.sidecar;
+package dev.holdfast.sidecar.pod;
 
 import static java.time.Duration.ofMinutes;
 import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.holdfast.redlock.Standing;
+import dev.holdfast.sidecar.FakeTime;
 import dev.holdfast.sidecar.kubernetes.Containers;
 import dev.holdfast.sidecar.kubernetes.PodView.Creation;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -208,5 +212,15 @@ class UnstartedHolderTest {
         restarted.time.pass(ofMinutes(1));
 
         assertThat(restarted.holder.whyRestart()).isPresent();
+    }
+
+    @Test
+    void podThatGivesBackItsLocksLetsOthersGoFirst() {
+        List<Standing> priorities = new ArrayList<>();
+
+        assertThat(new UnstartedHolder.Elections(List.of(), priorities::add).giveBack())
+                .isDone();
+
+        assertThat(priorities).containsExactly(Standing.FAILING);
     }
 }

@@ -1,10 +1,11 @@
-package dev.holdfast.sidecar;
+package dev.holdfast.sidecar.pod;
 
 import static java.time.Duration.ofMinutes;
 import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.redlock.Standing;
+import dev.holdfast.sidecar.FakeTime;
 import dev.holdfast.sidecar.kubernetes.Containers;
 import dev.holdfast.sidecar.kubernetes.PodView.Fate;
 import java.util.ArrayList;

@@ -1,4 +1,4 @@
-package dev.holdfast.sidecar;
+package dev.holdfast.sidecar.state;
 
 import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
 import static java.nio.file.StandardOpenOption.WRITE;
@@ -20,7 +20,7 @@ import java.util.List;
 /**
  * The sidecar's files in the pod's {@code /dev/shm}, which outlives a container and needs no volume.
  *
- * <p>With {@code hostIPC}, that directory belongs to the machine. Other pods use it too, and it outlives the pod. So the
+ * <p>With {@code hostIPC}, that directory belongs to the Kubernetes node. Other pods use it too, and it outlives the pod. So the
  * names contain the pod's uid, and sidecars clean up.
  */
 record SharedMemory(Path directory, String podUid) {
@@ -28,10 +28,10 @@ record SharedMemory(Path directory, String podUid) {
     /** The dot hides the files from an application's {@code rm /dev/shm/*}. */
     private static final String PREFIX = ".holdfast-";
 
-    /** In bytes. This fits the longest key of a pod with the longest name, on nine nodes or on three external ones. */
+    /** In bytes. This fits the longest key of a pod with the longest name, on nine Redis nodes or on three external ones. */
     private static final int PER_LEASE = 2 << 10;
 
-    /** In bytes. For leases on more external nodes, and for the second copy that a write needs. */
+    /** In bytes. For leases on more external Redis nodes, and for the second copy that a write needs. */
     private static final int SPARE = 62 << 10;
 
     private static final int LARGEST = 4 << 20;
@@ -43,7 +43,7 @@ record SharedMemory(Path directory, String podUid) {
         return directory.resolve(PREFIX + podUid);
     }
 
-    /** See {@link UnstartedHolder}. */
+    /** See {@link SavedState#unstartedNote}. */
     Path unstartedNote() {
         return directory.resolve(PREFIX + podUid + ".unstarted");
     }

@@ -1,4 +1,4 @@
-package dev.holdfast.sidecar;
+package dev.holdfast.sidecar.pod;
 
 import dev.holdfast.redlock.Environment;
 import dev.holdfast.redlock.Standing;
@@ -39,7 +39,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>Pods without the init container {@code holdfast-wait} lack the annotation. There, the startup probe must do.
  */
-final class UnstartedHolder {
+final class UnstartedHolder implements PodWatch {
 
     private static final Logger log = LoggerFactory.getLogger("application");
 
@@ -86,9 +86,9 @@ final class UnstartedHolder {
     /**
      * The locks of these elections.
      *
-     * @param onStanding sets the pod's {@link Priority} for all of them
+     * @param onPriority sets the pod's priority for all of them
      */
-    record Elections(List<Election> all, Consumer<Standing> onStanding) implements PodLocks {
+    record Elections(List<Election> all, Consumer<Standing> onPriority) implements PodLocks {
 
         @Override
         public boolean isAnyHeld() {
@@ -111,7 +111,7 @@ final class UnstartedHolder {
 
         @Override
         public CompletableFuture<?> giveBack() {
-            onStanding.accept(Standing.FAILING);
+            onPriority.accept(Standing.FAILING);
             return CompletableFuture.allOf(all.stream()
                     .map(election -> election.handOver(Optional.empty()))
                     .toArray(CompletableFuture[]::new));
@@ -142,18 +142,18 @@ final class UnstartedHolder {
         }
     }
 
-    /** Whether the liveness probe has failed. Then SIGTERM in a pod that stays must not begin a hand-over. */
-    boolean hasAskedForRestart() {
+    @Override
+    public boolean hasAskedForRestart() {
         return hasAsked;
     }
 
-    /** Why the liveness probe fails; empty if it passes. */
-    Optional<String> whyRestart() {
+    @Override
+    public Optional<String> whyRestart() {
         return wantsRestart ? Optional.of(WHY) : Optional.empty();
     }
 
-    /** Why the startup probe fails even if this pod holds its locks; empty if it does not. */
-    Optional<String> whyNotStart() {
+    @Override
+    public Optional<String> whyNotStart() {
         return holdsBackStart ? Optional.of(WHY) : Optional.empty();
     }
 

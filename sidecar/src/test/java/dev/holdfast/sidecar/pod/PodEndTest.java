@@ -1,9 +1,10 @@
-package dev.holdfast.sidecar;
+package dev.holdfast.sidecar.pod;
 
 import static java.time.Duration.ofMillis;
 import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.holdfast.sidecar.FakeTime;
 import dev.holdfast.sidecar.kubernetes.PodView.Fate;
 import java.time.Duration;
 import java.util.ArrayList;

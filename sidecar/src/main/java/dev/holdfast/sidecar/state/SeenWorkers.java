@@ -1,4 +1,4 @@
-package dev.holdfast.sidecar;
+package dev.holdfast.sidecar.state;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
@@ -22,7 +22,7 @@ import org.slf4j.LoggerFactory;
  * The locks for which this pod has had a worker, one on each line of a file. A standby has no saved lease, so its
  * next sidecar would otherwise take the lock for workers that have gone. Thread-safe.
  */
-final class SeenWorkers {
+public final class SeenWorkers {
 
     private static final Logger log = LoggerFactory.getLogger("state");
 
@@ -44,12 +44,12 @@ final class SeenWorkers {
     }
 
     /** Lacks the locks that have had no worker. */
-    Map<String, History> histories() {
+    public Map<String, History> histories() {
         return Map.copyOf(histories);
     }
 
     /** Never blocks. */
-    void put(String lock, History now) {
+    public void put(String lock, History now) {
         History before = now == History.NONE ? histories.remove(lock) : histories.put(lock, now);
         if (now != (before == null ? History.NONE : before) && !isWritePending.getAndSet(true)) {
             file.ifPresent(path -> Thread.ofVirtual().name("save-workers").start(() -> write(path)));

@@ -1,4 +1,4 @@
-package dev.holdfast.sidecar;
+package dev.holdfast.sidecar.pod;
 
 import dev.holdfast.redlock.Environment;
 import dev.holdfast.redlock.Tick;
@@ -22,7 +22,7 @@ import org.slf4j.LoggerFactory;
  * <p>The kubelet calls the sidecar's {@code preStop} hook when the grace period begins. Any pod can make that call, so it
  * only tells the time. Whether the pod ends, and how long its grace period is, only the API server tells.
  */
-final class PodEnd {
+public final class PodEnd {
 
     private static final Logger log = LoggerFactory.getLogger("kubernetes");
 
@@ -35,13 +35,13 @@ final class PodEnd {
     /** The same after a hook that has overrun. This process is killed too by then, and its leases expire. */
     private static final Duration LATE_AFTER_HOOK = Duration.ofMillis(2500);
 
-    /** After such a hook, promises end a little before the kill, so that this process can still release its locks. */
-    private static final Duration PROMISED_AFTER_HOOK = Duration.ofMillis(1700);
+    /** After such a hook, the validity ends a little before the kill, so that this process can still release its locks. */
+    private static final Duration VALID_AFTER_HOOK = Duration.ofMillis(1700);
 
     /** A kubelet waits at least this long between SIGTERM and SIGKILL. */
     private static final Duration SHORTEST_GRACE = Duration.ofSeconds(2);
 
-    /** Calls of strangers cause fewer and fewer requests to the API server. */
+    /** Calls of the hook by other pods cause fewer and fewer requests to the API server. */
     private static final Duration FIRST_PAUSE = Duration.ofSeconds(1);
 
     private static final Duration LONGEST_PAUSE = Duration.ofSeconds(16);
@@ -56,7 +56,7 @@ final class PodEnd {
     private boolean isReplaced;
     private boolean hasFinished;
 
-    /** The latest call that no answer has judged yet. */
+    /** The latest call that no response of the API server has judged yet. */
     private @Nullable Tick calledAt;
 
     private @Nullable Supplier<Duration> untilKnownKill;
@@ -64,8 +64,12 @@ final class PodEnd {
     private Duration pause = FIRST_PAUSE;
     private Tick judgedAt;
 
-    /** @param onKnown receives the time that the application has left; again if a later deletion shortens it */
-    PodEnd(Environment environment, OwnPod pod, Consumer<Duration> onKnown) {
+    /**
+     * Begins to observe the pod.
+     *
+     * @param onKnown receives the time that the application has left; again if a later deletion shortens it
+     */
+    public PodEnd(Environment environment, OwnPod pod, Consumer<Duration> onKnown) {
         this.environment = environment;
         this.pod = pod;
         this.onKnown = onKnown;
@@ -74,7 +78,7 @@ final class PodEnd {
     }
 
     /** The sidecar's {@code preStop} hook was called. */
-    synchronized void onHook() {
+    public synchronized void onHook() {
         calledAt = environment.now();
         if (calledAt.leastSince(judgedAt) > LONGEST_PAUSE.multipliedBy(2).toNanos()) {
             pause = FIRST_PAUSE;
@@ -108,7 +112,7 @@ final class PodEnd {
         hasNewImage = !view.sidecarImage().equals(image);
         isReplaced = fate instanceof Fate.Stays && hasNewImage && view.canResume();
         Duration lasts = switch (fate) {
-            case Fate.Deleted(var grace, var mayOverrun) -> grace.plus(mayOverrun ? PROMISED_AFTER_HOOK : LATE);
+            case Fate.Deleted(var grace, var mayOverrun) -> grace.plus(mayOverrun ? VALID_AFTER_HOOK : LATE);
             case Fate.Gone _ -> SHORTEST_GRACE.plus(LATE);
             case Fate.Stays _, Fate.Disrupted _ -> null;
         };
@@ -127,9 +131,9 @@ final class PodEnd {
      * after SIGTERM. A pod that is not deleted may still end, as that of a finished Job does, so nothing else counts.
      *
      * @param hasAsked whether this process has asked the kubelet for a restart, which counts too
-     * @return never completes while the API server does not answer
+     * @return never completes while the API server does not respond
      */
-    CompletableFuture<Boolean> isOnlySidecarReplaced(boolean hasAsked) {
+    public CompletableFuture<Boolean> isOnlySidecarReplaced(boolean hasAsked) {
         return fate() instanceof Fate.Stays
                 ? pod.read().thenApply(view -> isReplaced() || (hasAsked && view.fate() instanceof Fate.Stays))
                 : CompletableFuture.completedFuture(false);
@@ -139,17 +143,17 @@ final class PodEnd {
      * Whether a new image may be the cause of SIGTERM. Then the signal does not prove that the application has ended, even if
      * the pod has been deleted meanwhile.
      */
-    synchronized boolean mayBeSignalForNewImage() {
+    public synchronized boolean mayBeSignalForNewImage() {
         return hasNewImage && !hasFinished;
     }
 
     /** Whether the API server has shown that the pod ends, so that no sidecar follows this one. */
-    synchronized boolean isPodEnding() {
+    public synchronized boolean isPodEnding() {
         return hasFinished || !(fate instanceof Fate.Stays);
     }
 
     /** Whether the grace period is known from the hook, and is over or nearly so. */
-    synchronized boolean isKilledSoon() {
+    public synchronized boolean isKilledSoon() {
         return untilKnownKill != null && untilKnownKill.get().compareTo(LATE_AFTER_HOOK) <= 0;
     }
 
@@ -164,28 +168,29 @@ final class PodEnd {
     /**
      * How long after this process's SIGTERM an application that has not ended may still run.
      *
-     * @param isBlind whether the application works without asking, so that the end of its promises does not stop it
+     * @param worksWithoutPolling whether the application may work without polling, so that it does not stop when its validity ends
      */
-    Duration untilKilled(boolean isBlind) {
+    Duration untilKilled(boolean worksWithoutPolling) {
         return switch (fate()) {
             case Fate.Stays _ -> Duration.ZERO;
-            case Fate.Deleted(var _, var mayOverrun) -> mayOverrun && isBlind ? LATE_AFTER_HOOK : LATE;
+            case Fate.Deleted(var _, var mayOverrun) -> mayOverrun && worksWithoutPolling ? LATE_AFTER_HOOK : LATE;
             case Fate.Disrupted _ -> LATE;
             case Fate.Gone _ -> LATE_BY_FORCE;
         };
     }
 
-    /** Like {@link #untilKilled}, but from now, and never after the moment that the nodes were told. */
-    synchronized Duration untilRelease(Tick signal, boolean isBlind) {
-        Duration left = untilKilled(isBlind).minusNanos(environment.now().leastSince(signal));
-        if (!isBlind && untilKnownKill != null) {
+    /** Like {@link #untilKilled}, but from now, and never after the moment that the Redis nodes were told. */
+    public synchronized Duration untilRelease(Tick signal, boolean worksWithoutPolling) {
+        Duration left =
+                untilKilled(worksWithoutPolling).minusNanos(environment.now().leastSince(signal));
+        if (!worksWithoutPolling && untilKnownKill != null) {
             left = Collections.min(List.of(left, untilKnownKill.get()));
         }
         return left.isNegative() ? Duration.ZERO : left;
     }
 
     /** How long after SIGTERM the application is expected to need this process. Zero at the end of an ordinary grace period. */
-    Duration lastRequests() {
+    public Duration lastRequests() {
         return untilKilled(true).minus(LATE);
     }
 }

@@ -1,4 +1,4 @@
-package dev.holdfast.sidecar;
+package dev.holdfast.sidecar.state;
 
 import static org.assertj.core.api.Assertions.assertThat;
 

@@ -1,4 +1,4 @@
-package dev.holdfast.sidecar;
+package dev.holdfast.sidecar.pod;
 
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.redlock.Environment;
@@ -17,7 +17,7 @@ import org.slf4j.LoggerFactory;
  * Notices that this sidecar lacks CPU. It watches the thread of the timers, which has little to do, and starts all renewals.
  * The kernel tells how long that thread could have run and did not, so a frozen process does not count. Thread-safe.
  */
-final class CpuWatch {
+public final class CpuWatch {
 
     private static final Logger log = LoggerFactory.getLogger("holdfast");
 
@@ -40,9 +40,15 @@ final class CpuWatch {
     private volatile long starvedNanos;
 
     /**
-     * @param waited how many nanoseconds the calling thread has waited for a processor so far
+     * Creates a watch, which does nothing before {@link #start}.
+     *
      * @param onChange receives whether the sidecar lacks CPU, and must not block
      */
+    public CpuWatch(Environment environment, Consumer<Boolean> onChange) {
+        this(environment, CpuWatch::waitedByThisThread, onChange);
+    }
+
+    /** @param waited how many nanoseconds the calling thread has waited for a processor so far */
     CpuWatch(Environment environment, LongSupplier waited, Consumer<Boolean> onChange) {
         this.environment = environment;
         this.waited = waited;
@@ -61,15 +67,15 @@ final class CpuWatch {
         }
     }
 
-    void start() {
+    public void start() {
         environment.after(PERIOD.toNanos(), this::check);
     }
 
-    boolean isStarved() {
+    public boolean isStarved() {
         return isStarved;
     }
 
-    double starvedSeconds() {
+    public double starvedSeconds() {
         return starvedNanos / 1e9;
     }
 

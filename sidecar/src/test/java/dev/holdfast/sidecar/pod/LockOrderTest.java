@@ -1,7 +1,8 @@
-package dev.holdfast.sidecar;
+package dev.holdfast.sidecar.pod;
 
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.contract.Start;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.election.Election;
@@ -9,6 +10,7 @@ import dev.holdfast.redlock.election.Leadership;
 import dev.holdfast.redlock.redis.RedisCluster;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -26,7 +28,7 @@ class LockOrderTest {
         List<Election> elections = List.of(
                 // On purpose not in the order of their names.
                 new Election(redlock, Lock.named("reports", LEASE)), new Election(redlock, accounts));
-        ServedLocks.takeInOrder(elections);
+        StartPolicy.of(Start.WhenHeld, Map.of()).orderLocks(elections);
         elections.forEach(Election::start);
         return elections;
     }

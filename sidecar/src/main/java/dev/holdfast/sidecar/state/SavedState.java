@@ -1,22 +1,21 @@
-package dev.holdfast.sidecar;
+package dev.holdfast.sidecar.state;
 
 import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.SavedLeases;
 import dev.holdfast.sidecar.config.SidecarConfig;
-import dev.holdfast.sidecar.metrics.SidecarMetrics;
 import java.nio.file.Path;
 import java.time.Clock;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** The leases that outlive this process, so that the next sidecar in this pod resumes them. Thread-safe. */
-final class SavedState {
+public final class SavedState {
 
     private static final Logger log = LoggerFactory.getLogger("state");
 
@@ -25,8 +24,11 @@ final class SavedState {
     private final Optional<SavedLeases> saved;
     private final List<Redlock> engines = new CopyOnWriteArrayList<>();
 
+    /** The leases that this process has taken over from the last one. */
+    public record Resumed(List<String> leaderLocks, long keys, long shards) {}
+
     /** Without a directory, or if it cannot be used, this logs why and saves nothing. */
-    SavedState(SidecarConfig config, Clock wallClock) {
+    public SavedState(SidecarConfig config, Clock wallClock) {
         this.volume = config.state();
         // Older images know only the volume, and a rollback in place must find the leases there.
         this.shared = config.sharedMemory()
@@ -41,14 +43,14 @@ final class SavedState {
                         SavedLeases.openShared(memory.leases(), SharedMemory.sizeFor(config.locks()), log::warn)));
     }
 
-    /** The file of {@link UnstartedHolder}; empty if leases are not saved. */
-    Optional<Path> unstartedNote() {
+    /** Where a {@code WhenHeld} pod notes that it has asked for a restart of its sidecar; empty if leases are not saved. */
+    public Optional<Path> unstartedNote() {
         return file("unstarted", SharedMemory::unstartedNote);
     }
 
-    /** The file of {@link SeenWorkers}; empty if leases are not saved. */
-    Optional<Path> seenWorkers() {
-        return file("workers", SharedMemory::seenWorkers);
+    /** Reads which locks have had workers. Call it once, because the result also writes that file. */
+    public SeenWorkers readSeenWorkers() {
+        return new SeenWorkers(file("workers", SharedMemory::seenWorkers));
     }
 
     private Optional<Path> file(String inVolume, Function<SharedMemory, Path> inSharedMemory) {
@@ -57,68 +59,59 @@ final class SavedState {
                 .filter(_ -> saved.isPresent());
     }
 
-    boolean isSaved() {
+    public boolean isSaved() {
         return saved.isPresent();
     }
 
     /** Returns whether the next process will find the leases. Writes their file again if the application has changed it. */
-    boolean prepareRestart() {
+    public boolean prepareRestart() {
         return saved.map(SavedLeases::repair).orElse(false);
     }
 
     /** Call it if no further sidecar will run in this pod. */
-    void delete() {
+    public void delete() {
         shared.ifPresent(SharedMemory::deleteOwnFiles);
     }
 
     /** Saves the leases of a node set. Call it before the engine starts. */
-    void keep(Redlock engine, String uid) {
+    public void keep(Redlock engine, String uid) {
         saved.ifPresent(leases -> engines.add(engine.keepIn(leases, uid)));
     }
 
     /**
-     * Resumes what the last process left, and forgets the rest. Call it before the API listens, or the first answers
-     * would say that nothing is held. It waits for no node.
+     * Resumes what the last process left, and forgets the rest. Call it before the API listens, or the first responses
+     * would say that nothing is held. It waits for no Redis node.
+     *
+     * @param resumeLocks runs only if leases were saved
      */
-    void resume(List<ServedLock> locks, SidecarMetrics metrics) {
+    public void resume(Supplier<Resumed> resumeLocks) {
         int found = 0;
         for (Redlock engine : engines) {
             found += engine.saved().size();
         }
         if (found > 0) {
-            List<String> led = new ArrayList<>();
-            long keys = 0;
-            long shards = 0;
-            for (ServedLock lock : locks) {
-                long resumed = lock.resume();
-                metrics.resumed(lock.name(), resumed);
-                switch (lock) {
-                    case ServedLeader _ when resumed > 0 -> led.add(lock.name());
-                    case ServedLeader _ -> {}
-                    case ServedMutex _ -> keys += resumed;
-                    case ServedShards _ -> shards += resumed;
-                }
-            }
-            log(led, keys, shards, found - led.size() - keys - shards);
+            log(resumeLocks.get(), found);
         }
         engines.forEach(Redlock::dropSaved);
     }
 
-    private static void log(List<String> led, long keys, long shards, long lapsed) {
-        if (!led.isEmpty() || keys > 0 || shards > 0) {
+    private static void log(Resumed resumed, int found) {
+        long count = resumed.leaderLocks().size() + resumed.keys() + resumed.shards();
+        if (count > 0) {
             log.atInfo()
-                    .addKeyValue("locks", String.join(",", led))
-                    .addKeyValue("keys", keys)
-                    .addKeyValue("shards", shards)
+                    .addKeyValue("locks", String.join(",", resumed.leaderLocks()))
+                    .addKeyValue("keys", resumed.keys())
+                    .addKeyValue("shards", resumed.shards())
                     .log("leases resumed");
         }
+        long lapsed = found - count;
         if (lapsed > 0) {
             log.atWarn().addKeyValue("leases", lapsed).log("leases ended while no sidecar ran");
         }
     }
 
     /** Renews each lease once more, so that the next process has a whole lease to start. Blocks for half a second at most. */
-    void renew() {
+    public void renew() {
         engines.stream().map(Redlock::renewAll).toList().forEach(CompletableFuture::join);
     }
 }

@@ -1,0 +1,86 @@
+package dev.holdfast.sidecar.pod;
+
+import dev.holdfast.redlock.Environment;
+import dev.holdfast.redlock.Standing;
+import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.election.ElectionEvent;
+import dev.holdfast.sidecar.kubernetes.OwnPod;
+import dev.holdfast.sidecar.workers.WorkerReport;
+import dev.holdfast.sidecar.workers.Workers;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+
+/** The application starts whether its pod holds the locks or not, and polls to learn when it may work. */
+record StartAlways() implements StartPolicy {
+
+    @Override
+    public PodWatch watch(
+            Environment environment,
+            OwnPod pod,
+            List<Election> leaders,
+            Consumer<Standing> onPriority,
+            Optional<Path> note) {
+        if (leaders.isEmpty()) {
+            return new PodWatch() {};
+        }
+        Candidacy candidacy = new Candidacy(environment, pod, onPriority, () -> leaders.forEach(Election::giveWay));
+        leaders.forEach(election -> election.observe(event -> {
+            if (event instanceof ElectionEvent.Acquired || event instanceof ElectionEvent.Lost) {
+                candidacy.onHeld(event instanceof ElectionEvent.Acquired);
+            }
+        }));
+        return candidacy;
+    }
+
+    @Override
+    public void orderLocks(List<Election> leaders) {}
+
+    @Override
+    public List<Election> awaitedLocks(List<Election> leaders) {
+        return List.of();
+    }
+
+    @Override
+    public Optional<String> whyNotStart(Optional<String> whyNoLocks, Supplier<Optional<String>> whyNoQuorum) {
+        return whyNoQuorum.get();
+    }
+
+    @Override
+    public String warningWithoutLocks(String reason) {
+        return reason;
+    }
+
+    @Override
+    public boolean isHealthyBeforeFirstProbe() {
+        return false;
+    }
+
+    @Override
+    public boolean meansStarting(Exception probeFailure) {
+        return false;
+    }
+
+    @Override
+    public Workers.Kind workerKind() {
+        return Workers.Kind.LEADER;
+    }
+
+    @Override
+    public Optional<Standing> priorityFor(WorkerReport workers) {
+        return Optional.of(
+                workers.haveGone() ? Standing.FAILING : workers.isCrashLooping() ? Standing.DEGRADED : Standing.WORKS);
+    }
+
+    @Override
+    public boolean delaysHandOvers() {
+        return false;
+    }
+
+    @Override
+    public boolean mayWorkWithoutPolling() {
+        return false;
+    }
+}

@@ -1,0 +1,111 @@
+package dev.holdfast.sidecar.pod;
+
+import dev.holdfast.redlock.Environment;
+import dev.holdfast.redlock.Standing;
+import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.election.Election.Condition;
+import dev.holdfast.redlock.election.ElectionEvent;
+import dev.holdfast.redlock.election.Leadership;
+import dev.holdfast.sidecar.kubernetes.OwnPod;
+import dev.holdfast.sidecar.workers.WorkerReport;
+import dev.holdfast.sidecar.workers.Workers;
+import java.net.ConnectException;
+import java.nio.file.Path;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+
+/**
+ * The application starts when its pod holds all Leader locks. It may never poll, and Kubernetes restarts its containers
+ * without another startup probe. So the pod keeps its locks for as long as a container may run.
+ *
+ * @param stopsOnLoss whether the pod has {@code holdfast.dev/on-lost: Stop}, so that the kubelet stops its containers after a hand-over
+ * @param startedBlocked whether {@code holdfast.dev/may-start} was empty when the kubelet created this sidecar's container
+ */
+record StartWhenHeld(boolean stopsOnLoss, boolean startedBlocked) implements StartPolicy {
+
+    @Override
+    public PodWatch watch(
+            Environment environment,
+            OwnPod pod,
+            List<Election> leaders,
+            Consumer<Standing> onPriority,
+            Optional<Path> note) {
+        return note.<PodWatch>map(file -> new UnstartedHolder(
+                        environment, pod, new UnstartedHolder.Elections(leaders, onPriority), file, startedBlocked))
+                .orElseGet(() -> new PodWatch() {});
+    }
+
+    /**
+     * Acquires locks in the order of their names. If this pod loses one, it hands over all later ones. So two pods
+     * never wait for each other's locks.
+     */
+    @Override
+    public void orderLocks(List<Election> leaders) {
+        List<Election> ordered =
+                leaders.stream().sorted(Comparator.comparing(Election::lock)).toList();
+        for (int i = 0; i + 1 < ordered.size(); i++) {
+            Election next = ordered.get(i + 1);
+            // An earlier lock that was resumed is held already, although its event is still to come.
+            next.allow(Condition.IN_ORDER, ordered.get(i).leadership() instanceof Leadership.Leading);
+            // The next election hands over as well, and its own event then stops the one after it.
+            ordered.get(i).observe(event -> {
+                switch (event) {
+                    case ElectionEvent.Acquired _ -> next.allow(Condition.IN_ORDER, true);
+                    case ElectionEvent.HandingOver _, ElectionEvent.Lost _ -> next.allow(Condition.IN_ORDER, false);
+                    default -> {}
+                }
+            });
+        }
+    }
+
+    @Override
+    public List<Election> awaitedLocks(List<Election> leaders) {
+        return leaders;
+    }
+
+    @Override
+    public Optional<String> whyNotStart(Optional<String> whyNoLocks, Supplier<Optional<String>> whyNoQuorum) {
+        return whyNoLocks;
+    }
+
+    @Override
+    public String warningWithoutLocks(String reason) {
+        return reason + "; with WhenHeld, the containers of this pod never start";
+    }
+
+    /** The application cannot pass a probe before the pod holds its locks. */
+    @Override
+    public boolean isHealthyBeforeFirstProbe() {
+        return true;
+    }
+
+    /** The pod must keep its locks while a container starts or restarts, because no startup probe checks them again. */
+    @Override
+    public boolean meansStarting(Exception probeFailure) {
+        return probeFailure instanceof ConnectException;
+    }
+
+    @Override
+    public Workers.Kind workerKind() {
+        return Workers.Kind.WHEN_HELD;
+    }
+
+    /** A lower priority would cost the pod its lock, and its containers would run on. */
+    @Override
+    public Optional<Standing> priorityFor(WorkerReport workers) {
+        return Optional.empty();
+    }
+
+    @Override
+    public boolean delaysHandOvers() {
+        return !stopsOnLoss;
+    }
+
+    @Override
+    public boolean mayWorkWithoutPolling() {
+        return true;
+    }
+}
