@@ -117,6 +117,11 @@ final class Call {
         return worker;
     }
 
+    /** Empty for a request without an id. */
+    Optional<String> workerId() {
+        return worker.map(WorkerHeaders::id);
+    }
+
     /** For whom the request speaks, in a message. */
     String sender() {
         return worker.isPresent() ? "this worker" : "this pod";

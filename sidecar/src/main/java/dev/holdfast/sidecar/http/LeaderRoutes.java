@@ -16,6 +16,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import java.util.function.ToIntFunction;
 import org.jspecify.annotations.Nullable;
 
@@ -124,12 +125,12 @@ final class LeaderRoutes {
     }
 
     private static void poll(Call call, LeaderLock lock, ToIntFunction<Leadership> status) {
-        lock.events().onRequest();
-        lock.workers().onRequest(call);
-        Optional<Workers.Response> polled = call.worker()
-                .map(worker -> new Workers.Poll(
-                        worker.id(), worker.tokens(), worker.tokens().isEmpty(), call.runsOnce()))
-                .map(lock.workers().state()::poll);
+        if (call.worker().isEmpty()) {
+            lock.events().onRequest();
+            lock.workers().onRequest(call);
+        }
+        Optional<Workers.Response> polled =
+                call.worker().map(worker -> lock.poll(worker.id(), worker.tokens(), call.runsOnce()));
         Leadership leadership = polled.map(it -> LockWorkers.view(lock.election(), it.validity()))
                 .orElseGet(lock::promise);
         JsonObject json = LockState.of(lock.election(), leadership);
@@ -153,15 +154,12 @@ final class LeaderRoutes {
                 call.sender() + " does not hold " + election.lock()
                         + token.map(its -> " with fencing token " + its).orElse(""));
         LockWorkers workers = lock.workers();
-        if (!token.map(its -> workers.resign(call, election, its))
-                .orElseGet(() -> workers.mayHandOver(call, election))) {
-            call.refuse(conflict);
-            return;
-        }
-        token.filter(_ -> !call.reportsKill()).ifPresent(election::confirmStop);
-        Optional<Duration> ofPod = workers.standDown(call, standDown);
-        CompletableFuture<Boolean> leaving =
-                token.map(its -> election.resign(its, ofPod)).orElseGet(() -> election.handOver(ofPod));
+        Supplier<Optional<Duration>> ofPod = () -> workers.standDown(call, standDown);
+        CompletableFuture<Boolean> leaving = token.map(
+                        its -> lock.resign(call.workerId(), its, call.reportsKill(), ofPod))
+                .orElseGet(() -> workers.mayHandOver(call, election)
+                        ? election.handOver(ofPod.get())
+                        : CompletableFuture.completedFuture(false));
         call.when(leaving, wasLeading -> {
             if (wasLeading) {
                 call.answer(

@@ -168,15 +168,12 @@ final class LockWorkers implements WorkerHost {
 
     /** False if the caller is a worker that does not have the present term. */
     boolean mayHandOver(Call call, Election election) {
-        return call.worker().isEmpty()
-                || call.worker().map(WorkerHeaders::id).equals(election.term().map(ActiveTerm::worker));
+        return call.worker().isEmpty() || call.workerId().equals(election.term().map(ActiveTerm::worker));
     }
 
     /** Takes the term with this token from the caller. Returns false if the caller is a worker that does not have it. */
-    boolean resign(Call call, Election election, long token) {
-        return call.worker()
-                .map(worker -> workers.resign(worker.id(), term(election, token)))
-                .orElse(true);
+    boolean resign(Optional<String> worker, Election election, long token) {
+        return worker.map(id -> workers.resign(id, term(election, token))).orElse(true);
     }
 
     /** Notes that the caller resigns this shard. Returns false if it is a worker, and this pod must take no more. */

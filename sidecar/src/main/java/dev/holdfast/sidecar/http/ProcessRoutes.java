@@ -1,7 +1,6 @@
 package dev.holdfast.sidecar.http;
 
 import dev.holdfast.redlock.election.ActiveTerm;
-import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Leadership;
 import dev.holdfast.sidecar.workers.Workers;
 import io.vertx.core.json.JsonArray;
@@ -76,11 +75,10 @@ final class ProcessRoutes {
 
     /** A worker that is cancelled during a poll never learns of the term in the response, so it cannot resign. */
     private static void resignFor(String worker, LeaderLock lock) {
-        Election election = lock.election();
-        Optional<ActiveTerm> term = election.term().filter(it -> it.worker().equals(worker));
-        if (term.isPresent() && lock.workers().state().resign(worker, term)) {
-            election.confirmStop(term.get().fencingToken());
-            var _ = election.resign(term.get().fencingToken(), Optional.empty());
+        Optional<ActiveTerm> term =
+                lock.election().term().filter(it -> it.worker().equals(worker));
+        if (term.isPresent()) {
+            var _ = lock.resign(Optional.of(worker), term.get().fencingToken(), false, Optional::empty);
         }
     }
 
@@ -94,11 +92,7 @@ final class ProcessRoutes {
         if (stream != null) {
             stream.add(lock, poll.worker());
         }
-        lock.events().onRequest();
-        Workers.Response polled = lock.workers()
-                .state()
-                .poll(new Workers.Poll(
-                        poll.worker(), poll.tokens(), poll.tokens().isEmpty(), false));
+        Workers.Response polled = lock.poll(poll.worker(), poll.tokens(), false);
         JsonObject json = new JsonObject()
                 .put("mode", "Leader")
                 .put("pollAfterMs", polled.pollAfter().toMillis());

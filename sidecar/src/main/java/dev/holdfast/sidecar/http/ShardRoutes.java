@@ -95,7 +95,7 @@ final class ShardRoutes {
         if (!lock.workers().takesShardsAfter(call, election, (int) shard, token)) {
             lock.shards().asked(false); // Before the release, or the shard could come back before the next poll.
         }
-        CompletableFuture<Boolean> released = lock.workers().resign(call, election, token)
+        CompletableFuture<Boolean> released = lock.workers().resign(call.workerId(), election, token)
                 ? election.resign(token, lock.workers().standDown(call, standDown))
                 : CompletableFuture.completedFuture(false);
         call.when(released, wasHeld -> {

@@ -90,7 +90,8 @@ final class ShardState {
      * @param isFinished whether the caller works on no shard now. Then this releases those that must go
      */
     JsonObject poll(Call call, boolean wantsMore, boolean isFinished) {
-        BiPredicate<Election, Long> finishes = (election, token) -> isFinished && workers.resign(call, election, token);
+        BiPredicate<Election, Long> finishes =
+                (election, token) -> isFinished && workers.resign(call.workerId(), election, token);
         if (call.worker().isEmpty()) {
             return json(workers::promise, true, finishes);
         }
