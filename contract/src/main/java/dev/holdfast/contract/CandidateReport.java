@@ -1,7 +1,6 @@
 package dev.holdfast.contract;
 
 import java.time.Duration;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Predicate;
 import java.util.regex.Matcher;
@@ -11,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * What a sidecar writes into its pod's condition while it does not hold the lock. The reasons of released versions must stay, and one of them
- * has several causes. So the condition's message begins with a code, after the marks such as {@link CpuMark}.
+ * has several causes. So the report begins with a code. It is the last part of a {@link ConditionMessage}.
  *
  * @param message for people
  */
@@ -46,9 +45,8 @@ public record CandidateReport(Cause cause, String message) {
             this.releasedWords = releasedWords;
         }
 
-        /** Reads a pod's condition. Empty for a holder, and for a report that this version does not know. */
-        public static Optional<Cause> of(@Nullable String reason, @Nullable String message) {
-            String text = Objects.requireNonNullElse(message, "");
+        /** See {@link ConditionMessage#cause}. */
+        static Optional<Cause> of(@Nullable String reason, String text) {
             Matcher found = CODE.matcher(text);
             // The message counts whatever the reason is, because sidecars of format 0 write only NotHeld.
             Optional<Cause> byMessage = found.find()
@@ -130,7 +128,7 @@ public record CandidateReport(Cause cause, String message) {
                         + ", so it takes none until all pods with " + its + " have ended");
     }
 
-    /** The same cause, of a pod that still waits for its last promise. */
+    /** The same cause, of a pod that still waits until its last validity has ended. */
     public CandidateReport handingOver() {
         return new CandidateReport(cause, "hands over: " + message);
     }

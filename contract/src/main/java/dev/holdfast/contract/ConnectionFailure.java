@@ -26,8 +26,8 @@ public enum ConnectionFailure {
         return new CandidateReport(report.cause(), report.message() + suffix);
     }
 
-    /** Reads the message of a pod's condition. Empty for sidecars up to 0.0.5. */
-    public static Optional<ConnectionFailure> in(String message) {
+    /** See {@link ConditionMessage#connectionFailure}. */
+    static Optional<ConnectionFailure> in(String message) {
         return Stream.of(values()).filter(it -> message.endsWith(it.suffix)).findFirst();
     }
 

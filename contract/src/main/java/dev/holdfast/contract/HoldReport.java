@@ -13,9 +13,6 @@ import java.util.regex.Pattern;
  */
 public record HoldReport(long token, int slot) {
 
-    /** Operators read no more characters of a condition's message, and the token is at its end. */
-    public static final int LONGEST_MESSAGE = 160;
-
     private static final Pattern ANNOTATION = Pattern.compile("^(?<token>\\d{1,16})(?: (?<slot>\\d{1,3}))?$");
     private static final Pattern MESSAGE =
             Pattern.compile("(?: in slot (?<slot>\\d{1,3}))? with fencing token (?<token>\\d{1,16})$");
@@ -26,7 +23,7 @@ public record HoldReport(long token, int slot) {
     }
 
     /** Empty if the text does not end as {@link #message} does. */
-    public static Optional<HoldReport> inMessage(String text) {
+    static Optional<HoldReport> inMessage(String text) {
         return of(MESSAGE.matcher(text));
     }
 
@@ -44,7 +41,7 @@ public record HoldReport(long token, int slot) {
         return slot == 0 ? Long.toString(token) : token + " " + slot;
     }
 
-    /** The message of the pod's condition. */
+    /** The last part of the {@link ConditionMessage}. */
     public String message(String lock) {
         return "holds " + lock + (slot == 0 ? "" : " in slot " + slot) + " with fencing token " + token;
     }

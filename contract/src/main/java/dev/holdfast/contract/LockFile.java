@@ -20,7 +20,7 @@ import java.util.TreeMap;
  * @param suspend whether sidecars do not campaign
  * @param shards how many the lock has; 0 unless its mode is {@code Shards}
  * @param prefer see {@link Preference}; empty for none
- * @param nextShards the number that the lock is about to get, which sidecars {@linkplain ShardReport#readyFor confirm}; else 0
+ * @param nextShards the number that the lock is about to get, which sidecars {@linkplain ConditionMessage#readyFor confirm}; else 0
  * @param leaseLimit that of a Mutex lock; absent if only the node set limits its leases
  */
 public record LockFile(

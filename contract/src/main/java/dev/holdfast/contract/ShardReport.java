@@ -53,13 +53,8 @@ public record ShardReport(int of, List<OwnedShard> shards) {
                         .collect(joining());
     }
 
-    /** The message of the pod's condition. */
+    /** The last part of the {@link ConditionMessage}. */
     public String message(String lock) {
         return "holds " + shards.size() + " of " + of + " shards of " + lock;
-    }
-
-    /** Begins the message of a sidecar that has read {@link LockFile#nextShards}. Older versions cannot resize, and never write it. */
-    public static String readyFor(int nextShards) {
-        return "ready for " + nextShards + " shards; ";
     }
 }

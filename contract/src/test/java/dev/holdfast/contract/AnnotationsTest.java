@@ -2,7 +2,6 @@ package dev.holdfast.contract;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.util.Optional;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -31,20 +30,6 @@ class AnnotationsTest {
             assertThat(HoldReport.inMessage(report.message("lock-" + i))).contains(report);
             assertThat(ResignRequest.parse(request.text())).contains(request);
         }
-    }
-
-    /** Released operators and plugins know only the supervisor's mark, and need it at the start. */
-    @Test
-    void theMarkOfAPodWithoutAWorkerHidesNothing() {
-        String holds = SupervisorMark.addTo(NoWorkerMark.addTo(new HoldReport(7, 2).message("orders")));
-        CandidateReport standby = CandidateReport.campaigning(Optional.of("web-1"));
-
-        assertThat(holds).isEqualTo("with holdfast-run, without a worker, holds orders in slot 2 with fencing token 7");
-        assertThat(NoWorkerMark.isIn(holds)).isTrue();
-        assertThat(SupervisorMark.isIn(holds)).isTrue();
-        assertThat(HoldReport.inMessage(holds)).contains(new HoldReport(7, 2));
-        assertThat(CandidateReport.Cause.of(standby.reason(), NoWorkerMark.addTo(standby.message())))
-                .contains(standby.cause());
     }
 
     @ParameterizedTest

@@ -11,9 +11,14 @@ import java.util.Optional;
 import java.util.Random;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
 class CandidateReportTest {
+
+    private static Optional<Cause> cause(@Nullable String reason, @Nullable String message) {
+        return ConditionMessage.parse(message).cause(reason);
+    }
 
     /** Users choose the names of pods and locks, so a name may be one of the words that show a cause. */
     @Test
@@ -25,8 +30,8 @@ class CandidateReportTest {
                     .mapToObj(parts::get)
                     .collect(Collectors.joining());
             Optional<String> holder = Optional.of(name).filter(_ -> random.nextBoolean());
-            String marks = (random.nextBoolean() ? ShardReport.readyFor(8) : "")
-                    + (random.nextBoolean() ? CpuMark.addTo("") : "");
+            String marks = (random.nextBoolean() ? "ready for 8 shards; " : "")
+                    + (random.nextBoolean() ? "short of CPU, " : "");
             List<CandidateReport> reports = List.of(
                     CandidateReport.campaigning(holder),
                     CandidateReport.withoutShard(16),
@@ -42,11 +47,11 @@ class CandidateReportTest {
                     CandidateReport.otherShardCount(name, 16, 32));
 
             assertThat(reports)
-                    .allSatisfy(report -> assertThat(Cause.of(report.reason(), marks + report.conditionMessage()))
+                    .allSatisfy(report -> assertThat(cause(report.reason(), marks + report.conditionMessage()))
                             .contains(report.cause()))
                     // Released sidecars write this, and released operators need its words.
-                    .allSatisfy(report -> assertThat(Cause.of(report.reason(), report.message()))
-                            .contains(report.cause()))
+                    .allSatisfy(report ->
+                            assertThat(cause(report.reason(), report.message())).contains(report.cause()))
                     .map(CandidateReport::cause)
                     .contains(Cause.values());
         }
@@ -54,22 +59,22 @@ class CandidateReportTest {
 
     @Test
     void reportsOfFormat0KeepTheirCauses() {
-        assertThat(Cause.of("NotHeld", "starting: no quorum of nodes has answered yet"))
+        assertThat(cause("NotHeld", "starting: no quorum of nodes has answered yet"))
                 .contains(Cause.STARTING);
-        assertThat(Cause.of("NotHeld", "its application is not healthy, so it does not campaign"))
+        assertThat(cause("NotHeld", "its application is not healthy, so it does not campaign"))
                 .contains(Cause.UNHEALTHY);
     }
 
     @Test
     void theCodeDecidesWhateverTheWordsAre() {
-        assertThat(Cause.of("NotHeld", "earlier-lock: it is not healthy")).contains(Cause.LACKS_EARLIER_LOCK);
-        assertThat(Cause.of("NotHeld", "a-later-code: it is not healthy")).isEmpty();
+        assertThat(cause("NotHeld", "earlier-lock: it is not healthy")).contains(Cause.LACKS_EARLIER_LOCK);
+        assertThat(cause("NotHeld", "a-later-code: it is not healthy")).isEmpty();
     }
 
     @Test
     void anUnknownReportHasNoCause() {
-        assertThat(Cause.of(null, null)).isEmpty();
-        assertThat(Cause.of("NotHeld", "it rests")).isEmpty();
+        assertThat(cause(null, null)).isEmpty();
+        assertThat(cause("NotHeld", "it rests")).isEmpty();
     }
 
     /** The rules in Go and in JavaScript are tested with those examples, which have codes, and the texts of released sidecars. */
@@ -81,7 +86,7 @@ class CandidateReportTest {
         assertThat(condition
                         .matcher(Files.readString(Path.of("../clients/kubectl/testdata/examples.json")))
                         .results()
-                        .flatMap(found -> Cause.of(found.group(1), found.group(2)).stream())
+                        .flatMap(found -> cause(found.group(1), found.group(2)).stream())
                         .distinct())
                 .as("add a pod to examples.json, and a rule in Go and in JavaScript")
                 .contains(Cause.values());

@@ -1,10 +1,8 @@
 package dev.holdfast.operator.lock;
 
 import dev.holdfast.contract.ConditionReasons;
-import dev.holdfast.contract.ShardReport;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import io.fabric8.kubernetes.api.model.Pod;
-import io.fabric8.kubernetes.api.model.PodCondition;
 import java.util.List;
 
 /**
@@ -35,10 +33,7 @@ record ShardResize(int next, List<Pod> awaited, boolean pauses) {
     }
 
     static boolean hasConfirmed(int next, String lock, Pod pod) {
-        return LockHolders.condition(lock, pod)
-                .map(PodCondition::getMessage)
-                .filter(message -> message.startsWith(ShardReport.readyFor(next)))
-                .isPresent();
+        return next > 0 && LockHolders.message(lock, pod).nextShards() == next;
     }
 
     /** A pod that has lost its shards without a report is frozen or cut off, and may never respond. */

@@ -1,6 +1,7 @@
 package dev.holdfast.operator.lock;
 
 import dev.holdfast.contract.CandidateReport.Cause;
+import dev.holdfast.contract.ConditionMessage;
 import dev.holdfast.contract.ConditionReasons;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLock;
@@ -145,8 +146,9 @@ record TurnEnds(DistributedLockSpec spec, LockHolders pods, Instant now) {
                     : LockHolders.hasSidecarEndedSince(lastRenewal, pod) ? CRASHED : UNSEEN;
         }
         Optional<PodCondition> report = report(pod);
-        Cause cause =
-                report.flatMap(it -> Cause.of(it.getReason(), it.getMessage())).orElse(null);
+        Cause cause = report.flatMap(
+                        it -> ConditionMessage.parse(it.getMessage()).cause(it.getReason()))
+                .orElse(null);
         // A pod that releases says so at once. One that was frozen or down says so when it returns, after its successor
         // has begun.
         boolean isReported = report.filter(

@@ -5,7 +5,6 @@ import static java.util.stream.Collectors.joining;
 import dev.holdfast.contract.ConnectionFailure;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import java.util.List;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -20,8 +19,7 @@ final class UnreachableNodes {
 
     static String message(LockHolders pods, List<String> addresses) {
         Optional<ConnectionFailure> seen = ConnectionFailure.mostCommon(pods.living().stream()
-                .flatMap(pod -> LockHolders.condition(pods.lock(), pod).stream())
-                .flatMap(condition -> ConnectionFailure.in(Objects.toString(condition.getMessage(), "")).stream())
+                .flatMap(pod -> LockHolders.message(pods.lock(), pod).connectionFailure().stream())
                 .toList());
         String nodes = describe(addresses);
         return "the nodes vote, but no sidecar of this lock reaches a quorum of them; "

@@ -8,7 +8,7 @@ import static dev.holdfast.operator.trimming.Shape.text;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import dev.holdfast.contract.HoldReport;
+import dev.holdfast.contract.ConditionMessage;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.contract.Start;
 import dev.holdfast.crds.DistributedLockStatus;
@@ -274,7 +274,7 @@ final class Kinds {
         Fields condition = fields().with(text(80), "type")
                 .with(start(32), "status", "reason", "lastTransitionTime")
                 // A CandidateReport may be longer, but has its code at its start.
-                .with(start(HoldReport.LONGEST_MESSAGE), "message");
+                .with(start(ConditionMessage.LONGEST), "message");
         Shape conditions = items(PodContract.MOST_LOCKS + 4, condition)
                 .where((it, _) -> isOwn(it.path("type"))
                         || Set.of("Ready", "ContainersReady")

@@ -1,15 +1,13 @@
 package dev.holdfast.sidecar.kubernetes;
 
 import dev.holdfast.contract.CandidateReport;
-import dev.holdfast.contract.CandidateReport.Cause;
+import dev.holdfast.contract.ConditionMessage;
+import dev.holdfast.contract.ConditionMessage.Flag;
 import dev.holdfast.contract.ConditionReasons;
-import dev.holdfast.contract.CpuMark;
 import dev.holdfast.contract.HoldReport;
-import dev.holdfast.contract.NoWorkerMark;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.contract.ShardReport;
 import dev.holdfast.contract.ShardReport.OwnedShard;
-import dev.holdfast.contract.SupervisorMark;
 import dev.holdfast.redlock.Acquisition.Holder;
 import dev.holdfast.redlock.NodeStatus;
 import dev.holdfast.redlock.election.Election;
@@ -22,6 +20,7 @@ import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -45,41 +44,37 @@ record PodCondition(
         this(lock, held, reason, message, fencingToken, slot, null);
     }
 
-    static PodCondition of(Election election, boolean lacksWorker, boolean lacksCpu) {
-        PodCondition plain = ofLeadership(election).shortOfCpu(lacksCpu);
-        if (!plain.held && !plain.reason.equals(ConditionReasons.CAMPAIGNING)) {
-            return plain;
-        }
-        String message = lacksWorker ? NoWorkerMark.addTo(plain.message) : plain.message;
-        message = election.isSupervised() ? SupervisorMark.addTo(message) : message;
-        if (lacksCpu && plain.held && message.length() > HoldReport.LONGEST_MESSAGE) {
-            return of(election, lacksWorker, false);
-        }
-        return new PodCondition(plain.lock, plain.held, plain.reason, message, plain.fencingToken, plain.slot);
+    static PodCondition of(Election election, Set<Flag> flags) {
+        String lock = election.lock();
+        Leadership leadership = election.leadership();
+        return leadership instanceof Leadership.Leading leading && election.mayLead()
+                ? held(lock, new HoldReport(leading.fencingToken(), leading.slot()), flags)
+                : of(lock, whyNotHeld(election, leadership), flags);
     }
 
-    private static PodCondition ofLeadership(Election election) {
-        String lock = election.lock();
-        return switch (election.leadership()) {
-            // This pod leaves the lock's endpoint at once. The election releases the lock when the last promise
-            // expires.
-            case Leadership.Leading _
-            when !election.mayLead() -> of(lock, whyNot(election).handingOver());
-            case Leadership.Leading leading -> held(lock, leading.slot(), leading.fencingToken());
-            // Whatever else keeps it from the lock, because the operator must learn when the pause has ended here.
+    private static CandidateReport whyNotHeld(Election election, Leadership leadership) {
+        return switch (leadership) {
+            // This pod leaves the lock's endpoint at once. The election releases the lock when the last validity
+            // has ended.
+            case Leadership.Leading _ -> whyNot(election).handingOver();
+            // Whatever else keeps the pod from the lock, because the operator must learn when the pause has ended here.
             case Leadership.Following _, Leadership.NoQuorum _, Leadership.Starting _
-            when election.isSuspended() -> of(lock, CandidateReport.suspended());
+            when election.isSuspended() -> CandidateReport.suspended();
             case Leadership.Following(var holder)
-            when election.mayLead() -> of(lock, CandidateReport.campaigning(holder.map(Holder::pod)));
-            case Leadership.Following(var holder) -> of(lock, whyNot(election).watching(holder.map(Holder::pod)));
-            case Leadership.NoQuorum _ -> of(lock, noQuorum(election));
-            case Leadership.Starting _ -> of(lock, CandidateReport.starting());
-            case Leadership.Stopping _ -> stopping(lock);
+            when election.mayLead() -> CandidateReport.campaigning(holder.map(Holder::pod));
+            case Leadership.Following(var holder) -> whyNot(election).watching(holder.map(Holder::pod));
+            case Leadership.NoQuorum _ -> noQuorum(election);
+            case Leadership.Starting _ -> CandidateReport.starting();
+            case Leadership.Stopping _ -> CandidateReport.stopping();
         };
     }
 
-    /** A shard that is leaving counts until its release, because no other pod has it before. */
-    static PodCondition of(Shards shards) {
+    /**
+     * A shard that is leaving counts until its release, because no other pod has it before.
+     *
+     * @param nextShards the number of shards that this pod can change to; else 0
+     */
+    static PodCondition of(Shards shards, Set<Flag> flags, int nextShards) {
         String lock = shards.lock();
         List<Election> elections = shards.elections();
         List<OwnedShard> owned = new ArrayList<>();
@@ -90,23 +85,27 @@ record PodCondition(
         }
         ShardReport report = new ShardReport(elections.size(), List.copyOf(owned));
         if (!owned.isEmpty()) {
-            return held(lock, report);
+            return held(lock, report, flags, nextShards);
         }
-        if (shards.isSuspended()) {
-            return of(lock, CandidateReport.suspended()).withNoneOf(report.of());
-        }
-        // All shards are on the same nodes, so the first one speaks for them.
-        CandidateReport without = switch (elections.getFirst().leadership()) {
+        CandidateReport without = shards.isSuspended() ? CandidateReport.suspended() : whyNoShard(shards, elections);
+        String message =
+                ConditionMessage.of(without, flags).readyFor(nextShards).text();
+        return new PodCondition(lock, false, without.reason(), message, 0, 0, report);
+    }
+
+    /** All shards are on the same Redis nodes, so the first one speaks for them. */
+    private static CandidateReport whyNoShard(Shards shards, List<Election> elections) {
+        return switch (elections.getFirst().leadership()) {
             case Leadership.NoQuorum _ -> noQuorum(elections.getFirst());
             case Leadership.Starting _ -> CandidateReport.starting();
             case Leadership.Stopping _ -> CandidateReport.stopping();
-            case Leadership.Following _, Leadership.Leading _ -> withoutShard(shards, report.of());
+            case Leadership.Following _, Leadership.Leading _ -> withoutShard(shards, elections.size());
         };
-        return of(lock, without).withNoneOf(report.of());
     }
 
-    static PodCondition of(String lock, CandidateReport report) {
-        return new PodCondition(lock, false, report.reason(), report.conditionMessage(), 0, 0);
+    static PodCondition of(String lock, CandidateReport report, Set<Flag> flags) {
+        return new PodCondition(
+                lock, false, report.reason(), ConditionMessage.of(report, flags).text(), 0, 0);
     }
 
     private static CandidateReport withoutShard(Shards shards, int of) {
@@ -120,17 +119,19 @@ record PodCondition(
         };
     }
 
-    static PodCondition held(String lock, ShardReport shards) {
-        return new PodCondition(lock, true, ConditionReasons.HELD, shards.message(lock), 0, 0, shards);
+    static PodCondition held(String lock, ShardReport shards, Set<Flag> flags, int nextShards) {
+        String message =
+                ConditionMessage.of(lock, shards, flags).readyFor(nextShards).text();
+        return new PodCondition(lock, true, ConditionReasons.HELD, message, 0, 0, shards);
     }
 
-    static PodCondition held(String lock, int slot, long fencingToken) {
-        String message = new HoldReport(fencingToken, slot).message(lock);
-        return new PodCondition(lock, true, ConditionReasons.HELD, message, fencingToken, slot);
+    static PodCondition held(String lock, HoldReport hold, Set<Flag> flags) {
+        String message = ConditionMessage.of(lock, hold, flags).text();
+        return new PodCondition(lock, true, ConditionReasons.HELD, message, hold.token(), hold.slot());
     }
 
     static PodCondition stopping(String lock) {
-        return of(lock, CandidateReport.stopping());
+        return of(lock, CandidateReport.stopping(), Set.of());
     }
 
     private static CandidateReport whyNot(Election election) {
@@ -153,25 +154,6 @@ record PodCondition(
     /** What replaces this condition when the process stops. It removes the same annotation. */
     PodCondition atStop() {
         return shards == null ? stopping(lock) : stopping(lock).withNoneOf(shards.of());
-    }
-
-    /** Released operators know a sidecar that starts or stops by the first word of its message, so that stays. */
-    PodCondition shortOfCpu(boolean isSo) {
-        boolean keepsMessage = !isSo
-                || Cause.of(reason, message)
-                        .filter(cause -> cause == Cause.STARTING || cause == Cause.STOPPING)
-                        .isPresent();
-        return keepsMessage
-                ? this
-                : new PodCondition(lock, held, reason, CpuMark.addTo(message), fencingToken, slot, shards);
-    }
-
-    /** @param nextShards 0 changes nothing */
-    PodCondition readyFor(int nextShards) {
-        return nextShards == 0
-                ? this
-                : new PodCondition(
-                        lock, held, reason, ShardReport.readyFor(nextShards) + message, fencingToken, slot, shards);
     }
 
     private PodCondition withNoneOf(int of) {

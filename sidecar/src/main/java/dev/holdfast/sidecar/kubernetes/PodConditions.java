@@ -1,5 +1,6 @@
 package dev.holdfast.sidecar.kubernetes;
 
+import dev.holdfast.contract.ConditionMessage.Flag;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.redlock.Environment;
 import dev.holdfast.redlock.Tick;
@@ -15,6 +16,7 @@ import java.time.Clock;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -145,21 +147,34 @@ public final class PodConditions implements OwnPod {
      * Maintains a condition for this election's lock. Call it before {@link #start}, and before the election starts.
      */
     public void keep(Election election) {
-        keep(election.lock(), () -> PodCondition.of(election, withoutWorker.contains(election.lock()), lacksCpu));
+        keep(election.lock(), () -> PodCondition.of(election, flagsOf(election)));
         election.observe(_ -> onChange(election.lock()));
     }
 
     /** Maintains one condition for all shards of a lock. Call it before {@link #start}, and before the shards start. */
     public void keep(Shards shards) {
-        keep(
-                shards.lock(),
-                () -> PodCondition.of(shards).shortOfCpu(lacksCpu).readyFor(nextShards.getOrDefault(shards.lock(), 0)));
+        keep(shards.lock(), () -> PodCondition.of(shards, flagsOfSidecar(), nextShards.getOrDefault(shards.lock(), 0)));
         shards.observe(() -> onChange(shards.lock()));
         shards.forEachElection((election, _) -> election.observe(event -> {
             if (!(event instanceof ElectionEvent.HolderChanged)) {
                 onChange(shards.lock());
             }
         }));
+    }
+
+    private Set<Flag> flagsOf(Election election) {
+        Set<Flag> flags = flagsOfSidecar();
+        if (election.isSupervised()) {
+            flags.add(Flag.SUPERVISED);
+        }
+        if (withoutWorker.contains(election.lock())) {
+            flags.add(Flag.WITHOUT_WORKER);
+        }
+        return flags;
+    }
+
+    private Set<Flag> flagsOfSidecar() {
+        return lacksCpu ? EnumSet.of(Flag.SHORT_OF_CPU) : EnumSet.noneOf(Flag.class);
     }
 
     /** Tells the operator that this pod can change to this number of shards; 0 ends that. */

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.contract.CandidateReport;
 import dev.holdfast.contract.CandidateReport.Cause;
+import dev.holdfast.contract.ConditionMessage;
 import dev.holdfast.contract.ConnectionFailure;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.NodeStatus;
@@ -20,6 +21,7 @@ import java.nio.file.Files;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.stream.Stream;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Test;
@@ -75,9 +77,9 @@ class ConnectionFailuresTest {
                         new Election(redlock, new Lock("payments", lease, Duration.ZERO, Optional.empty(), 1, true))) {
             election.start();
             Awaitility.await()
-                    .untilAsserted(() -> assertThat(
-                                    PodCondition.of(election, false, false).message())
-                            .isEqualTo("no quorum: 0 of 1 nodes, 1 needed (" + failure + ")"));
+                    .untilAsserted(
+                            () -> assertThat(PodCondition.of(election, Set.of()).message())
+                                    .isEqualTo("no quorum: 0 of 1 nodes, 1 needed (" + failure + ")"));
         }
     }
 
@@ -101,7 +103,9 @@ class ConnectionFailuresTest {
     void operatorReadsTheFailureAndTheCause(ConnectionFailure failure) {
         CandidateReport report = failure.addTo(CandidateReport.noQuorum(0, 3, 2));
 
-        assertThat(ConnectionFailure.in(report.conditionMessage())).contains(failure);
-        assertThat(Cause.of(report.reason(), report.conditionMessage())).contains(Cause.NO_QUORUM);
+        ConditionMessage read = ConditionMessage.parse(
+                PodCondition.of("payments", report, Set.of()).message());
+        assertThat(read.connectionFailure()).contains(failure);
+        assertThat(read.cause(report.reason())).contains(Cause.NO_QUORUM);
     }
 }

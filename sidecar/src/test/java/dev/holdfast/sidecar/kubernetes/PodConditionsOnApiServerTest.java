@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.contract.CandidateReport;
+import dev.holdfast.contract.HoldReport;
 import dev.holdfast.contract.ShardReport;
 import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.redlock.redis.CutProxy;
@@ -23,6 +24,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -43,7 +45,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 class PodConditionsOnApiServerTest {
 
     private static final PodCondition FOLLOWS =
-            PodCondition.of("payments", CandidateReport.campaigning(Optional.of("b")));
+            PodCondition.of("payments", CandidateReport.campaigning(Optional.of("b")), Set.of());
 
     private final Vertx vertx = Vertx.vertx();
     private final SystemEnvironment system = new SystemEnvironment();
@@ -51,7 +53,7 @@ class PodConditionsOnApiServerTest {
     private TestPod pod;
     private PodConditions conditions;
     private volatile PodCondition condition =
-            PodCondition.of("payments", CandidateReport.campaigning(Optional.empty()));
+            PodCondition.of("payments", CandidateReport.campaigning(Optional.empty()), Set.of());
 
     @BeforeEach
     void prepare() throws IOException {
@@ -70,7 +72,7 @@ class PodConditionsOnApiServerTest {
     }
 
     private static PodCondition holds(long token) {
-        return PodCondition.held("payments", 0, token);
+        return PodCondition.held("payments", new HoldReport(token, 0), Set.of());
     }
 
     private void become(PodCondition next) {
@@ -145,7 +147,7 @@ class PodConditionsOnApiServerTest {
             assertThat(pod.resource().get().getMetadata().getAnnotations())
                     .containsEntry("fencing-token.holdfast.dev/payments", "7");
 
-            become(PodCondition.held("payments", shards));
+            become(PodCondition.held("payments", shards, Set.of(), 0));
 
             awaitCondition("True/Held/holds 1 of 4 shards of payments");
             assertThat(pod.resource().get().getMetadata().getAnnotations().get("shards.holdfast.dev/payments"))

@@ -3,11 +3,11 @@ package dev.holdfast.sidecar.kubernetes;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.contract.CandidateReport;
+import dev.holdfast.contract.ConditionMessage;
+import dev.holdfast.contract.ConditionMessage.Flag;
 import dev.holdfast.contract.HoldReport;
-import dev.holdfast.contract.NoWorkerMark;
 import dev.holdfast.contract.ShardReport;
 import dev.holdfast.contract.ShardReport.OwnedShard;
-import dev.holdfast.contract.SupervisorMark;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.VirtualNodes;
@@ -25,6 +25,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
@@ -34,9 +35,9 @@ import org.junit.jupiter.api.Test;
 class PodConditionsTest {
 
     private static final PodCondition NO_HOLDER =
-            PodCondition.of("payments", CandidateReport.campaigning(Optional.empty()));
+            PodCondition.of("payments", CandidateReport.campaigning(Optional.empty()), Set.of());
     private static final PodCondition FOLLOWS =
-            PodCondition.of("payments", CandidateReport.campaigning(Optional.of("b")));
+            PodCondition.of("payments", CandidateReport.campaigning(Optional.of("b")), Set.of());
     private static final PodCondition STOPPING = PodCondition.stopping("payments");
     private static final PodView VIEW = PodView.of(new JsonObject(), Optional.empty());
     private static final Answer PATCHED = patched(new Application(false, false, false));
@@ -59,7 +60,7 @@ class PodConditionsTest {
     }
 
     private static PodCondition holds(long token) {
-        return PodCondition.held("payments", 0, token);
+        return PodCondition.held("payments", new HoldReport(token, 0), Set.of());
     }
 
     private void start() {
@@ -104,9 +105,9 @@ class PodConditionsTest {
 
         assertThat(pod.last().held()).isTrue();
         assertThat(pod.last().reason()).isEqualTo(plain.reason());
-        assertThat(NoWorkerMark.isIn(pod.last().message())).isTrue();
-        assertThat(SupervisorMark.isIn(pod.last().message())).isTrue();
-        assertThat(HoldReport.inMessage(pod.last().message())).contains(new HoldReport(plain.fencingToken(), 0));
+        ConditionMessage message = ConditionMessage.parse(pod.last().message());
+        assertThat(message.flags()).containsOnly(Flag.SUPERVISED, Flag.WITHOUT_WORKER);
+        assertThat(message.hold()).contains(new HoldReport(plain.fencingToken(), 0));
 
         pod.answer(PATCHED);
         conditions.reportWorkers("payments", false);
@@ -117,17 +118,19 @@ class PodConditionsTest {
 
     @Test
     void markOfStarvationLeavesEachMessageReadableForReleasedOperators() {
-        String marked = holds(7).shortOfCpu(true).message();
+        Set<Flag> flags = Set.of(Flag.SHORT_OF_CPU);
+        String marked =
+                PodCondition.held("payments", new HoldReport(7, 0), flags).message();
         assertThat(marked).isEqualTo("short of CPU, holds payments with fencing token 7");
-        assertThat(HoldReport.inMessage(marked)).contains(new HoldReport(7, 0));
+        assertThat(ConditionMessage.parse(marked).hold()).contains(new HoldReport(7, 0));
 
         for (CandidateReport report : List.of(
                 CandidateReport.starting(),
                 CandidateReport.stopping(),
                 CandidateReport.noQuorum(1, 3, 2),
                 CandidateReport.unhealthy().handingOver())) {
-            PodCondition starved = PodCondition.of("payments", report).shortOfCpu(true);
-            assertThat(CandidateReport.Cause.of(starved.reason(), starved.message()))
+            PodCondition starved = PodCondition.of("payments", report, flags);
+            assertThat(ConditionMessage.parse(starved.message()).cause(starved.reason()))
                     .contains(report.cause());
         }
     }
@@ -140,14 +143,15 @@ class PodConditionsTest {
         Redlock redlock = nodes.client("pod-a", lock.leaseDuration(), process);
         Election election = new VirtualElection(redlock, lock, process, ElectionFault.NONE).election;
         election.start();
-        election.supervise();
         nodes.pass(Duration.ofSeconds(1));
 
-        assertThat(PodCondition.of(election, false, true).message()).contains("short of CPU");
-        assertThat(PodCondition.of(election, true, true).message())
+        assertThat(PodCondition.of(election, Set.of(Flag.SUPERVISED, Flag.SHORT_OF_CPU))
+                        .message())
+                .contains("short of CPU");
+        assertThat(PodCondition.of(election, Set.of(Flag.values())).message())
                 .contains("without a worker", "fencing token")
                 .doesNotContain("short of CPU")
-                .hasSizeLessThanOrEqualTo(HoldReport.LONGEST_MESSAGE);
+                .hasSizeLessThanOrEqualTo(ConditionMessage.LONGEST);
     }
 
     @Test
@@ -189,7 +193,7 @@ class PodConditionsTest {
         for (String lock : locks) {
             conditions.keep(lock, () -> {
                 reads.incrementAndGet();
-                return PodCondition.held(lock, 0, token.get());
+                return PodCondition.held(lock, new HoldReport(token.get(), 0), Set.of());
             });
         }
         conditions.start();
@@ -276,7 +280,8 @@ class PodConditionsTest {
 
     @Test
     void oneRequestContainsAllChangedLocks() {
-        conditions.keep("reports", () -> PodCondition.of("reports", CandidateReport.campaigning(Optional.empty())));
+        conditions.keep(
+                "reports", () -> PodCondition.of("reports", CandidateReport.campaigning(Optional.empty()), Set.of()));
         start();
         assertThat(pod.onlyPatch().conditions()).extracting(PodCondition::lock).containsExactly("payments", "reports");
         pod.answer(PATCHED);
@@ -597,7 +602,7 @@ class PodConditionsTest {
         List<OwnedShard> shards = IntStream.range(0, count)
                 .mapToObj(shard -> new OwnedShard(shard, 100L + shard, Instant.ofEpochSecond(5)))
                 .toList();
-        return PodCondition.held("payments", new ShardReport(64, shards));
+        return PodCondition.held("payments", new ShardReport(64, shards), Set.of(), 0);
     }
 
     @Test

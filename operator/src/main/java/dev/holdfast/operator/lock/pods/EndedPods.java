@@ -31,9 +31,7 @@ public final class EndedPods {
             return;
         }
         for (String lock : LockHolders.locksOf(now)) {
-            boolean isStopping = LockHolders.condition(lock, now)
-                    .flatMap(it -> Cause.of(it.getReason(), it.getMessage()))
-                    .equals(Optional.of(Cause.STOPPING));
+            boolean isStopping = LockHolders.cause(lock, now).equals(Optional.of(Cause.STOPPING));
             if (isStopping || LockHolders.isOver(now) || now.getMetadata().getDeletionTimestamp() != null) {
                 Id id = new Id(
                         now.getMetadata().getNamespace(),

@@ -3,12 +3,13 @@ package dev.holdfast.operator.lock.pods;
 import static java.util.stream.Collectors.toCollection;
 import static java.util.stream.Collectors.toSet;
 
+import dev.holdfast.contract.CandidateReport.Cause;
+import dev.holdfast.contract.ConditionMessage;
+import dev.holdfast.contract.ConditionMessage.Flag;
 import dev.holdfast.contract.ConditionReasons;
 import dev.holdfast.contract.HoldReport;
 import dev.holdfast.contract.LockFile;
-import dev.holdfast.contract.NoWorkerMark;
 import dev.holdfast.contract.PodContract;
-import dev.holdfast.contract.SupervisorMark;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockStatus;
 import io.fabric8.kubernetes.api.model.ContainerState;
@@ -23,7 +24,6 @@ import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.SortedSet;
@@ -313,18 +313,26 @@ public record LockHolders(
                 .findAny();
     }
 
+    /** The message of the pod's condition, which is empty if the pod has no condition for this lock. */
+    public static ConditionMessage message(String lock, Pod pod) {
+        return ConditionMessage.parse(
+                condition(lock, pod).map(PodCondition::getMessage).orElse(""));
+    }
+
+    /** Why the pod says that it does not hold the lock. */
+    public static Optional<Cause> cause(String lock, Pod pod) {
+        return condition(lock, pod)
+                .flatMap(it -> ConditionMessage.parse(it.getMessage()).cause(it.getReason()));
+    }
+
     /** Whether the pod's program runs under holdfast-run, and so only while the pod holds the lock. */
     public static boolean isSupervised(String lock, Pod pod) {
-        return condition(lock, pod)
-                .filter(it -> SupervisorMark.isIn(it.getMessage()))
-                .isPresent();
+        return message(lock, pod).has(Flag.SUPERVISED);
     }
 
     /** Whether all workers of the pod have ended or fallen silent. A holder says so only if no other pod takes over. */
     public static boolean lacksWorker(String lock, Pod pod) {
-        return condition(lock, pod)
-                .filter(it -> NoWorkerMark.isIn(it.getMessage()))
-                .isPresent();
+        return message(lock, pod).has(Flag.WITHOUT_WORKER);
     }
 
     static Optional<Hold> hold(String lock, Pod pod) {
@@ -343,8 +351,8 @@ public record LockHolders(
         String since = condition.getLastTransitionTime();
         String annotation =
                 pod.getMetadata().getAnnotations().getOrDefault(PodContract.fencingTokenAnnotation(lock), "");
-        String message = Objects.requireNonNullElse(condition.getMessage(), "");
-        return Stream.of(HoldReport.inAnnotation(annotation), HoldReport.inMessage(message))
+        ConditionMessage message = ConditionMessage.parse(condition.getMessage());
+        return Stream.of(HoldReport.inAnnotation(annotation), message.hold())
                 .flatMap(Optional::stream)
                 .map(report -> new Hold(pod, report.slot(), report.token(), since))
                 .max(Comparator.comparingLong(Hold::token))

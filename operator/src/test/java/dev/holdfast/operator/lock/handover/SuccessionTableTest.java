@@ -4,9 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
-import dev.holdfast.contract.NoWorkerMark;
 import dev.holdfast.contract.PodContract;
-import dev.holdfast.contract.SupervisorMark;
 import io.fabric8.kubernetes.api.model.ObjectMeta;
 import io.fabric8.kubernetes.api.model.OwnerReferenceBuilder;
 import java.io.File;
@@ -74,9 +72,9 @@ class SuccessionTableTest {
             case "whenHeld" -> lock.annotate(pod, PodContract.START_ANNOTATION, "WhenHeld");
             case "stop" -> lock.annotate(pod, PodContract.ON_LOST_ANNOTATION, PodContract.STOP_ON_LOSS);
             case "supervised" ->
-                lock.pod(pod).getStatus().getConditions().getLast().setMessage(SupervisorMark.addTo("follows"));
+                lock.pod(pod).getStatus().getConditions().getLast().setMessage("with holdfast-run, follows");
             case "noWorker" ->
-                lock.pod(pod).getStatus().getConditions().getLast().setMessage(NoWorkerMark.addTo("follows"));
+                lock.pod(pod).getStatus().getConditions().getLast().setMessage("without a worker, follows");
             case "job" ->
                 metadata.setOwnerReferences(List.of(new OwnerReferenceBuilder()
                         .withApiVersion("batch/v1")

@@ -9,7 +9,6 @@ import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.contract.PodContract;
-import dev.holdfast.contract.SupervisorMark;
 import dev.holdfast.operator.lock.handover.Succession.Transfer;
 import io.fabric8.kubernetes.api.model.OwnerReferenceBuilder;
 import java.util.ArrayList;
@@ -70,7 +69,7 @@ class SuccessionTest {
         assertThat(lock.due()).isEmpty();
 
         lock.broken.add("new");
-        lock.pod("new").getStatus().getConditions().getLast().setMessage(SupervisorMark.addTo("follows pod c"));
+        lock.pod("new").getStatus().getConditions().getLast().setMessage("with holdfast-run, follows pod c");
 
         assertThat(lock.run(ofHours(1)).moves()).containsExactly("c>new ROLLOUT");
     }

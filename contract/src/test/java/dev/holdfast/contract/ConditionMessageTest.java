@@ -1,0 +1,226 @@
+package dev.holdfast.contract;
+
+import static java.util.stream.Collectors.joining;
+import static java.util.stream.Collectors.toSet;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.holdfast.contract.CandidateReport.Cause;
+import dev.holdfast.contract.ConditionMessage.Flag;
+import dev.holdfast.contract.ShardReport.OwnedShard;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Random;
+import java.util.Set;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+class ConditionMessageTest {
+
+    private static final int ROUNDS = 2000;
+
+    /** Users choose the names of pods and locks, so a name may be one of the words that a message has. */
+    private static final List<String> PARTS_OF_NAMES =
+            List.of("starting", "stopping", "holdfast-run", "worker", "shards", "token", "-", ".", "0");
+
+    private final Random random = new Random(7);
+
+    /** The texts are those of versions 0.0.1 to 0.0.5. */
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+            holds payments with fencing token 1798013608249712                          | 1798013608249712 | 0 |
+            holds workers in slot 1 with fencing token 1798797422215867                 | 1798797422215867 | 1 |
+            without a worker, holds solo with fencing token 1798797426460837            | 1798797426460837 | 0 | WITHOUT_WORKER
+            with holdfast-run, holds orders with fencing token 7                        | 7 | 0 | SUPERVISED
+            short of CPU, holds orders with fencing token 7                             | 7 | 0 | SHORT_OF_CPU
+            with holdfast-run, without a worker, holds orders in slot 2 with fencing token 7 | 7 | 2 | SUPERVISED WITHOUT_WORKER
+            with holdfast-run, without a worker, short of CPU, holds orders with fencing token 7 | 7 | 0 | SUPERVISED WITHOUT_WORKER SHORT_OF_CPU
+            """)
+    void releasedMessageOfAHolderIsRead(String text, long token, int slot, @Nullable String flags) {
+        ConditionMessage message = ConditionMessage.parse(text);
+
+        assertThat(message.hold()).contains(new HoldReport(token, slot));
+        assertThat(message.flags()).isEqualTo(flags(flags));
+        assertThat(message.cause("Held")).isEmpty();
+        assertThat(message.text()).isEqualTo(text);
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+            Held        | holds 2 of 4 shards of parts                                  | | 0 |
+            Held        | ready for 8 shards; short of CPU, holds 4 of 4 shards of jobs | | 8 | SHORT_OF_CPU
+            Campaigning | no pod holds it                                               | CAMPAIGNING | 0 |
+            Campaigning | with holdfast-run, without a worker, follows pod web-1        | CAMPAIGNING | 0 | SUPERVISED WITHOUT_WORKER
+            Campaigning | ready for 16 shards; takes part, and has none of 8 shards     | CAMPAIGNING | 16 |
+            Suspended   | the lock is suspended, so it does not campaign                | SUSPENDED | 0 |
+            NoQuorum    | ready for 8 shards; starting: no quorum of nodes has answered yet | STARTING | 8 |
+            NoQuorum    | short of CPU, no quorum: 1 of 3 nodes, 2 needed               | NO_QUORUM | 0 | SHORT_OF_CPU
+            NotHeld     | stopping                                                      | STOPPING | 0 |
+            NotHeld     | hands over: its application is not healthy or does not run    | UNHEALTHY | 0 |
+            NotHeld     | short of CPU, unhealthy: hands over: its application is not healthy or does not run | UNHEALTHY | 0 | SHORT_OF_CPU
+            NotHeld     | it does not hold an earlier lock, so it does not campaign; follows pod web-1 | LACKS_EARLIER_LOCK | 0 |
+            NotHeld     | earlier-lock: it does not hold an earlier lock, so it does not campaign; no pod holds it | LACKS_EARLIER_LOCK | 0 |
+            NotHeld     | not-polling: its application does not ask for shards, or has resigned; it takes part after GET /v1/locks/jobs | NOT_ASKING | 0 |
+            NotHeld     | pod web-1 has 4 shards and this pod has 8, so it takes none until all pods with 4 have ended | OTHER_SHARD_COUNT | 0 |
+            """)
+    void releasedMessageWithoutATokenIsRead(
+            String reason, String text, @Nullable Cause cause, int nextShards, @Nullable String flags) {
+        ConditionMessage message = ConditionMessage.parse(text);
+
+        assertThat(message.cause(reason)).isEqualTo(Optional.ofNullable(cause));
+        assertThat(message.nextShards()).isEqualTo(nextShards);
+        assertThat(message.flags()).isEqualTo(flags(flags));
+        assertThat(message.hold()).isEmpty();
+        assertThat(message.connectionFailure()).isEmpty();
+        assertThat(message.text()).isEqualTo(text);
+    }
+
+    @Test
+    void holderWritesWhatVersion005Wrote() {
+        int shortened = 0;
+        for (int i = 0; i < ROUNDS; i++) {
+            String lock = name();
+            HoldReport hold = new HoldReport(random.nextLong(1L << random.nextInt(1, 53)), random.nextInt(50));
+            Set<Flag> flags = anyOf(Flag.values());
+            String report = "holds " + lock + (hold.slot() == 0 ? "" : " in slot " + hold.slot())
+                    + " with fencing token " + hold.token();
+            String released = releasedWorkerFlags(flags) + releasedCpuFlag(flags) + report;
+            if (released.length() > 160) {
+                released = releasedWorkerFlags(flags) + report;
+                shortened++;
+            }
+
+            assertThat(readBack(ConditionMessage.of(lock, hold, flags), released)
+                            .hold())
+                    .contains(hold);
+            assertThat(released).hasSizeLessThanOrEqualTo(ConditionMessage.LONGEST);
+        }
+        assertThat(shortened).isPositive();
+    }
+
+    @Test
+    void holderOfShardsWritesWhatVersion005Wrote() {
+        for (int i = 0; i < ROUNDS; i++) {
+            String lock = name();
+            int next = anyNextShards();
+            Set<Flag> flags = anyOf(Flag.SHORT_OF_CPU);
+            var shards = new ShardReport(random.nextInt(2, 65), List.of(new OwnedShard(1, 7, Instant.EPOCH)));
+            String released = releasedConfirmation(next) + releasedCpuFlag(flags) + "holds 1 of " + shards.of()
+                    + " shards of " + lock;
+
+            ConditionMessage read =
+                    readBack(ConditionMessage.of(lock, shards, flags).readyFor(next), released);
+
+            assertThat(read.nextShards()).isEqualTo(next);
+            assertThat(read.hold()).isEmpty();
+        }
+    }
+
+    @Test
+    void candidateWritesWhatVersion005Wrote() {
+        Set<Cause> seen = EnumSet.noneOf(Cause.class);
+        for (int i = 0; i < ROUNDS; i++) {
+            // Only a lock of mode Shards has a next number, and only a Leader lock has the flags about workers.
+            int next = anyNextShards();
+            Set<Flag> flags = next == 0 ? anyOf(Flag.values()) : anyOf(Flag.SHORT_OF_CPU);
+            CandidateReport report = anyReport();
+            String text = report.conditionMessage();
+            String released = releasedConfirmation(next)
+                    + (report.reason().equals("Campaigning") ? releasedWorkerFlags(flags) : "")
+                    + (text.startsWith("starting") || text.startsWith("stopping") ? "" : releasedCpuFlag(flags))
+                    + text;
+
+            ConditionMessage read = readBack(ConditionMessage.of(report, flags).readyFor(next), released);
+
+            assertThat(read.cause(report.reason())).contains(report.cause());
+            assertThat(read.hold()).isEmpty();
+            seen.add(report.cause());
+        }
+        assertThat(seen).containsOnly(Cause.values());
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"", "it rests", "ready for 0 shards; ", "ready for 99999999999 shards; ", "short of CPU"})
+    void otherTextsMeanNothing(String text) {
+        assertThat(ConditionMessage.parse(text)).isEqualTo(new ConditionMessage(0, Set.of(), text));
+    }
+
+    @Test
+    void flagOfALaterVersionHidesNothing() {
+        assertThat(ConditionMessage.parse("without a worker, with a new flag, holds orders with fencing token 7"))
+                .matches(message -> message.has(Flag.WITHOUT_WORKER))
+                .returns(Optional.of(new HoldReport(7, 0)), ConditionMessage::hold);
+        assertThat(ConditionMessage.parse("short of CPU, with a new flag, unhealthy: it rests")
+                        .cause("NotHeld"))
+                .contains(Cause.UNHEALTHY);
+    }
+
+    /** Checks the text, and that this version finds the same flags in it as the readers of version 0.0.5 do. */
+    private static ConditionMessage readBack(ConditionMessage written, String released) {
+        assertThat(written.text()).isEqualTo(released);
+        ConditionMessage read = ConditionMessage.parse(released);
+        assertThat(read).isEqualTo(written);
+        assertThat(read.has(Flag.SUPERVISED)).isEqualTo(released.startsWith("with holdfast-run, "));
+        assertThat(read.has(Flag.WITHOUT_WORKER)).isEqualTo(released.contains("without a worker, "));
+        assertThat(read.has(Flag.SHORT_OF_CPU)).isEqualTo(released.contains("short of CPU, "));
+        return read;
+    }
+
+    private static String releasedConfirmation(int nextShards) {
+        return nextShards == 0 ? "" : "ready for " + nextShards + " shards; ";
+    }
+
+    private static String releasedWorkerFlags(Set<Flag> flags) {
+        return (flags.contains(Flag.SUPERVISED) ? "with holdfast-run, " : "")
+                + (flags.contains(Flag.WITHOUT_WORKER) ? "without a worker, " : "");
+    }
+
+    private static String releasedCpuFlag(Set<Flag> flags) {
+        return flags.contains(Flag.SHORT_OF_CPU) ? "short of CPU, " : "";
+    }
+
+    private CandidateReport anyReport() {
+        Optional<String> holder = Optional.of(name()).filter(_ -> random.nextBoolean());
+        List<CandidateReport> reports = List.of(
+                CandidateReport.campaigning(holder),
+                CandidateReport.withoutShard(16),
+                CandidateReport.suspended(),
+                CandidateReport.starting(),
+                CandidateReport.noQuorum(1, 3, 2),
+                CandidateReport.stopping(),
+                CandidateReport.unhealthy().handingOver(),
+                CandidateReport.lacksEarlierLock().watching(holder),
+                CandidateReport.notAsking(name()),
+                CandidateReport.askingTooSeldom(Duration.ofSeconds(10)),
+                CandidateReport.otherShardCount(name(), 16, 32));
+        return reports.get(random.nextInt(reports.size()));
+    }
+
+    /** Has up to 63 characters, like the name of a lock. */
+    private String name() {
+        String name = random.ints(random.nextInt(1, 20), 0, PARTS_OF_NAMES.size())
+                .mapToObj(PARTS_OF_NAMES::get)
+                .collect(joining());
+        return name.substring(0, Math.min(name.length(), 63));
+    }
+
+    private int anyNextShards() {
+        return random.nextBoolean() ? 0 : random.nextInt(2, 65);
+    }
+
+    private Set<Flag> anyOf(Flag... flags) {
+        return Stream.of(flags).filter(_ -> random.nextBoolean()).collect(toSet());
+    }
+
+    private static Set<Flag> flags(@Nullable String names) {
+        return names == null
+                ? Set.of()
+                : Stream.of(names.split(" ", -1)).map(Flag::valueOf).collect(toSet());
+    }
+}
