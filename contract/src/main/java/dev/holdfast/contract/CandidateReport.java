@@ -104,7 +104,9 @@ public record CandidateReport(Cause cause, String message) {
 
     /** Complete it with {@link #handingOver} or {@link #watching}. */
     public static CandidateReport lacksEarlierLock() {
-        return new CandidateReport(Cause.LACKS_EARLIER_LOCK, "it does not hold an earlier lock");
+        return new CandidateReport(
+                Cause.LACKS_EARLIER_LOCK,
+                "it does not hold an earlier lock of the list in " + PodContract.LOCKS_ANNOTATION);
     }
 
     public static CandidateReport notAsking(String lock) {

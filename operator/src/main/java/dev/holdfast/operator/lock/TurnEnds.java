@@ -163,7 +163,7 @@ record TurnEnds(DistributedLockSpec spec, LockHolders pods, Instant now) {
             return CRASHED;
         }
         if (cause == Cause.NO_QUORUM) {
-            return new Ending("LostQuorum", "too few nodes renewed its lease");
+            return new Ending("LostQuorum", "too few Redis nodes renewed the lock");
         }
         return requested(pod, turn).orElseGet(() -> isReported ? unrequested(turn, cause, until) : SILENT);
     }

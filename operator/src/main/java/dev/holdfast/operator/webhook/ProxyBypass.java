@@ -71,7 +71,8 @@ final class ProxyBypass {
         for (String list : ProxyView.LISTS) {
             // A source that cannot be read may have a list, which a new one would hide.
             if (knowsAll && !isSet(list, known) && hasProxyFor(list, known)) {
-                // Until now, programs fell back on the other spelling. It has 127.0.0.1 at this point.
+                // Adding NO_PROXY hides no_proxy, and the reverse, so copy the existing list. That list has
+                // 127.0.0.1 at this point.
                 String value = ProxyView.LISTS.stream()
                         .filter(other -> isSet(other, known))
                         .map(ProxyBypass::reference)

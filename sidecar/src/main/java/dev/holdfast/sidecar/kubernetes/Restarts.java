@@ -40,13 +40,16 @@ public record Restarts(List<Run> containers) {
                 .toList());
     }
 
-    /** Whether no process is left of those that ran then. False for the time of an init container, which may acquire for later ones. */
+    /**
+     * True if every container has restarted since {@code time}. False if {@code time} is before their last runs, because an init
+     * container may have acquired a key for the containers that follow it.
+     */
     public boolean haveAllRestartedSince(Instant time) {
         return containers.stream().allMatch(run -> run.hasEndedSince(time))
                 && containers.stream().anyMatch(run -> run.includes(time));
     }
 
-    /** Whether a process that ran then may have died with its container. */
+    /** True if any container has restarted since {@code time}. */
     public boolean hasAnyRestartedSince(Instant time) {
         return containers.stream().anyMatch(run -> run.hasEndedSince(time));
     }
