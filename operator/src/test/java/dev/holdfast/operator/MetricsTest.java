@@ -5,8 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.contract.HoldReport;
-import dev.holdfast.contract.NoWorkerMark;
-import dev.holdfast.contract.SupervisorMark;
 import dev.holdfast.operator.webhook.HttpsClient;
 import io.fabric8.kubernetes.client.dsl.base.PatchContext;
 import io.fabric8.kubernetes.client.dsl.base.PatchType;
@@ -188,7 +186,7 @@ class MetricsTest {
         namespace.createLock(lock, "{holders: 50}");
         pods.create("web-1", "10.1.1.1", lock);
 
-        pods.report("web-1", lock, "Held", SupervisorMark.addTo(NoWorkerMark.addTo(holds)));
+        pods.report("web-1", lock, "Held", "with holdfast-run, without a worker, " + holds);
 
         namespace.awaitLock(lock, "Degraded", "HolderWithoutWorker");
         assertThat(namespace.lockCondition(lock, "Degraded").getMessage()).contains("web-1", "delete the pod");
@@ -198,7 +196,7 @@ class MetricsTest {
                 .isEqualTo(token);
         await().atMost(SOON).until(() -> get("/metrics").body().contains("\nholdfast_locks_without_worker 1.0\n"));
 
-        pods.report("web-1", lock, "Held", SupervisorMark.addTo(holds));
+        pods.report("web-1", lock, "Held", "with holdfast-run, " + holds);
 
         await().atMost(SOON)
                 .until(() ->

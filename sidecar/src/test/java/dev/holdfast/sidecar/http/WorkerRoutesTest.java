@@ -13,6 +13,7 @@ import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.redlock.redis.FreePorts;
 import dev.holdfast.sidecar.workers.WorkerReport;
 import dev.holdfast.sidecar.workers.WorkerReport.Status;
+import dev.holdfast.sidecar.workers.Workers;
 import io.vertx.core.Future;
 import io.vertx.core.http.HttpServer;
 import io.vertx.core.json.JsonObject;
@@ -64,7 +65,7 @@ class WorkerRoutesTest {
         LeaderPod(Duration lease) throws Exception {
             election = new Election(pods.cluster.client("pod-c"), Lock.named("lock-" + ++locks, lease));
             path = "/v1/locks/" + election.lock();
-            var settings = new ApiServer.WorkerSettings(false, Map.of(), () -> lacksCpu, this::onReport);
+            var settings = new ApiServer.WorkerSettings(Workers.Kind.LEADER, Map.of(), () -> lacksCpu, this::onReport);
             api = new ApiServer(pods.vertx, "pod-c", List.of(election), List.of(), List.of(), pods.leases, settings);
             server = join(api.listen(port));
             election.start();
