@@ -45,13 +45,13 @@ func (p Pod) IsSupervised(lock string) bool {
 }
 
 // LacksWorker reports whether all workers of the pod have ended or fallen silent. A holder says so only if no other pod takes
-// over. The words are those of NoWorkerMark in the contract.
+// over. The words are those of ConditionMessage.Flag in the contract.
 func (p Pod) LacksWorker(lock string) bool {
 	return strings.Contains(p.Report(lock).Message, "without a worker, ")
 }
 
-// LacksCPU reports whether the sidecar says that it waits too long for a processor. The words are those of CpuMark in the
-// contract.
+// LacksCPU reports whether the sidecar says that it waits too long for a processor. The words are those of
+// ConditionMessage.Flag in the contract.
 func (p Pod) LacksCPU(lock string) bool {
 	return strings.Contains(p.Report(lock).Message, "short of CPU, ")
 }

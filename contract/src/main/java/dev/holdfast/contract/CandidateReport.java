@@ -106,7 +106,7 @@ public record CandidateReport(Cause cause, String message) {
     public static CandidateReport lacksEarlierLock() {
         return new CandidateReport(
                 Cause.LACKS_EARLIER_LOCK,
-                "it does not hold an earlier lock of the list in " + PodContract.LOCKS_ANNOTATION);
+                "it does not hold an earlier lock in alphabetical order");
     }
 
     public static CandidateReport notAsking(String lock) {

@@ -77,7 +77,7 @@ class CandidateReportTest {
         assertThat(cause("NotHeld", "it rests")).isEmpty();
     }
 
-    /** The rules in Go and in JavaScript are tested with those examples, which have codes, and the texts of released sidecars. */
+    /** The plugin's rules are tested with those examples, which have codes, and the texts of released sidecars. */
     @Test
     void eachCauseHasAnExampleForThePluginAndItsPage() throws IOException {
         Pattern condition =
@@ -88,7 +88,7 @@ class CandidateReportTest {
                         .results()
                         .flatMap(found -> cause(found.group(1), found.group(2)).stream())
                         .distinct())
-                .as("add a pod to examples.json, and a rule in Go and in JavaScript")
+                .as("add a pod to examples.json, and a rule to the plugin")
                 .contains(Cause.values());
     }
 }

@@ -31,7 +31,7 @@ sealed interface ServedLock permits ServedLeader, ServedMutex, ServedShards {
 
     /**
      * Tells the other pods that this one takes no part any more. Call it before the {@link #elections} stop, so that each
-     * shard has its heir's name when it is released.
+     * shard has its standby's name when it is released.
      *
      * @return completes when the roster says so, or at once in a mode without one
      */

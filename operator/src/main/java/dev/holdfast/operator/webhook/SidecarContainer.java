@@ -67,7 +67,7 @@ final class SidecarContainer {
         return sidecar.build();
     }
 
-    /** A sidecar that knows its machine, so that a shard can get an heir on another one. */
+    /** A sidecar that knows its machine, so that a shard can get a standby on another one. */
     static Container withMachine(Container sidecar) {
         return new ContainerBuilder(sidecar)
                 .addNewEnv()

@@ -127,7 +127,7 @@ class ShardFaultsTest {
         AskingApplication b = start("pod-b");
         AskingApplication c = start("pod-c");
         awaitEven(a, b, c);
-        // Four looks at the roster. Before a pod has seen the last moves there, it may name other heirs.
+        // Four looks at the roster. Before a pod has seen the last moves there, it may name other standbys.
         Thread.sleep(LEASE.dividedBy(2));
         awaitEven(a, b, c);
         long turnsBefore = turns();
@@ -135,7 +135,7 @@ class ShardFaultsTest {
 
         assertThat(a.sidecar.terminate()).isZero();
         awaitEven(b, c);
-        // Each shard went straight to its heir, and no other shard moved.
+        // Each shard went straight to its standby, and no other shard moved.
         assertThat(turns() - turnsBefore).isEqualTo(ofA);
         assertThat(a.sidecar.log()).contains("shard acquired", "shard given up", "STOPPED");
 
