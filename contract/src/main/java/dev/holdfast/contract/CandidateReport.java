@@ -104,9 +104,7 @@ public record CandidateReport(Cause cause, String message) {
 
     /** Complete it with {@link #handingOver} or {@link #watching}. */
     public static CandidateReport lacksEarlierLock() {
-        return new CandidateReport(
-                Cause.LACKS_EARLIER_LOCK,
-                "it does not hold an earlier lock in alphabetical order");
+        return new CandidateReport(Cause.LACKS_EARLIER_LOCK, "it does not hold an earlier lock in alphabetical order");
     }
 
     public static CandidateReport notAsking(String lock) {

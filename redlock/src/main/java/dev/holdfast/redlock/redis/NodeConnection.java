@@ -61,8 +61,11 @@ final class NodeConnection extends Connection {
     static <T> T open(NodeSet.Endpoint node, NodeSet.Security security, Opened<T> opened) {
         JedisClientConfig config = config(security);
         try {
-            PolledSocket socket =
-                    PolledSocket.open(node, NodeResolver.of(security), config.getConnectionTimeoutMillis(), config.getSocketTimeoutMillis());
+            PolledSocket socket = PolledSocket.open(
+                    node,
+                    NodeResolver.of(security),
+                    config.getConnectionTimeoutMillis(),
+                    config.getSocketTimeoutMillis());
             try {
                 Socket plain = config.getSslOptions() == null ? socket : secure(socket, node, config.getSslOptions());
                 return opened.take(socket, plain, logIn(plain, config));

@@ -41,7 +41,8 @@ final class PolledSocket extends Socket {
     }
 
     /** A fallback shares the timeout, so that a node that is down costs no more time. The socket blocks at first. */
-    static PolledSocket open(NodeSet.Endpoint node, Optional<NodeResolver> resolver, int connectMillis, int readMillis) throws IOException {
+    static PolledSocket open(NodeSet.Endpoint node, Optional<NodeResolver> resolver, int connectMillis, int readMillis)
+            throws IOException {
         if (node.fallbackHost().isEmpty()) {
             return open(node, resolver, node.host(), connectMillis, readMillis);
         }
@@ -58,12 +59,11 @@ final class PolledSocket extends Socket {
     }
 
     /** Tries the addresses of the name in a random order, as Jedis does. */
-    private static PolledSocket open(NodeSet.Endpoint node, Optional<NodeResolver> resolver, String name, int connectMillis, int readMillis)
+    private static PolledSocket open(
+            NodeSet.Endpoint node, Optional<NodeResolver> resolver, String name, int connectMillis, int readMillis)
             throws IOException {
         List<InetAddress> addresses = new ArrayList<>(
-                resolver.isPresent()
-                        ? resolver.get().resolve(node, name)
-                        : List.of(InetAddress.getAllByName(name)));
+                resolver.isPresent() ? resolver.get().resolve(node, name) : List.of(InetAddress.getAllByName(name)));
         Collections.shuffle(addresses);
         while (true) {
             SocketChannel channel = SocketChannel.open();

@@ -477,8 +477,9 @@ final class RedisLockNode implements LockNode {
 
     private String whyNotConnected() {
         NodeSet.Endpoint endpoint = set.nodes().get(node);
-        boolean waitsForDns =
-                NodeResolver.of(set.security()).filter(it -> it.isWaiting(endpoint)).isPresent();
+        boolean waitsForDns = NodeResolver.of(set.security())
+                .filter(it -> it.isWaiting(endpoint))
+                .isPresent();
         return waitsForDns ? Failures.NO_DNS_RESPONSE : "no connection in time";
     }
 

@@ -118,12 +118,7 @@ class NodeResolverTest {
     void statusOfANodeBlamesAFrozenDns() {
         known = Optional.empty();
         NodeSet set = NodeSet.managed(
-                "set",
-                "uid",
-                List.of(NODE),
-                Duration.ofSeconds(1),
-                false,
-                frozen.addTo(NodeSet.Security.none()));
+                "set", "uid", List.of(NODE), Duration.ofSeconds(1), false, frozen.addTo(NodeSet.Security.none()));
 
         try (Redlock redlock = set.open("pod")) {
             Awaitility.await()
