@@ -25,6 +25,7 @@
   </developers>
 
   <modules>
+    <module>e2e/kit</module>
     <module>contract</module>
     <module>crds</module>
     <module>logging</module>
@@ -151,6 +152,11 @@
         <artifactId>holdfast-sidecar</artifactId>
         <version>${project.version}</version>
         <type>test-jar</type>
+      </dependency>
+      <dependency>
+        <groupId>dev.holdfast</groupId>
+        <artifactId>holdfast-test-kit</artifactId>
+        <version>${project.version}</version>
       </dependency>
       <!-- Before the Fabric8 and Vert.x BOMs: both would bring versions that do not fit together. -->
       <dependency>

@@ -3,12 +3,13 @@ package dev.holdfast.benchmarks;
 import static dev.holdfast.benchmarks.Statistics.millis;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.Jdk;
 import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -98,16 +99,14 @@ record ApplicationDies(Contestants all) implements Row {
         }
 
         private Process startApplication(URI uri) throws IOException {
-            var process = new ProcessBuilder(
-                            Path.of(System.getProperty("java.home"), "bin", "java")
-                                    .toString(),
+            var process = CommandLine.java(
                             "-XX:+UseSerialGC",
                             "-XX:TieredStopAtLevel=1",
                             "-cp",
-                            System.getProperty("java.class.path"),
+                            Jdk.classPath(),
                             StreamHolderMain.class.getName(),
                             uri.toString())
-                    .redirectError(ProcessBuilder.Redirect.INHERIT)
+                    .errors(ProcessBuilder.Redirect.INHERIT)
                     .start();
             testbed.killAtEnd(process);
             var reader = process.inputReader(UTF_8);

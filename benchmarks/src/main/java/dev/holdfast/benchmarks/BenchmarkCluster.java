@@ -1,5 +1,7 @@
 package dev.holdfast.benchmarks;
 
+import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.Kubectl;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -18,17 +20,19 @@ final class BenchmarkCluster implements AutoCloseable {
         this.home = home.toAbsolutePath().normalize();
     }
 
-    Kubectl kubectl(String namespace) throws IOException, InterruptedException {
+    Kubectl kubectl(String namespace) {
         if (kubeconfig.isEmpty()) {
-            kubeconfig = Executables.shell(home, "./cluster").strip();
+            kubeconfig = CommandLine.bash(home, "./cluster").output().strip();
             isOwn = true;
         }
-        return new Kubectl(kubeconfig, namespace);
+        // The commands that wait have their own timeouts, of which one command may need several.
+        return new Kubectl(Path.of("kubectl"), Path.of(kubeconfig), namespace, CommandLine.NO_TIMEOUT);
     }
 
     /** Runs {@code e2e/cluster/machine}. */
-    void machine(String command, String machine) throws IOException, InterruptedException {
-        Executables.shell(home, "../e2e/cluster/machine " + command + " " + machine);
+    void machine(String command, String machine) {
+        CommandLine.bash(home, "../e2e/cluster/machine " + command + " " + machine)
+                .output();
     }
 
     /** The processes of all machines and their pods. */
@@ -42,14 +46,16 @@ final class BenchmarkCluster implements AutoCloseable {
     /** Waits until the namespaces of earlier rows have gone. */
     void awaitNoPods() throws Exception {
         var kubectl = kubectl("default");
-        await("the end of earlier pods", () -> !kubectl.run("get", "namespaces").contains("Terminating"));
+        await(
+                "the end of earlier pods",
+                () -> !kubectl.output("get", "namespaces").contains("Terminating"));
     }
 
     /** Waits until all Redis nodes vote, each on its own Kubernetes node. */
-    void awaitRedis() throws IOException, InterruptedException {
+    void awaitRedis() {
         var system = kubectl("holdfast-system");
-        system.run("wait", "redisnodesets", "--all", "--for=condition=NodesSpread", "--timeout=5m");
-        system.run("wait", "redisnodesets", "--all", "--for=jsonpath={.status.voting}=3", "--timeout=5m");
+        system.output("wait", "redisnodesets", "--all", "--for=condition=NodesSpread", "--timeout=5m");
+        system.output("wait", "redisnodesets", "--all", "--for=jsonpath={.status.voting}=3", "--timeout=5m");
     }
 
     static String commandLine(ProcessHandle process) {

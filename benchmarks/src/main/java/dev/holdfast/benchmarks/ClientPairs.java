@@ -2,6 +2,8 @@ package dev.holdfast.benchmarks;
 
 import dev.holdfast.benchmarks.Rounds.Result;
 import dev.holdfast.client.Holdfast;
+import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.Executables;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -155,7 +157,7 @@ record ClientPairs(Contestants all, Path home) implements Row {
         if (language == Language.NODE) {
             all.nodeRedlock.prepare(testbed);
         }
-        Executables.shell(home, language.build);
+        CommandLine.bash(home, language.build).output();
     }
 
     private PairLoop open(Testbed testbed, MeasuredSidecar sidecar, Entrant entrant) throws Exception {
@@ -166,9 +168,9 @@ record ClientPairs(Contestants all, Path home) implements Row {
                 case LIBRARY -> all.redissonRedLock.pairs(testbed);
             };
         }
-        var command = new ProcessBuilder((entrant.language.command + " " + entrant.way).split(" ", -1))
-                .directory(home.toFile());
-        command.environment().put("HOLDFAST_URL", "http://" + sidecar.uri("").getAuthority());
+        var command = CommandLine.of((entrant.language.command + " " + entrant.way).split(" ", -1))
+                .in(home)
+                .env("HOLDFAST_URL", "http://" + sidecar.uri("").getAuthority());
         return ProcessPairs.start(testbed, command);
     }
 }

@@ -108,7 +108,7 @@ record CpuContention(BenchmarkCluster cluster) implements Row {
             if (hasNeighbors) {
                 var kubectl = all.getFirst().kubectl();
                 kubectl.create(neighbors());
-                kubectl.run("rollout", "status", "daemonset/neighbor", "--timeout=5m");
+                kubectl.output("rollout", "status", "daemonset/neighbor", "--timeout=5m");
             }
             for (var pods : all) {
                 pods.awaitStandby();

@@ -1,5 +1,6 @@
 package dev.holdfast.benchmarks;
 
+import dev.holdfast.kit.CommandLine;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -115,9 +116,10 @@ record CpuLimits(Contestants all, Path home) implements Row {
         var command =
                 new ArrayList<>(List.of(program.toString(), "-step=24h", "-log=" + pair.log, "-pod=" + sidecar.port()));
         IntStream.range(0, pair.elections).mapToObj(SidecarInPod::election).forEach(command::add);
-        var builder = new ProcessBuilder(command).redirectError(ProcessBuilder.Redirect.DISCARD);
-        builder.environment().put("HOLDFAST_URL", "http://127.0.0.1:" + sidecar.port());
-        return builder.start();
+        return CommandLine.of(command)
+                .errors(ProcessBuilder.Redirect.DISCARD)
+                .env("HOLDFAST_URL", "http://127.0.0.1:" + sidecar.port())
+                .start();
     }
 
     private static List<List<String>> handOver(List<PodPair> pairs, List<List<Process>> applications, long began)

@@ -1,5 +1,8 @@
 package dev.holdfast.benchmarks;
 
+import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.Kubectl;
+import dev.holdfast.kit.Signals;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -7,7 +10,6 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.stream.Collectors;
 
 /** What {@link Failover} does to the leaders of all contestants at once. */
 enum Disruption {
@@ -68,8 +70,8 @@ enum Disruption {
             case ROLLOUT -> rollOut(all);
             case CRASH, SECOND_CRASH -> leaders(all).forEach(ProcessHandle::destroyForcibly);
             case DRAIN -> {
-                system.run("drain", machine, "--ignore-daemonsets", "--delete-emptydir-data", "--timeout=5m");
-                return withStatusDelay(() -> system.run("uncordon", machine));
+                system.output("drain", machine, "--ignore-daemonsets", "--delete-emptydir-data", "--timeout=5m");
+                return withStatusDelay(() -> system.output("uncordon", machine));
             }
             case LOSS -> {
                 cluster.machine("lose", machine);
@@ -77,33 +79,31 @@ enum Disruption {
             }
             case NO_API_SERVER -> freezeApiServer(cluster);
             case FREEZE -> {
-                var pids = leaders(all).stream()
-                        .map(leader -> Long.toString(leader.pid()))
-                        .collect(Collectors.joining(" "));
-                Executables.shell(cluster.home, "kill -STOP " + pids);
-                return () -> Executables.shell(cluster.home, "kill -CONT " + pids);
+                var pids = leaders(all).stream().map(ProcessHandle::pid).toList();
+                Signals.send("STOP", pids);
+                return () -> Signals.send("CONT", pids);
             }
             case TWO_REDIS_PODS -> {
-                system.run("delete", "pod", "holdfast-cluster-0-0", "--wait=false");
+                system.output("delete", "pod", "holdfast-cluster-0-0", "--wait=false");
                 Thread.sleep(Duration.between(Instant.now(), later));
-                system.run("delete", "pod", "holdfast-cluster-1-0", "--wait=false");
+                system.output("delete", "pod", "holdfast-cluster-1-0", "--wait=false");
                 Thread.sleep(LEASE);
             }
             case ALL_REDIS_PODS -> deleteRedisPods(system, LEASE);
             case NO_DNS -> {
-                var dns = process(cluster, "coredns ").pid();
-                Executables.shell(cluster.home, "kill -STOP " + dns);
+                var dns = List.of(process(cluster, "coredns ").pid());
+                Signals.send("STOP", dns);
                 try {
-                    cluster.kubectl("").run("delete", "pod", "--all-namespaces", "--selector=app=worker");
+                    cluster.kubectl("").output("delete", "pod", "--all-namespaces", "--selector=app=worker");
                     for (var pods : all) {
                         pods.awaitLeader();
                     }
                 } finally {
-                    Executables.shell(cluster.home, "kill -CONT " + dns);
+                    Signals.send("CONT", dns);
                 }
             }
             case ALL_PODS -> {
-                cluster.kubectl("").run("delete", "pod", "--all", "--all-namespaces", "--wait=false");
+                cluster.kubectl("").output("delete", "pod", "--all", "--all-namespaces", "--wait=false");
                 Thread.sleep(LEASE);
                 return () -> Thread.sleep(BETWEEN_SHORT_QUARANTINES);
             }
@@ -112,10 +112,11 @@ enum Disruption {
                     deleteRedisPods(system, AFTER_SHORT_QUARANTINE);
                 }
                 var machines = this == TWO_REBOOTS || this == REDIS_AND_TWO_REBOOTS ? "2 3" : "1 2 3";
-                Executables.shell(
-                        cluster.home,
-                        "cd ../e2e/cluster && for step in lose start; do for each in %s; do ./machine $step $each || exit; done; done"
-                                .formatted(machines));
+                CommandLine.bash(
+                                cluster.home,
+                                "cd ../e2e/cluster && for step in lose start; do for each in %s; do ./machine $step $each || exit; done; done"
+                                        .formatted(machines))
+                        .output();
                 Thread.sleep(LEASE);
                 return () -> Thread.sleep(BETWEEN_SHORT_QUARANTINES);
             }
@@ -131,7 +132,7 @@ enum Disruption {
     }
 
     private static void deleteRedisPods(Kubectl system, Duration pause) throws Exception {
-        system.run("delete", "pod", "--selector=holdfast.dev/node-set=cluster", "--wait=false");
+        system.output("delete", "pod", "--selector=holdfast.dev/node-set=cluster", "--wait=false");
         Thread.sleep(pause);
     }
 
@@ -151,7 +152,7 @@ enum Disruption {
 
     private static void rollOut(List<ElectorPods> all) throws Exception {
         for (var pods : all) {
-            pods.kubectl().run("rollout", "restart", "deployment/worker");
+            pods.kubectl().output("rollout", "restart", "deployment/worker");
         }
         for (var pods : all) {
             pods.awaitRollouts();
@@ -175,11 +176,12 @@ enum Disruption {
         return leaders;
     }
 
-    private static void freezeApiServer(BenchmarkCluster cluster) throws IOException, InterruptedException {
+    private static void freezeApiServer(BenchmarkCluster cluster) {
         var server = process(cluster, "kube-apiserver ");
-        Executables.shell(
-                cluster.home,
-                "trap 'kill -CONT %1$d' EXIT; kill -STOP %1$d && sleep %2$d"
-                        .formatted(server.pid(), OUTAGE.toSeconds()));
+        CommandLine.bash(
+                        cluster.home,
+                        "trap 'kill -CONT %1$d' EXIT; kill -STOP %1$d && sleep %2$d"
+                                .formatted(server.pid(), OUTAGE.toSeconds()))
+                .output();
     }
 }

@@ -1,6 +1,7 @@
 package dev.holdfast.benchmarks;
 
-import java.io.IOException;
+import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.Executables;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
@@ -31,8 +32,9 @@ record Elector(String name, String namespace, String timings) implements Contest
     static final List<Contestant> ALL = List.of(DEFAULTS, EQUAL, HOLDFAST);
 
     /** Returns the path of the program. */
-    static Path build(Path home) throws IOException, InterruptedException {
-        Executables.shell(home, "CGO_ENABLED=0 go build -C elector -trimpath -o ../target/elector");
+    static Path build(Path home) {
+        CommandLine.bash(home, "CGO_ENABLED=0 go build -C elector -trimpath -o ../target/elector")
+                .output();
         return home.resolve("target/elector").toAbsolutePath();
     }
 

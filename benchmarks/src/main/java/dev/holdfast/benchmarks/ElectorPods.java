@@ -1,5 +1,6 @@
 package dev.holdfast.benchmarks;
 
+import dev.holdfast.kit.Kubectl;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -24,14 +25,13 @@ record ElectorPods(Elector elector, Kubectl kubectl, BenchmarkCluster cluster, b
               resources: {requests: {cpu: 250m, memory: 64Mi}}
             """;
 
-    static ElectorPods create(BenchmarkCluster cluster, Elector elector, String row)
-            throws IOException, InterruptedException {
+    static ElectorPods create(BenchmarkCluster cluster, Elector elector, String row) throws IOException {
         Elector.build(cluster.home);
         var kubectl = cluster.kubectl(elector.namespace() + "-" + row);
-        kubectl.run("create", "namespace", kubectl.namespace());
+        kubectl.output("create", "namespace", kubectl.namespace());
         if (!elector.hasSidecar()) {
-            kubectl.run("create", "role", "leases", "--verb=get,create,update", "--resource=leases");
-            kubectl.run(
+            kubectl.output("create", "role", "leases", "--verb=get,create,update", "--resource=leases");
+            kubectl.output(
                     "create",
                     "rolebinding",
                     "leases",
@@ -40,7 +40,7 @@ record ElectorPods(Elector elector, Kubectl kubectl, BenchmarkCluster cluster, b
         }
         if (elector.hasOwnRedis()) {
             kubectl.create(NODE_SET);
-            kubectl.run("wait", "redisnodeset/sized", "--for=condition=Ready", "--timeout=5m");
+            kubectl.output("wait", "redisnodeset/sized", "--for=condition=Ready", "--timeout=5m");
         }
         var pods = new ElectorPods(elector, kubectl, cluster, false);
         Files.deleteIfExists(pods.logFile());
@@ -48,7 +48,7 @@ record ElectorPods(Elector elector, Kubectl kubectl, BenchmarkCluster cluster, b
     }
 
     /** Its pods also get the lock {@code orders} of the README. */
-    ElectorPods withMutex() throws IOException, InterruptedException {
+    ElectorPods withMutex() {
         if (elector.hasSidecar()) {
             var spec =
                     elector.equals(Elector.UNLIMITED_MUTEX) ? "{mode: Mutex}" : "{mode: Mutex, maxLeaseDuration: 10s}";
@@ -58,7 +58,7 @@ record ElectorPods(Elector elector, Kubectl kubectl, BenchmarkCluster cluster, b
     }
 
     /** @param step how often a leader logs */
-    void deploy(String name, List<String> elections, Duration step) throws IOException, InterruptedException {
+    void deploy(String name, List<String> elections, Duration step) {
         deploy(name, elections, step, "0", "");
     }
 
@@ -66,8 +66,7 @@ record ElectorPods(Elector elector, Kubectl kubectl, BenchmarkCluster cluster, b
      * @param cpu the request of the application
      * @param before shell commands that run before the program
      */
-    void deploy(String name, List<String> elections, Duration step, String cpu, String before)
-            throws IOException, InterruptedException {
+    void deploy(String name, List<String> elections, Duration step, String cpu, String before) {
         var hasSidecar = elector.hasSidecar();
         var request = elector.hasSmallRequest() ? ", holdfast.dev/sidecar-cpu-request: 10m" : "";
         if (hasSidecar) {
@@ -127,8 +126,8 @@ record ElectorPods(Elector elector, Kubectl kubectl, BenchmarkCluster cluster, b
                 .toList();
     }
 
-    void awaitRollouts() throws IOException, InterruptedException {
-        kubectl.run("rollout", "status", "deployments", "--timeout=5m");
+    void awaitRollouts() {
+        kubectl.output("rollout", "status", "deployments", "--timeout=5m");
     }
 
     /** The status of a pod is out of date just after a fault, so this also counts the processes. */
@@ -147,8 +146,8 @@ record ElectorPods(Elector elector, Kubectl kubectl, BenchmarkCluster cluster, b
     }
 
     /** One step for each holder in the status of Holdfast's locks. Its fencing token stands for the time. */
-    StepLog holders() throws IOException, InterruptedException {
-        return StepLog.parse(kubectl.run(
+    StepLog holders() {
+        return StepLog.parse(kubectl.output(
                         "get",
                         "distributedlocks",
                         "--output=jsonpath={range .items[*]}{.status.holder.fencingToken} {.metadata.name} {.status.holder.pod}{\"\\n\"}{end}")
@@ -162,18 +161,18 @@ record ElectorPods(Elector elector, Kubectl kubectl, BenchmarkCluster cluster, b
         return log().steps().getLast().pod();
     }
 
-    String machineOf(String pod) throws IOException, InterruptedException {
-        return kubectl.run("get", "pod", pod, "--output=jsonpath={.spec.nodeName}");
+    String machineOf(String pod) {
+        return kubectl.output("get", "pod", pod, "--output=jsonpath={.spec.nodeName}");
     }
 
     /** Returns the names of the pods, without waiting for their end. */
-    String deletePods(String which) throws IOException, InterruptedException {
-        return kubectl.run("delete", "pod", which, "--wait=false", "--output=name");
+    String deletePods(String which) {
+        return kubectl.output("delete", "pod", which, "--wait=false", "--output=name");
     }
 
-    void delete() throws IOException, InterruptedException {
+    void delete() throws IOException {
         Files.deleteIfExists(logFile());
         programs().forEach(ProcessHandle::destroyForcibly);
-        kubectl.run("delete", "namespace", kubectl.namespace(), "--wait=false");
+        kubectl.output("delete", "namespace", kubectl.namespace(), "--wait=false");
     }
 }

@@ -2,6 +2,7 @@ package dev.holdfast.benchmarks;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.holdfast.kit.Executables;
 import io.etcd.jetcd.ByteSequence;
 import io.etcd.jetcd.Client;
 import io.etcd.jetcd.lease.LeaseKeepAliveResponse;
@@ -19,7 +20,7 @@ final class Etcd implements Contestant {
 
     @Override
     public Optional<String> missing() {
-        return Executables.find("etcd").isPresent() ? Optional.empty() : Optional.of("no etcd on the PATH");
+        return Executables.missing("etcd");
     }
 
     @Override

@@ -125,7 +125,7 @@ record Failover(
             pods.awaitStandby();
             while (disruption.hitsMachine()
                     && !pods.machineOf(pods.awaitLeader()).equals(machine)) {
-                pods.kubectl().run("delete", "pod", pods.awaitLeader());
+                pods.kubectl().output("delete", "pod", pods.awaitLeader());
                 pods.awaitStandby();
             }
         }

@@ -5,6 +5,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.sun.net.httpserver.HttpsConfigurator;
 import com.sun.net.httpserver.HttpsServer;
+import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.Jdk;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -27,7 +29,7 @@ record FakeApiServer(HttpsServer server, KeyStore keys, AtomicInteger patches) i
     """.getBytes(UTF_8);
 
     /** @param folder for its certificate */
-    static FakeApiServer start(Path folder) throws IOException, GeneralSecurityException, InterruptedException {
+    static FakeApiServer start(Path folder) throws IOException, GeneralSecurityException {
         var keys = selfSigned(folder);
         var managers = KeyManagerFactory.getInstance("PKIX");
         managers.init(keys, PASSWORD.toCharArray());
@@ -48,34 +50,12 @@ record FakeApiServer(HttpsServer server, KeyStore keys, AtomicInteger patches) i
         return new FakeApiServer(server, keys, patches);
     }
 
-    private static KeyStore selfSigned(Path folder) throws IOException, GeneralSecurityException, InterruptedException {
+    private static KeyStore selfSigned(Path folder) throws IOException, GeneralSecurityException {
         var store = folder.resolve("store.p12");
-        var keytool = Path.of(System.getProperty("java.home"), "bin", "keytool");
-        var log = folder.resolve("keytool.log");
-        var code = new ProcessBuilder(
-                        keytool.toString(),
-                        "-genkeypair",
-                        "-alias",
-                        "api",
-                        "-keyalg",
-                        "RSA",
-                        "-dname",
-                        "CN=benchmark",
-                        "-ext",
-                        "SAN=ip:127.0.0.1",
-                        "-storetype",
-                        "PKCS12",
-                        "-storepass",
-                        PASSWORD,
-                        "-keystore",
-                        store.toString())
-                .redirectErrorStream(true)
-                .redirectOutput(log.toFile())
-                .start()
-                .waitFor();
-        if (code != 0) {
-            throw new IOException(Files.readString(log));
-        }
+        CommandLine.of(Jdk.program("keytool"), "-genkeypair", "-alias", "api", "-keyalg", "RSA")
+                .with("-dname", "CN=benchmark", "-ext", "SAN=ip:127.0.0.1")
+                .with("-storetype", "PKCS12", "-storepass", PASSWORD, "-keystore", store.toString())
+                .output();
         return KeyStore.getInstance(store.toFile(), PASSWORD.toCharArray());
     }
 

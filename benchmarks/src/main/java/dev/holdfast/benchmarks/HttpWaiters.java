@@ -1,5 +1,6 @@
 package dev.holdfast.benchmarks;
 
+import dev.holdfast.kit.HttpCalls;
 import java.io.IOException;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -12,9 +13,7 @@ record HttpWaiters(MeasuredSidecar sidecar, HttpClient client) implements AutoCl
     private static final String LEASE_ID = "\"leaseId\":\"";
 
     HttpWaiters(MeasuredSidecar sidecar) {
-        this(
-                sidecar,
-                HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build());
+        this(sidecar, HttpCalls.newClient());
     }
 
     /** Returns when each of so many callers has had the key. */

@@ -1,6 +1,7 @@
 package dev.holdfast.benchmarks;
 
 import dev.holdfast.client.Holdfast;
+import dev.holdfast.kit.HttpCalls;
 import java.io.IOException;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -25,7 +26,7 @@ final class JavaClients {
 
     record BareHttp(HttpClient http, MeasuredSidecar sidecar) implements LockClient {
         BareHttp(MeasuredSidecar sidecar) {
-            this(HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build(), sidecar);
+            this(HttpCalls.newClient(), sidecar);
         }
 
         @Override

@@ -102,7 +102,7 @@ record ManyElections(BenchmarkCluster cluster) implements Row {
     private Measured electOrFail(Elector elector, int deployments) throws Exception {
         try {
             return elect(elector, deployments).getLast();
-        } catch (IOException e) {
+        } catch (IllegalStateException e) {
             if (!String.valueOf(e.getMessage()).contains("timed out waiting for the condition")) {
                 throw e;
             }
@@ -128,7 +128,7 @@ record ManyElections(BenchmarkCluster cluster) implements Row {
                         Duration.ofDays(1));
                 if (i + 1 >= ROLLOUTS_AT_ONCE) {
                     var earlier = "deployment/worker-" + (i + 1 - ROLLOUTS_AT_ONCE);
-                    pods.kubectl().run("rollout", "status", earlier, "--timeout=5m");
+                    pods.kubectl().output("rollout", "status", earlier, "--timeout=5m");
                 }
             }
             pods.awaitRollouts();
@@ -149,13 +149,13 @@ record ManyElections(BenchmarkCluster cluster) implements Row {
     private Measured measure(String name, int elections, Callable<StepLog> terms) throws Exception {
         var kubectl = cluster.kubectl("default");
         var termsBefore = Set.copyOf(terms.call().steps());
-        var metricsBefore = kubectl.run("get", "--raw=/metrics");
+        var metricsBefore = kubectl.output("get", "--raw=/metrics");
         var begin = System.nanoTime();
         var before = usage();
         Thread.sleep(MEASURE);
         var nanos = System.nanoTime() - begin;
         var after = usage();
-        var metrics = kubectl.run("get", "--raw=/metrics");
+        var metrics = kubectl.output("get", "--raw=/metrics");
         var seconds = (System.nanoTime() - begin) / 1e9;
         var termsAfter = terms.call();
         var line = new ArrayList<>(List.of(name, Integer.toString(elections), Long.toString(termsAfter.elections())));

@@ -1,5 +1,6 @@
 package dev.holdfast.benchmarks;
 
+import dev.holdfast.kit.CommandLine;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -23,10 +24,11 @@ record ManyLocks(Contestants all, Path home) implements Row {
     public Section run(Testbed testbed, List<Contestant> present, boolean quick) throws Exception {
         var result = home.resolve("../operator/target/operator-growth.tsv");
         Files.deleteIfExists(result);
-        Executables.shell(
-                home.resolve(".."),
-                "mvn -B -q -pl operator -am test -Dtest=OperatorGrowth -Dmaven.compiler.useIncrementalCompilation=false -Dtest.timeout.seconds=7200 -Dscale.namespaces="
-                        + (quick ? 10 : 500) + " >&2");
+        CommandLine.bash(
+                        home.resolve(".."),
+                        "mvn -B -q -pl operator -am test -Dtest=OperatorGrowth -Dmaven.compiler.useIncrementalCompilation=false -Dtest.timeout.seconds=7200 -Dscale.namespaces="
+                                + (quick ? 10 : 500) + " >&2")
+                .output();
         var lines = Files.readAllLines(result).stream()
                 .map(line -> List.of(line.split("\t", -1)))
                 .toList();

@@ -1,5 +1,8 @@
 package dev.holdfast.benchmarks;
 
+import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.FreePorts;
+import dev.holdfast.kit.Jdk;
 import dev.holdfast.sidecar.SidecarMain;
 import java.io.IOException;
 import java.net.URI;
@@ -9,11 +12,12 @@ import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.stream.Collectors;
 
-/** A sidecar in its own process, with one Mutex lock. */
+/**
+ * A sidecar in its own process, with one Mutex lock. The sidecars of the tests would give other figures, because they
+ * have assertions, a Leader lock and other Java options than the image.
+ */
 record MeasuredSidecar(Process process, int port, Path directory) implements AutoCloseable {
     static final String LOCK = "benchmark";
     private static final Duration START_WITHIN = Duration.ofSeconds(15);
@@ -22,7 +26,7 @@ record MeasuredSidecar(Process process, int port, Path directory) implements Aut
     static MeasuredSidecar start(Testbed testbed, String pod, Duration lease) throws IOException, InterruptedException {
         var home = Path.of(System.getProperty("holdfast.benchmarks.home", "."));
         var options = Files.readString(home.resolve("../sidecar/src/image/java.args"));
-        return start(testbed, pod, lease, options, System.getProperty("java.class.path"));
+        return start(testbed, pod, lease, options, Jdk.classPath());
     }
 
     /** @param options the text of a version's {@code java.args} */
@@ -31,19 +35,16 @@ record MeasuredSidecar(Process process, int port, Path directory) implements Aut
         var directory = Files.createTempDirectory("holdfast-benchmark");
         var locks = Files.createDirectories(directory.resolve("locks"));
         Files.writeString(locks.resolve(LOCK + ".json"), configuration(testbed, lease));
-        var port = Testbed.freePort();
-        var command = new ArrayList<String>();
-        command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-        options.lines().filter(line -> !line.isBlank() && !line.startsWith("#")).forEach(command::add);
-        command.addAll(List.of("-cp", classPath, SidecarMain.class.getName()));
-        var builder = new ProcessBuilder(command)
-                .redirectErrorStream(true)
-                .redirectOutput(directory.resolve("log").toFile());
-        builder.environment().put("HOLDFAST_CONFIG", directory.toString());
-        builder.environment().put("HOLDFAST_POD", pod);
-        builder.environment().put("HOLDFAST_PORT", Integer.toString(port));
-        builder.environment().put("HOLDFAST_HEALTH_PORT", Integer.toString(Testbed.freePort()));
-        var process = builder.start();
+        var port = FreePorts.pair();
+        var process = CommandLine.java(options.lines()
+                        .filter(line -> !line.isBlank() && !line.startsWith("#"))
+                        .toArray(String[]::new))
+                .with("-cp", classPath, SidecarMain.class.getName())
+                .env("HOLDFAST_CONFIG", directory.toString())
+                .env("HOLDFAST_POD", pod)
+                .env("HOLDFAST_PORT", Integer.toString(port))
+                .env("HOLDFAST_HEALTH_PORT", Integer.toString(port + 1))
+                .start(directory.resolve("log"));
         testbed.killAtEnd(process);
         var sidecar = new MeasuredSidecar(process, port, directory);
         sidecar.awaitServing();

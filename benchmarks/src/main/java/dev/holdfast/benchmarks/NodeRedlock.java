@@ -1,5 +1,7 @@
 package dev.holdfast.benchmarks;
 
+import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.Executables;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -54,20 +56,16 @@ final class NodeRedlock implements Contestant {
             }
         }
         if (changed || !Files.isDirectory(installation.resolve("node_modules"))) {
-            var npm = new ProcessBuilder("npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund")
-                    .directory(installation.toFile())
-                    .redirectErrorStream(true)
-                    .redirectOutput(installation.resolve("npm.log").toFile())
-                    .start();
-            if (npm.waitFor() != 0) {
-                throw new IOException("npm ci failed, see " + installation.resolve("npm.log"));
-            }
+            CommandLine.of("npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund")
+                    .in(installation)
+                    .timeout(CommandLine.NO_TIMEOUT)
+                    .output();
         }
     }
 
     @Override
     public PairLoop pairs(Testbed testbed) throws IOException {
         return ProcessPairs.start(
-                testbed, new ProcessBuilder("node", "main.mjs", writes.name()).directory(installation.toFile()));
+                testbed, CommandLine.of("node", "main.mjs", writes.name()).in(installation));
     }
 }

@@ -1,5 +1,6 @@
 package dev.holdfast.benchmarks;
 
+import dev.holdfast.kit.Kubectl;
 import io.vertx.core.json.JsonObject;
 import java.io.IOException;
 import java.time.Duration;
@@ -57,12 +58,12 @@ record PodCost(Contestants all) implements Row {
     @Override
     public Section run(Testbed testbed, List<Contestant> present, boolean quick) throws Exception {
         var kubectl = all.cluster.kubectl("holdfast-benchmarks");
-        kubectl.run("create", "namespace", kubectl.namespace());
+        kubectl.output("create", "namespace", kubectl.namespace());
         try {
             kubectl.create(LOCK.formatted("leader", "Leader"));
             kubectl.create(LOCK.formatted("free", "Leader"));
             kubectl.create(LOCK.formatted("keys", "Mutex"));
-            kubectl.run("wait", "distributedlocks", "--all", "--for=condition=Ready", "--timeout=2m");
+            kubectl.output("wait", "distributedlocks", "--all", "--for=condition=Ready", "--timeout=2m");
             var rounds = quick ? 3 : 8;
             var lines = starts(kubectl, rounds);
             return section(
@@ -72,7 +73,7 @@ record PodCost(Contestants all) implements Row {
                             + memory(kubectl),
                     lines);
         } finally {
-            kubectl.run("delete", "namespace", kubectl.namespace(), "--wait=false");
+            kubectl.output("delete", "namespace", kubectl.namespace(), "--wait=false");
         }
     }
 
@@ -85,7 +86,7 @@ record PodCost(Contestants all) implements Row {
                 List.of());
     }
 
-    private static List<List<String>> starts(Kubectl kubectl, int rounds) throws IOException, InterruptedException {
+    private static List<List<String>> starts(Kubectl kubectl, int rounds) throws InterruptedException {
         var random = new Random();
         var started = 0;
         Map<Kind, List<Launch>> launches = new EnumMap<>(Kind.class);
@@ -95,7 +96,7 @@ record PodCost(Contestants all) implements Row {
                 Thread.sleep(random.nextInt(1000));
                 var name = "start-" + ++started;
                 launches.computeIfAbsent(kind, _ -> new ArrayList<>()).add(launch(kubectl, name, kind.metadata));
-                kubectl.run("delete", "pod", name);
+                kubectl.output("delete", "pod", name);
             }
         }
         var without = launches.getOrDefault(Kind.WITHOUT, List.of()).stream()
@@ -119,15 +120,14 @@ record PodCost(Contestants all) implements Row {
                 kind == Kind.WITHOUT ? "" : answered + " of " + launches.size());
     }
 
-    private static Launch launch(Kubectl kubectl, String name, String metadata)
-            throws IOException, InterruptedException {
+    private static Launch launch(Kubectl kubectl, String name, String metadata) {
         var image = System.getenv().getOrDefault("HOLDFAST_E2E_APP_IMAGE", "holdfast-e2e/debian:local");
         var asked = Instant.now();
         kubectl.create(manifest(name, metadata, image));
-        kubectl.run("wait", "pod", name, "--for=condition=Ready", "--timeout=2m");
-        var log = kubectl.run("logs", name, "--container=app").lines().toList();
+        kubectl.output("wait", "pod", name, "--for=condition=Ready", "--timeout=2m");
+        var log = kubectl.output("logs", name, "--container=app").lines().toList();
         while (log.size() < 2) {
-            log = kubectl.run("logs", name, "--container=app").lines().toList();
+            log = kubectl.output("logs", name, "--container=app").lines().toList();
         }
         var began = Instant.ofEpochSecond(0, Long.parseLong(log.getFirst()));
         return new Launch(
@@ -137,10 +137,10 @@ record PodCost(Contestants all) implements Row {
     private static String memory(Kubectl kubectl) throws IOException, InterruptedException {
         var name = "memory";
         launch(kubectl, name, LABEL + ", annotations: {holdfast.dev/locks: 'leader,keys'}");
-        var machine = kubectl.run("get", "pod", name, "--output=jsonpath={.spec.nodeName}");
+        var machine = kubectl.output("get", "pod", name, "--output=jsonpath={.spec.nodeName}");
         Thread.sleep(Duration.ofSeconds(25));
         var idle = workingSet(kubectl, machine, name);
-        kubectl.run("exec", name, "--container=app", "--", "sh", "-c", LOAD);
+        kubectl.output("exec", name, "--container=app", "--", "sh", "-c", LOAD);
         return String.format(
                 Locale.ROOT,
                 "Memory is the working set of the sidecar's container, as the kubelet reports it: **%.1f MiB** for a"
@@ -150,9 +150,8 @@ record PodCost(Contestants all) implements Row {
     }
 
     /** In MiB. */
-    private static double workingSet(Kubectl kubectl, String machine, String pod)
-            throws IOException, InterruptedException {
-        var summary = new JsonObject(kubectl.run("get", "--raw=/api/v1/nodes/" + machine + "/proxy/stats/summary"));
+    private static double workingSet(Kubectl kubectl, String machine, String pod) throws IOException {
+        var summary = new JsonObject(kubectl.output("get", "--raw=/api/v1/nodes/" + machine + "/proxy/stats/summary"));
         return summary.getJsonArray("pods").stream()
                         .map(JsonObject.class::cast)
                         .filter(each ->

@@ -2,6 +2,7 @@ package dev.holdfast.benchmarks;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.holdfast.kit.CommandLine;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.Writer;
@@ -16,9 +17,9 @@ import java.util.Arrays;
 record ProcessPairs(Process process, Writer requests, BufferedReader answers) implements PairLoop {
 
     /** Appends the ports of the Redis nodes to the command. */
-    static PairLoop start(Testbed testbed, ProcessBuilder command) throws IOException {
-        testbed.redisPorts().forEach(port -> command.command().add(port.toString()));
-        var process = command.redirectError(ProcessBuilder.Redirect.INHERIT).start();
+    static PairLoop start(Testbed testbed, CommandLine command) throws IOException {
+        testbed.redisPorts().forEach(port -> command.with(port.toString()));
+        var process = command.errors(ProcessBuilder.Redirect.INHERIT).start();
         testbed.killAtEnd(process);
         return new ProcessPairs(process, process.outputWriter(UTF_8), process.inputReader(UTF_8));
     }

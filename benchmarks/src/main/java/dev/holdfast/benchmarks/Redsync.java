@@ -1,5 +1,7 @@
 package dev.holdfast.benchmarks;
 
+import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.Executables;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Optional;
@@ -20,12 +22,12 @@ record Redsync(Path home) implements Contestant {
 
     @Override
     public void prepare(Testbed testbed) throws Exception {
-        Executables.shell(home, BUILD);
+        CommandLine.bash(home, BUILD).output();
     }
 
     @Override
     public PairLoop pairs(Testbed testbed) throws IOException {
         return ProcessPairs.start(
-                testbed, new ProcessBuilder(home.resolve("target/go-pairs").toString(), "LIBRARY"));
+                testbed, CommandLine.of(home.resolve("target/go-pairs").toString(), "LIBRARY"));
     }
 }

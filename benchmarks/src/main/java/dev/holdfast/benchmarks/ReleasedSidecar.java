@@ -1,5 +1,7 @@
 package dev.holdfast.benchmarks;
 
+import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.ReleasedImage;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -19,17 +21,14 @@ record ReleasedSidecar(String commit, Path home) implements Contestant {
 
     @Override
     public void prepare(Testbed testbed) throws Exception {
-        var built = Executables.shell(home, "../e2e/released " + commit).strip();
-        Executables.shell(Files.createDirectories(folder()), """
-                tar -xf '%s/sidecar.tar'
-                for layer in *.tar.gz; do tar -xf $layer app/sidecar.jar 2>/dev/null || true; done
-                test -f app/sidecar.jar""".formatted(built));
+        ReleasedImage.unpackSidecar(home.resolve(".."), commit, Files.createDirectories(folder()));
     }
 
     @Override
     public PairLoop pairs(Testbed testbed) throws Exception {
-        var options = Executables.shell(home, "git show " + commit + ":sidecar/src/image/java.args");
-        var jar = folder().resolve("app/sidecar.jar").toString();
+        var options = CommandLine.bash(home, "git show " + commit + ":sidecar/src/image/java.args")
+                .output();
+        var jar = folder().resolve(ReleasedImage.JAR).toString();
         return new HttpPairs(MeasuredSidecar.start(testbed, commit, LEASE, options, jar));
     }
 }

@@ -1,9 +1,9 @@
 package dev.holdfast.benchmarks;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
 import dev.holdfast.benchmarks.Row.Section;
 import dev.holdfast.benchmarks.Row.Verdict;
+import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.Executables;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.nio.file.Files;
@@ -36,8 +36,8 @@ final class Report {
                 + " (near 0 on a quiet machine).");
     }
 
-    private static String version(String program) throws IOException {
-        return Executables.find(program).isPresent() ? "; " + program + ": " + firstLine(program, "--version") : "";
+    private static String version(String program) {
+        return Executables.has(program) ? "; " + program + ": " + firstLine(program, "--version") : "";
     }
 
     void add(Section section) {
@@ -83,11 +83,7 @@ final class Report {
         }
     }
 
-    private static String firstLine(String... command) throws IOException {
-        var process = new ProcessBuilder(command).redirectErrorStream(true).start();
-        try (var output = process.inputReader(UTF_8)) {
-            var line = output.readLine();
-            return line == null ? "unknown" : line;
-        }
+    private static String firstLine(String... command) {
+        return CommandLine.of(command).run().output().lines().findFirst().orElse("unknown");
     }
 }

@@ -1,5 +1,7 @@
 package dev.holdfast.benchmarks;
 
+import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.FreePorts;
 import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
 import dev.holdfast.redlock.redis.NodeSet.Security;
@@ -57,19 +59,15 @@ record SidecarInPod(SidecarImage image, Path folder, NodeSet set, FakeApiServer 
     /** @param without Java options of the image that this sidecar does not get, or their beginnings */
     Started start(Testbed testbed, List<String> without)
             throws IOException, InterruptedException, GeneralSecurityException {
-        var port = Testbed.freePort();
+        var port = FreePorts.pair();
         var hasMutex = Files.exists(folder.resolve("locks/" + MeasuredSidecar.LOCK + ".json"));
         var hasMany = Files.exists(folder.resolve("locks/" + election(MANY_ELECTIONS - 1) + ".json"));
         var command = image.command(hasMutex ? "keys" : hasMany ? "many-elections" : "elections").stream()
                 .filter(word -> without.stream().noneMatch(word::startsWith))
                 .toList();
-        var builder = new ProcessBuilder(command)
-                .redirectErrorStream(true)
-                .redirectOutput(folder.resolve("log").toFile());
-        builder.environment().clear();
-        builder.environment().putAll(environment(port));
+        var builder = CommandLine.of(command).unset(".*").env(environment(port));
         var began = System.nanoTime();
-        var process = builder.start();
+        var process = builder.start(folder.resolve("log"));
         testbed.killAtEnd(process);
         return new Started(process, port, awaitAnswer(process, port, began) / 1e9);
     }
@@ -116,7 +114,7 @@ record SidecarInPod(SidecarImage image, Path folder, NodeSet set, FakeApiServer 
                 "HOLDFAST_PORT",
                 Integer.toString(port),
                 "HOLDFAST_HEALTH_PORT",
-                Integer.toString(Testbed.freePort()),
+                Integer.toString(port + 1),
                 "HOLDFAST_NAMESPACE",
                 "benchmarks",
                 "HOLDFAST_POD_UID",

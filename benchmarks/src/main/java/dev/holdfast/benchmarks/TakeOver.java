@@ -4,8 +4,9 @@ import static dev.holdfast.benchmarks.Statistics.millis;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.holdfast.benchmarks.Rounds.Result;
+import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.Jdk;
 import java.io.IOException;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -110,21 +111,19 @@ record TakeOver(Contestants all) implements Row {
         }
 
         private Process startHolder(String key) throws IOException {
-            var process = new ProcessBuilder(
-                            Path.of(System.getProperty("java.home"), "bin", "java")
-                                    .toString(),
+            var process = CommandLine.java(
                             "--enable-native-access=ALL-UNNAMED",
                             "--sun-misc-unsafe-memory-access=allow",
                             "-XX:+UseSerialGC",
                             "-XX:TieredStopAtLevel=1",
                             "-cp",
-                            System.getProperty("java.class.path"),
+                            Jdk.classPath(),
                             HolderMain.class.getName(),
                             contestant.name(),
                             testbed.describe(),
                             Long.toString(lease.toMillis()),
                             key)
-                    .redirectError(ProcessBuilder.Redirect.INHERIT)
+                    .errors(ProcessBuilder.Redirect.INHERIT)
                     .start();
             testbed.killAtEnd(process);
             var reader = process.inputReader(UTF_8);

@@ -1,8 +1,6 @@
 package dev.holdfast.benchmarks;
 
 import java.io.IOException;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
@@ -40,12 +38,6 @@ record Testbed(
         var ports =
                 words.subList(2, words.size()).stream().map(Integer::valueOf).toList();
         return new Testbed(ports, List.of(), Integer.parseInt(words.get(1)), words.getFirst(), new StartedProcesses());
-    }
-
-    static int freePort() throws IOException {
-        try (var socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-            return socket.getLocalPort();
-        }
     }
 
     /** Deletes a folder with all its files. */

@@ -7,6 +7,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.dataformat.yaml.YAMLFactory;
+import dev.holdfast.kit.CommandResult;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -117,7 +118,7 @@ class AlertRulesTest {
         return alert.rule().<ObjectNode>deepCopy().put("expr", query);
     }
 
-    private ProgramRun test(Alert alert, JsonNode rule) throws Exception {
+    private CommandResult test(Alert alert, JsonNode rule) throws Exception {
         var rules = YAML.createObjectNode();
         rules.putArray("groups")
                 .addObject()

@@ -5,6 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.e2e.CeleryBeat.Step;
+import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.CommandResult;
+import dev.holdfast.kit.Kubectl;
 import io.fabric8.kubernetes.api.model.Pod;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -41,12 +44,12 @@ class CeleryBeatE2eTest extends EachInItsNamespace {
     @BeforeAll
     void buildImage(@TempDir Path folder) {
         Path tar = folder.resolve("celery-beat.tar");
-        ProgramRun.of(
-                        Duration.ofMinutes(10),
+        CommandLine.of(
                         Project.ROOT.resolve("e2e/celery-image").toString(),
                         Images.buildSupervisor().toString(),
                         tar.toString())
-                .orThrow();
+                .timeout(Duration.ofMinutes(10))
+                .output();
         installation.load(tar);
     }
 
@@ -87,7 +90,7 @@ class CeleryBeatE2eTest extends EachInItsNamespace {
         }
     }
 
-    private ProgramRun kubectl(String... arguments) {
+    private CommandResult kubectl(String... arguments) {
         return Kubectl.find(installation.kubeconfig(), kube.namespace())
                 .orElseThrow()
                 .run(arguments);
@@ -194,11 +197,11 @@ class CeleryBeatE2eTest extends EachInItsNamespace {
                 String machine = beat.pod(holder.pod()).getSpec().getNodeName();
                 beat.make(holder.pod(), "stubborn");
                 beat.make(holder.pod(), "busy");
-                ProgramRun.of(script, fault, machine).orThrow();
+                CommandLine.of(script, fault, machine).output();
                 try {
                     beat.awaitSteps(step -> step.token() > holder.token());
                 } finally {
-                    ProgramRun.of(script, "start", machine).orThrow();
+                    CommandLine.of(script, "start", machine).output();
                 }
             });
             try (Kube operator = installation.operator()) {
@@ -255,7 +258,7 @@ class CeleryBeatE2eTest extends EachInItsNamespace {
     }
 
     private List<String> warningsOf(Path folder, String yaml) throws IOException {
-        ProgramRun run = kubectl(
+        CommandResult run = kubectl(
                 "apply",
                 "--dry-run=server",
                 "-f",

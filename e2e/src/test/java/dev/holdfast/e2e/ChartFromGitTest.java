@@ -5,11 +5,12 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.marcnuri.helm.Helm;
+import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.Executables;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.regex.Pattern;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -70,7 +71,7 @@ class ChartFromGitTest {
      * Returns one folder of a clone, away from all other files.
      */
     private Path cloneOnly(String path) throws IOException {
-        assumeTrue(Project.program("git").isPresent(), "needs the program git");
+        assumeTrue(Executables.has("git"), "needs the program git");
         Path origin = folder.resolve("origin.git");
         Path clone = folder.resolve("clone");
         git("init", "--bare", origin.toString());
@@ -83,8 +84,8 @@ class ChartFromGitTest {
     }
 
     private static void git(String... arguments) {
-        Stream<String> program = Stream.of("git", "-c", "user.name=test", "-c", "user.email=test@example.com");
-        ProgramRun.of(Stream.concat(program, Stream.of(arguments)).toArray(String[]::new))
-                .orThrow();
+        CommandLine.of("git", "-c", "user.name=test", "-c", "user.email=test@example.com")
+                .with(arguments)
+                .output();
     }
 }

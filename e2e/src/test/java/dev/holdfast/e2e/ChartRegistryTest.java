@@ -5,8 +5,10 @@ import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.marcnuri.helm.Helm;
+import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.Executables;
+import dev.holdfast.kit.FreePorts;
 import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.net.Socket;
 import java.net.URI;
 import java.nio.file.Files;
@@ -19,19 +21,17 @@ class ChartRegistryTest {
 
     @Test
     void chartFromARegistryRendersLikeItsFolder(@TempDir Path folder) throws Exception {
-        var program = Project.program("docker-registry");
+        var program = Executables.find("docker-registry");
         assumeTrue(program.isPresent(), "needs the program docker-registry (Debian: docker-registry)");
-        int port = freePort();
+        int port = FreePorts.pair();
         Path settings =
                 Files.writeString(folder.resolve("registry.yaml"), """
                 version: 0.1
                 storage: {filesystem: {rootdirectory: %s}}
                 http: {addr: "127.0.0.1:%d"}
                 """.formatted(folder.resolve("registry"), port));
-        Process registry = new ProcessBuilder(program.get().toString(), "serve", settings.toString())
-                .redirectErrorStream(true)
-                .redirectOutput(folder.resolve("registry.log").toFile())
-                .start();
+        Process registry = CommandLine.of(program.get().toString(), "serve", settings.toString())
+                .start(folder.resolve("registry.log"));
         try {
             await().ignoreExceptions().until(() -> {
                 new Socket(InetAddress.getLoopbackAddress(), port).close();
@@ -53,12 +53,6 @@ class ChartRegistryTest {
             assertThat(Manifests.read(pulled)).isEqualTo(Rendered.chart().manifests());
         } finally {
             registry.destroyForcibly().waitFor();
-        }
-    }
-
-    private static int freePort() throws Exception {
-        try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-            return socket.getLocalPort();
         }
     }
 }

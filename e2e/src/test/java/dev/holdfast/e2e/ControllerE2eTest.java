@@ -3,6 +3,7 @@ package dev.holdfast.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.kit.CommandLine;
 import io.fabric8.kubernetes.api.model.Pod;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -41,8 +42,7 @@ class ControllerE2eTest extends EachInItsNamespace {
 
     @Test
     void staysUpThroughHandOversAndAMinuteWithoutTheApiServer() throws IOException, InterruptedException {
-        ProgramRun.of(
-                        Duration.ofMinutes(15),
+        CommandLine.of(
                         "env",
                         "CGO_ENABLED=0",
                         "go",
@@ -53,7 +53,8 @@ class ControllerE2eTest extends EachInItsNamespace {
                         "-o",
                         folder + "/ticker",
                         "./internal/ticker")
-                .orThrow();
+                .timeout(Duration.ofMinutes(15))
+                .output();
         in("controller");
         NodeShell shell = NodeShell.start(kube, Images.app());
         deploy();

@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.CommandResult;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -34,29 +36,21 @@ class DockerE2eTest {
     @BeforeAll
     static void start() {
         // The builds in Docker get their libraries from this computer's repository, and this fetches those of local.
-        ProgramRun.of(
-                        BUILD,
-                        "mvn",
-                        "-B",
-                        "-q",
-                        "--file=" + Project.ROOT,
-                        "-DskipTests",
-                        "-pl",
-                        "local",
-                        "-am",
-                        "package")
-                .orThrow();
-        ProgramRun.of(BUILD, "env", "MAVEN_REPOSITORY=" + Project.mavenRepository(), SCRIPT, "start")
-                .orThrow();
+        CommandLine.of("mvn", "-B", "-q", "--file=" + Project.ROOT, "-DskipTests", "-pl", "local", "-am", "package")
+                .timeout(BUILD)
+                .output();
+        CommandLine.of("env", "MAVEN_REPOSITORY=" + Project.mavenRepository(), SCRIPT, "start")
+                .timeout(BUILD)
+                .output();
     }
 
     @AfterAll
     static void stop() {
-        ProgramRun.of(SCRIPT, "stop").orThrow();
+        CommandLine.of(SCRIPT, "stop").output();
     }
 
-    private static ProgramRun attempt(String script) {
-        return ProgramRun.of(BUILD, SCRIPT, "run", script);
+    private static CommandResult attempt(String script) {
+        return CommandLine.of(SCRIPT, "run", script).timeout(BUILD).run();
     }
 
     private static String run(String script) {
@@ -78,12 +72,7 @@ class DockerE2eTest {
     private record Running(Process process, Path log) implements AutoCloseable {
         static Running start(String command, Path folder) throws IOException {
             Path log = folder.resolve("log");
-            return new Running(
-                    new ProcessBuilder(SCRIPT, "run", "exec " + command)
-                            .redirectErrorStream(true)
-                            .redirectOutput(log.toFile())
-                            .start(),
-                    log);
+            return new Running(CommandLine.of(SCRIPT, "run", "exec " + command).start(log), log);
         }
 
         String awaitOutput(String text) {
@@ -192,7 +181,7 @@ class DockerE2eTest {
     void buildForK3sEndsAtOnceAndSaysWhatIsMissing(String variable, String message) {
         String verify = printed("e2e/README.md", "    mvn -B -Pimages verify");
 
-        ProgramRun build = attempt(
+        CommandResult build = attempt(
                 "env -u HOLDFAST_E2E_KUBECONFIG %s %s --offline".formatted(variable == null ? "" : variable, verify));
 
         assertThat(build.succeeded()).isFalse();
@@ -202,16 +191,17 @@ class DockerE2eTest {
     @ParameterizedTest
     @CsvSource({"sidecar", "examples/nightly-report", "examples/spring-orders"})
     void mavenOnArm64TakesItsBaseImage(String module) {
-        ProgramRun profiles = ProgramRun.of(
-                "env",
-                "MAVEN_OPTS=-Dos.arch=aarch64",
-                "mvn",
-                "-B",
-                "-q",
-                "--file=" + Project.ROOT.resolve(module),
-                "help:evaluate",
-                "-Dexpression=jib.from.platforms",
-                "-DforceStdout");
+        CommandResult profiles = CommandLine.of(
+                        "env",
+                        "MAVEN_OPTS=-Dos.arch=aarch64",
+                        "mvn",
+                        "-B",
+                        "-q",
+                        "--file=" + Project.ROOT.resolve(module),
+                        "help:evaluate",
+                        "-Dexpression=jib.from.platforms",
+                        "-DforceStdout")
+                .run();
 
         assertThat(profiles.orThrow()).contains("linux/arm64");
     }

@@ -2,6 +2,8 @@ package dev.holdfast.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.CommandResult;
 import java.nio.file.Path;
 import java.util.Collections;
 import java.util.List;
@@ -52,8 +54,9 @@ class EveryTestRunsTest {
 
     /** The tags that each slice leaves out. */
     private final List<Set<String>> slices = Stream.iterate(1, number -> number + 1)
-            .map(number -> ProgramRun.of(Project.ROOT.resolve(".ci/slice").toString(), number.toString()))
-            .takeWhile(ProgramRun::succeeded)
+            .map(number -> CommandLine.of(Project.ROOT.resolve(".ci/slice").toString(), number.toString())
+                    .run())
+            .takeWhile(CommandResult::succeeded)
             .map(run -> Set.of(run.output().strip().split("\\|")))
             .toList();
 

@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assumptions.assumeThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.kit.CommandResult;
+import dev.holdfast.kit.Kubectl;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -82,7 +84,7 @@ class GateRolloutsE2eTest {
     @Test
     @Order(2)
     void rolloutStatusFailsAlthoughTheRolloutIsComplete() {
-        ProgramRun result = rollout.of(NAME, PROGRESS_DEADLINE.multipliedBy(2));
+        CommandResult result = rollout.of(NAME, PROGRESS_DEADLINE.multipliedBy(2));
 
         assertThat(result).matches(it -> !it.succeeded());
         assertThat(result.output()).containsAnyOf("exceeded its progress deadline", "timed out waiting");
@@ -179,13 +181,13 @@ class GateRolloutsE2eTest {
         Path manifest = folder.resolve("app.yaml");
 
         Files.writeString(manifest, workload.with(MAX_UNAVAILABLE, "25%").manifest());
-        ProgramRun stalls = kubectl.run("apply", "--dry-run=server", "-f", manifest.toString());
+        CommandResult stalls = kubectl.run("apply", "--dry-run=server", "-f", manifest.toString());
         Files.writeString(manifest, workload.with(MAX_UNAVAILABLE, 2).manifest());
-        ProgramRun completes = kubectl.run("apply", "--dry-run=server", "-f", manifest.toString());
+        CommandResult completes = kubectl.run("apply", "--dry-run=server", "-f", manifest.toString());
 
-        assertThat(stalls).matches(ProgramRun::succeeded);
+        assertThat(stalls).matches(CommandResult::succeeded);
         assertThat(stalls.output()).contains("Warning: ", "lock " + NAME, "maxUnavailable to 2 or 100%");
-        assertThat(completes).matches(ProgramRun::succeeded);
+        assertThat(completes).matches(CommandResult::succeeded);
         assertThat(completes.output()).doesNotContain("lock " + NAME);
     }
 

@@ -4,6 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.e2e.Leaders.Leader;
+import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.CommandResult;
+import dev.holdfast.kit.Kubectl;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -41,8 +44,9 @@ class GunicornE2eTest extends EachInItsNamespace {
 
     @Test
     void oneProcessWorksThroughARolloutACrashAndAFreeze() throws IOException {
-        String python = ProgramRun.of(Duration.ofMinutes(10), root() + "/e2e/python-with-gunicorn")
-                .orThrow()
+        String python = CommandLine.of(root() + "/e2e/python-with-gunicorn")
+                .timeout(Duration.ofMinutes(10))
+                .output()
                 .lines()
                 .filter(line -> line.matches("/\\S+/gunicorn"))
                 .findFirst()
@@ -163,7 +167,7 @@ class GunicornE2eTest extends EachInItsNamespace {
         await("three pods").atMost(PATIENCE).until(() -> kube.pods("app", "web").size() == 3);
     }
 
-    private ProgramRun kubectl(String... arguments) {
+    private CommandResult kubectl(String... arguments) {
         return Kubectl.find(installation.kubeconfig(), kube.namespace())
                 .orElseThrow()
                 .run(arguments);

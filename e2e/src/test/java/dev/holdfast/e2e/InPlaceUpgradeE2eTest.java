@@ -5,6 +5,7 @@ import static org.awaitility.Awaitility.await;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.holdfast.e2e.Leaders.Leader;
+import dev.holdfast.kit.CommandResult;
 import io.fabric8.kubernetes.api.model.ContainerStatus;
 import io.fabric8.kubernetes.api.model.Pod;
 import java.nio.file.Path;
@@ -92,7 +93,7 @@ class InPlaceUpgradeE2eTest {
     void missingImageChangesNoPod() {
         List<String> sidecars = sidecars();
 
-        ProgramRun run = plugin.run("upgrade", "--image", MISSING);
+        CommandResult run = plugin.run("upgrade", "--image", MISSING);
 
         assertThat(run.code()).isEqualTo(1);
         assertThat(run.output()).contains("InvalidImageName", "No pod was changed");
@@ -144,7 +145,7 @@ class InPlaceUpgradeE2eTest {
         Leader holder = workers.holder();
         String holdersSidecar = sidecar(workers.pod(holder));
 
-        ProgramRun run = plugin.run("upgrade", "--image", MISSING, "--skip-image-check");
+        CommandResult run = plugin.run("upgrade", "--image", MISSING, "--skip-image-check");
 
         assertThat(run.code()).isEqualTo(1);
         assertThat(run.output()).contains("invalid reference format", "Its old sidecar runs again");

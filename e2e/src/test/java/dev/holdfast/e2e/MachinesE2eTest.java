@@ -5,6 +5,8 @@ import static org.awaitility.Awaitility.await;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.holdfast.e2e.Leaders.Leader;
+import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.Kubectl;
 import io.fabric8.kubernetes.api.model.Pod;
 import java.time.Duration;
 import java.time.Instant;
@@ -217,11 +219,11 @@ class MachinesE2eTest {
 
     private void inflict(String fault, String machine) {
         workers.setReachable(machine, false);
-        ProgramRun.of(System.getenv(COMMAND), fault, machine).orThrow();
+        CommandLine.of(System.getenv(COMMAND), fault, machine).output();
     }
 
     private void repair(String machine) {
-        ProgramRun.of(System.getenv(COMMAND), "start", machine).orThrow();
+        CommandLine.of(System.getenv(COMMAND), "start", machine).output();
         workers.setReachable(machine, true);
     }
 

@@ -5,6 +5,7 @@ import static org.awaitility.Awaitility.await;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.holdfast.e2e.Leaders.Leader;
+import dev.holdfast.kit.CommandResult;
 import java.nio.file.Path;
 import java.time.Duration;
 import org.junit.jupiter.api.AfterAll;
@@ -130,7 +131,7 @@ class PluginE2eTest {
     @Test
     @Order(2)
     void checkNamesTheFaultAndWhatItCouldNotRead() {
-        ProgramRun run = plugin.run("check");
+        CommandResult run = plugin.run("check");
         assertThat(run.code()).isEqualTo(1);
         assertThat(run.output())
                 .contains("reports: " + FAULT, "it gives a new pod its sidecar", "all have the image")
@@ -147,7 +148,7 @@ class PluginE2eTest {
                 .atMost(Duration.ofSeconds(30))
                 .pollInterval(Duration.ofSeconds(1))
                 .untilAsserted(() -> {
-                    ProgramRun later = plugin.run("check", viewer);
+                    CommandResult later = plugin.run("check", viewer);
                     assertThat(later.output()).containsPattern("\\?\\? +operator +you may not read its Lease");
                     assertThat(later.code()).isZero();
                 });
@@ -170,7 +171,7 @@ class PluginE2eTest {
         assertRefused(plugin.run("keys", "orders", neighbour), "you may not list DistributedLocks");
     }
 
-    private static void assertRefused(ProgramRun run, String why) {
+    private static void assertRefused(CommandResult run, String why) {
         assertThat(run.output()).contains(why).doesNotContain("order-7");
         assertThat(run.code()).isEqualTo(1);
     }

@@ -3,10 +3,12 @@ package dev.holdfast.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.sun.net.httpserver.HttpServer;
+import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.Executables;
+import dev.holdfast.kit.FreePorts;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
-import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -29,8 +31,8 @@ class PortableImagesE2eTest {
     private Path folder;
 
     static boolean hasPrograms() {
-        return ProgramRun.of("which", "bwrap", BareRoot.EMULATOR, "curl", "redis-server")
-                .succeeded();
+        return Files.isExecutable(Path.of(BareRoot.EMULATOR))
+                && Executables.missing("bwrap", "curl", "redis-server").isEmpty();
     }
 
     @Test
@@ -98,13 +100,12 @@ class PortableImagesE2eTest {
     }
 
     private static String get(String port, String path) {
-        return ProgramRun.of("curl", "-sSm", "10", "--noproxy", "*", "http://127.0.0.1:" + port + path)
+        return CommandLine.of("curl", "-sSm", "10", "--noproxy", "*", "http://127.0.0.1:" + port + path)
+                .run()
                 .output();
     }
 
-    private static String freePort() throws IOException {
-        try (ServerSocket socket = new ServerSocket(0)) {
-            return Integer.toString(socket.getLocalPort());
-        }
+    private static String freePort() {
+        return Integer.toString(FreePorts.pair());
     }
 }

@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.CommandResult;
 import io.fabric8.kubernetes.api.model.Pod;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -198,14 +200,15 @@ class ReadmesE2eTest {
         }
         Kube kube = installation.namespace("quick-start");
         try {
-            ProgramRun run = shell("set -e; kubectl config set-context --current --namespace " + kube.namespace() + '\n'
-                    + String.join("\n", steps.commands())
-                            .replace(
-                                    "--create-namespace",
-                                    "--create-namespace"
-                                            + Images.redis()
-                                                    .map(" --set clusterNodeSet.image="::concat)
-                                                    .orElse("")));
+            CommandResult run =
+                    shell("set -e; kubectl config set-context --current --namespace " + kube.namespace() + '\n'
+                            + String.join("\n", steps.commands())
+                                    .replace(
+                                            "--create-namespace",
+                                            "--create-namespace"
+                                                    + Images.redis()
+                                                            .map(" --set clusterNodeSet.image="::concat)
+                                                            .orElse("")));
 
             assertThat(run.orThrow()).contains("HandOverRequested");
             assertThat(Pattern.compile("\"leads\":true,\"fencingToken\":(\\d+)")
@@ -295,12 +298,12 @@ class ReadmesE2eTest {
         return kube.exec(pod.getMetadata().getName(), "app", "sh", "-c", command);
     }
 
-    private ProgramRun shell(String command) {
+    private CommandResult shell(String command) {
         String prelude = "cd \"$0\"; export KUBECONFIG=$0/kubeconfig PATH=$PATH${KUBE_BIN:+:$KUBE_BIN}; ";
-        return ProgramRun.of("sh", "-c", prelude + command, scratch.toString());
+        return CommandLine.of("sh", "-c", prelude + command, scratch.toString()).run();
     }
 
-    private static void assertSucceeds(ProgramRun run) {
+    private static void assertSucceeds(CommandResult run) {
         assertThat(run.code()).as(run.output()).isZero();
     }
 }

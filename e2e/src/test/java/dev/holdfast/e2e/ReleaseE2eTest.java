@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ArrayNode;
+import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.CommandResult;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -176,21 +178,21 @@ class ReleaseE2eTest {
                 .valueToTree(new Yaml().load(Project.read(Project.ROOT.resolve("local/compose.yaml"))));
     }
 
-    private static ProgramRun build(String version, Path folder) {
-        return ProgramRun.of(
-                Duration.ofMinutes(20),
-                "env",
-                // Each further platform takes minutes. The plugin's own test checks the archives of all.
-                "PLUGIN_PLATFORMS=linux/"
-                        + ProgramRun.of("go", "env", "GOARCH").orThrow().strip(),
-                Project.ROOT.resolve(".github/build-release").toString(),
-                version,
-                folder.toString(),
-                "-Djib.from.image=" + System.getenv("HOLDFAST_E2E_BASE_IMAGE"));
+    private static CommandResult build(String version, Path folder) {
+        return CommandLine.of(
+                        "env", // Each further platform takes minutes. The plugin's own test checks the archives of all.
+                        "PLUGIN_PLATFORMS=linux/"
+                                + CommandLine.of("go", "env", "GOARCH").output().strip(),
+                        Project.ROOT.resolve(".github/build-release").toString(),
+                        version,
+                        folder.toString(),
+                        "-Djib.from.image=" + System.getenv("HOLDFAST_E2E_BASE_IMAGE"))
+                .timeout(Duration.ofMinutes(20))
+                .run();
     }
 
     private String shell(String command) {
-        return ProgramRun.of("sh", "-c", "cd \"$0\"; " + command, release.toString())
-                .orThrow();
+        return CommandLine.of("sh", "-c", "cd \"$0\"; " + command, release.toString())
+                .output();
     }
 }

@@ -2,6 +2,7 @@ package dev.holdfast.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.holdfast.kit.CommandLine;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -53,7 +54,7 @@ class ReleasedNamesTest {
         assertThat(lines("metrics.txt"))
                 .isNotEmpty()
                 .allMatch(metric -> today.stream().anyMatch(name -> name.startsWith("metric " + metric + " ")));
-        assertThat(ProgramRun.of(Project.ROOT + "/holdfast", "--help").orThrow())
+        assertThat(CommandLine.of(Project.ROOT + "/holdfast", "--help").output())
                 .contains(lines("help.txt")
                         .flatMap(line -> Pattern.compile("(?<=\\[)--?[a-z-]+|holdfast [a-z]+")
                                 .matcher(line)

@@ -3,6 +3,7 @@ package dev.holdfast.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.marcnuri.helm.Helm;
+import dev.holdfast.kit.CommandLine;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -39,7 +40,7 @@ class ReleasedValuesTest {
     @MethodSource("defaults")
     void chartNeedsNoValueThatAReleaseLacks(Path defaults, @TempDir Path folder) throws IOException {
         Path chart = folder.resolve("holdfast");
-        ProgramRun.of("cp", "-r", Project.CHART.toString(), chart.toString()).orThrow();
+        CommandLine.of("cp", "-r", Project.CHART.toString(), chart.toString()).output();
         Files.writeString(chart.resolve("values.yaml"), Project.read(defaults));
 
         assertThat(Manifests.read(Rendered.text(new Helm(chart).template())))

@@ -3,6 +3,7 @@ package dev.holdfast.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.kit.CommandResult;
 import io.fabric8.kubernetes.client.dsl.base.PatchContext;
 import io.fabric8.kubernetes.client.dsl.base.PatchType;
 import java.time.Duration;
@@ -81,7 +82,7 @@ class RolloutsE2eTest {
     void rolloutWithDefaultSettingsCompletes() {
         cases.during("new revision, " + rollout.by(), workload, () -> {
             patch("{\"spec\":{\"template\":{\"metadata\":{\"annotations\":{\"revision\":\"3\"}}}}}");
-            assertThat(rollout.of(NAME, PATIENCE)).matches(ProgramRun::succeeded);
+            assertThat(rollout.of(NAME, PATIENCE)).matches(CommandResult::succeeded);
             workload.awaitRolled(3, 3);
         });
     }

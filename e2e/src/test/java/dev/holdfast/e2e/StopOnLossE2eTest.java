@@ -3,6 +3,7 @@ package dev.holdfast.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.kit.CommandLine;
 import io.fabric8.kubernetes.api.model.ContainerStateTerminated;
 import io.fabric8.kubernetes.api.model.ContainerStatus;
 import io.fabric8.kubernetes.api.model.Event;
@@ -46,11 +47,11 @@ class StopOnLossE2eTest extends EachInItsNamespace {
         String machine = pod("first").getSpec().getNodeName();
 
         Instant fault = Instant.now();
-        ProgramRun.of(System.getenv(MACHINE), "cut", machine).orThrow();
+        CommandLine.of(System.getenv(MACHINE), "cut", machine).output();
         try {
             awaitPhase("second", "Running");
         } finally {
-            ProgramRun.of(System.getenv(MACHINE), "join", machine).orThrow();
+            CommandLine.of(System.getenv(MACHINE), "join", machine).output();
         }
 
         assertStoppedInTime(shell, "the machine is cut off", fault, "its renewals fail");

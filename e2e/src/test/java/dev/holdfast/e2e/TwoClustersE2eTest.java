@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.holdfast.e2e.Leaders.Leader;
+import dev.holdfast.kit.CommandLine;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -92,11 +93,12 @@ class TwoClustersE2eTest {
     void install(@TempDir Path folder) {
         String key = folder.resolve("ca.key").toString();
         String authority = folder.resolve("ca.crt").toString();
-        ProgramRun.of(("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -pkeyopt ec_param_enc:named_curve"
-                                + " -addext basicConstraints=critical,CA:TRUE -nodes -days 3650 -subj /CN=eu -keyout "
-                                + key + " -out " + authority)
-                        .split(" "))
-                .orThrow();
+        CommandLine.of(
+                        ("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -pkeyopt ec_param_enc:named_curve"
+                                        + " -addext basicConstraints=critical,CA:TRUE -nodes -days 3650 -subj /CN=eu -keyout "
+                                        + key + " -out " + authority)
+                                .split(" "))
+                .output();
         inParallel(regions, region -> install(region, key, authority));
     }
 

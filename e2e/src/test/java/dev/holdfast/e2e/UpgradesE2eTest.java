@@ -7,6 +7,9 @@ import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.holdfast.e2e.Leaders.Leader;
+import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.CommandResult;
+import dev.holdfast.kit.Executables;
 import io.fabric8.kubernetes.api.model.ContainerStatus;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.client.dsl.base.PatchContext;
@@ -96,7 +99,7 @@ class UpgradesE2eTest {
     }
 
     static boolean hasHelm() {
-        return Project.program("helm").isPresent();
+        return Executables.has("helm");
     }
 
     @BeforeAll
@@ -393,7 +396,7 @@ class UpgradesE2eTest {
     private void replaceSidecarsThatCannotResume(Plugin plugin) {
         Workers withKeys = workloads.getFirst();
         assertWorkGoesOn("kubectl holdfast upgrade", () -> {
-            ProgramRun run = plugin.run("upgrade");
+            CommandResult run = plugin.run("upgrade");
             assertThat(run.code()).isEqualTo(3);
             assertThat(run.output()).contains("4 pods upgraded", "2 pods skipped", "--accept keys");
             assertThat(withKeys.pods()).filteredOn(older.runsIn()).hasSize(2);
@@ -515,10 +518,12 @@ class UpgradesE2eTest {
 
     /** Runs the program, because the library of the other tests has no rollback. */
     private void helm(String... arguments) {
-        Stream<String> program = Stream.of(
-                "helm", "--kubeconfig=" + installation.kubeconfig(), "--namespace=" + Installation.OPERATOR_NAMESPACE);
-        ProgramRun.of(Stream.concat(program, Stream.of(arguments)).toArray(String[]::new))
-                .orThrow();
+        CommandLine.of(
+                        "helm",
+                        "--kubeconfig=" + installation.kubeconfig(),
+                        "--namespace=" + Installation.OPERATOR_NAMESPACE)
+                .with(arguments)
+                .output();
     }
 
     private String password() {

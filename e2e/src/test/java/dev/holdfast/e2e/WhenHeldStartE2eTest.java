@@ -2,6 +2,7 @@ package dev.holdfast.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.holdfast.kit.CommandLine;
 import io.fabric8.kubernetes.api.model.ContainerStatus;
 import io.fabric8.kubernetes.api.model.Pod;
 import java.time.Duration;
@@ -53,11 +54,11 @@ class WhenHeldStartE2eTest extends EachInItsNamespace {
         Pod standby = await("standby", WhenHeldStartE2eTest::campaigns);
         Thread.sleep(Duration.ofSeconds(11)); // A new kubelet probes a container that is younger than ten seconds.
 
-        ProgramRun.of(
+        CommandLine.of(
                         System.getenv(StopOnLossE2eTest.MACHINE),
                         "restart-kubelet",
                         standby.getSpec().getNodeName())
-                .orThrow();
+                .output();
 
         assertStartsOnlyAfterTheHolder("standby", "holder");
     }

@@ -1,6 +1,7 @@
 package dev.holdfast.e2e;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.holdfast.kit.CommandLine;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -70,10 +71,7 @@ final class BareRoot implements AutoCloseable {
                 List.of("--chdir", "/" + image.config().path("WorkingDir").asText()));
         command.addAll(List.of("--remount-ro", "/", EMULATOR, "-cpu", "Westmere"));
         command.addAll(entrypoint);
-        started.add(new ProcessBuilder(command)
-                .redirectErrorStream(true)
-                .redirectOutput(log.toFile())
-                .start());
+        started.add(CommandLine.of(command).start(log));
         return started.getLast();
     }
 

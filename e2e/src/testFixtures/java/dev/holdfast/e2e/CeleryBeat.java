@@ -2,6 +2,7 @@ package dev.holdfast.e2e;
 
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.kit.CommandLine;
 import io.fabric8.kubernetes.api.model.Pod;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -30,7 +31,7 @@ final class CeleryBeat {
         Files.createFile(folder.resolve("log"));
         Files.copy(
                 Project.ROOT.resolve("e2e/src/test/resources/dev/holdfast/e2e/tasks.py"), folder.resolve("tasks.py"));
-        ProgramRun.of("chmod", "-R", "a+rwX", folder.toString()).orThrow();
+        CommandLine.of("chmod", "-R", "a+rwX", folder.toString()).output();
         kube.apply(Project.read(MANIFESTS.resolve("lock.yaml")));
     }
 

@@ -1,5 +1,6 @@
 package dev.holdfast.e2e;
 
+import dev.holdfast.kit.Kubectl;
 import java.nio.file.Path;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;

@@ -1,5 +1,7 @@
 package dev.holdfast.e2e;
 
+import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.CommandResult;
 import java.nio.file.Path;
 
 /**
@@ -18,9 +20,9 @@ record GivenCluster(Path kubeconfig, String loader) implements Cluster {
      */
     @Override
     public void load(Path imageTar) {
-        ProgramRun last = ProgramRun.of(loader, imageTar.toString());
+        CommandResult last = CommandLine.of(loader, imageTar.toString()).run();
         for (int tries = 1; tries < LOAD_TRIES && !last.succeeded(); tries++) {
-            last = ProgramRun.of(loader, imageTar.toString());
+            last = CommandLine.of(loader, imageTar.toString()).run();
         }
         if (!last.succeeded()) {
             throw new IllegalStateException(

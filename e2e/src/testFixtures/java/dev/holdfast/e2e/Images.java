@@ -1,5 +1,6 @@
 package dev.holdfast.e2e;
 
+import dev.holdfast.kit.CommandLine;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashSet;
@@ -40,13 +41,13 @@ final class Images {
 
     /** Builds the image of holdfast-run, and returns its tar. */
     static Path buildSupervisor() {
-        return Path.of(ProgramRun.of(
-                        Duration.ofMinutes(10),
+        return Path.of(CommandLine.of(
                         Project.ROOT
                                 .resolve("clients/go/cmd/holdfast-run/build")
                                 .toString(),
                         Project.ROOT.resolve("e2e/target/run").toString())
-                .orThrow()
+                .timeout(Duration.ofMinutes(10))
+                .output()
                 .strip());
     }
 

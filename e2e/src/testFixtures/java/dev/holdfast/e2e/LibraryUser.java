@@ -3,6 +3,7 @@ package dev.holdfast.e2e;
 import static java.util.stream.Collectors.joining;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.holdfast.kit.CommandLine;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -30,7 +31,7 @@ final class LibraryUser {
     /** Runs commands in the folder, and throws if one fails. */
     void run(String commands) {
         String prelude = "cd \"$0\"; export MAVEN_OPTS=\"-XX:TieredStopAtLevel=1 -Dmaven.repo.local=$0/repository\"; ";
-        ProgramRun.of("sh", "-ec", prelude + commands, folder.toString()).orThrow();
+        CommandLine.of("sh", "-ec", prelude + commands, folder.toString()).output();
     }
 
     /** Checks that a project gets each library with all that it depends on. The repositories are XML for its pom. */

@@ -3,16 +3,19 @@ package dev.holdfast.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.CommandResult;
+import dev.holdfast.kit.Executables;
+import dev.holdfast.kit.Kubectl;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.stream.Stream;
 
 /** The plugin {@code kubectl holdfast}, built from this tree. */
 record Plugin(Path folder, Kubectl kubectl) {
 
     static boolean canBeBuilt() {
-        return Project.program("go").isPresent();
+        return Executables.has("go");
     }
 
     /** Builds the plugin into a folder. Its calls go to this namespace. */
@@ -24,8 +27,7 @@ record Plugin(Path folder, Kubectl kubectl) {
 
     static Plugin build(Path folder, Kubectl kubectl) {
         String source = Project.ROOT.resolve("clients/kubectl").toString();
-        ProgramRun.of(
-                        Duration.ofMinutes(15),
+        CommandLine.of(
                         "env",
                         "CGO_ENABLED=0",
                         "go",
@@ -36,21 +38,22 @@ record Plugin(Path folder, Kubectl kubectl) {
                         "-buildvcs=false",
                         "-o",
                         folder + "/")
-                .orThrow();
+                .timeout(Duration.ofMinutes(15))
+                .output();
         return new Plugin(folder, kubectl);
     }
 
     /** Lets kubectl find the plugin on the {@code PATH}, as it does for a user. */
-    ProgramRun run(String... arguments) {
-        Stream<String> program = Stream.of(
-                "env",
-                "PATH=" + folder + ":" + kubectl.program().getParent() + ":" + System.getenv("PATH"),
-                "kubectl",
-                "holdfast",
-                "--kubeconfig=" + kubectl.kubeconfig(),
-                "--namespace=" + kubectl.namespace());
-        ProgramRun run =
-                ProgramRun.of(Stream.concat(program, Stream.of(arguments)).toArray(String[]::new));
+    CommandResult run(String... arguments) {
+        CommandResult run = CommandLine.of(
+                        "env",
+                        "PATH=" + folder + ":" + kubectl.program().getParent() + ":" + System.getenv("PATH"),
+                        "kubectl",
+                        "holdfast",
+                        "--kubeconfig=" + kubectl.kubeconfig(),
+                        "--namespace=" + kubectl.namespace())
+                .with(arguments)
+                .run();
         System.out.printf("$ kubectl holdfast %s%n%s", String.join(" ", arguments), run.output());
         return run;
     }

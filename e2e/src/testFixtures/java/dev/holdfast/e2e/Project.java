@@ -1,12 +1,10 @@
 package dev.holdfast.e2e;
 
-import java.io.File;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.Optional;
 import java.util.stream.Stream;
 
 /** Paths in the source tree, and the version. The build passes both as system properties. */
@@ -66,14 +64,6 @@ final class Project {
     /** Returns the commit of the last release. */
     static String lastRelease() {
         return read(COMPATIBILITY.resolve("latest")).strip();
-    }
-
-    /** Finds a program on the {@code PATH}. */
-    static Optional<Path> program(String name) {
-        return Stream.of(System.getenv().getOrDefault("PATH", "").split(File.pathSeparator, -1))
-                .map(folder -> Path.of(folder, name))
-                .filter(Files::isExecutable)
-                .findFirst();
     }
 
     /** Returns the image that the build created for a module. */

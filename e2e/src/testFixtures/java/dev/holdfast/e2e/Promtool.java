@@ -1,8 +1,9 @@
 package dev.holdfast.e2e;
 
+import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.CommandResult;
+import dev.holdfast.kit.Executables;
 import java.nio.file.Path;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.Optional;
 
 /** The rule checker of Prometheus. */
@@ -10,12 +11,10 @@ record Promtool(Path program) {
 
     /** Finds promtool on the {@code PATH}. */
     static Optional<Promtool> find() {
-        return Project.program("promtool").map(Promtool::new);
+        return Executables.find("promtool").map(Promtool::new);
     }
 
-    ProgramRun run(String... arguments) {
-        var command = new ArrayList<>(List.of(program.toString()));
-        command.addAll(List.of(arguments));
-        return ProgramRun.of(command.toArray(String[]::new));
+    CommandResult run(String... arguments) {
+        return CommandLine.of(program.toString()).with(arguments).run();
     }
 }

@@ -1,6 +1,7 @@
 package dev.holdfast.e2e;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.holdfast.kit.CommandResult;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.nio.file.Path;
@@ -115,7 +116,7 @@ record PublicNames(Path root) {
                         output,
                         Stream.concat(Stream.of("-protected", "-constants"), classes)
                                 .toArray(String[]::new));
-        String text = new ProgramRun(code, listing.toString()).orThrow();
+        String text = new CommandResult(code, listing.toString()).orThrow();
         List<String> hidden = matches(text, "(?m)^(?!public)[a-z ]*(class|interface) [\\w.$]+")
                 .map(line -> line.replaceAll(".* ", "") + "$")
                 .toList();

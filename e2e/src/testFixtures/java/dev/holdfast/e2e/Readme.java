@@ -1,5 +1,6 @@
 package dev.holdfast.e2e;
 
+import dev.holdfast.kit.CommandLine;
 import java.util.List;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -20,8 +21,8 @@ record Readme(String version, String text) {
     }
 
     static String fileOfRelease(String commit, String path) {
-        return ProgramRun.of("git", "-C", Project.ROOT.toString(), "show", commit + ":" + path)
-                .orThrow();
+        return CommandLine.of("git", "-C", Project.ROOT.toString(), "show", commit + ":" + path)
+                .output();
     }
 
     /** Returns the commands in their order, without comments. The oldest README indents them, most after a prompt. */

@@ -1,6 +1,7 @@
 package dev.holdfast.e2e;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.holdfast.kit.Kubectl;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;

@@ -1,6 +1,8 @@
 package dev.holdfast.e2e;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.holdfast.kit.CommandResult;
+import dev.holdfast.kit.Kubectl;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Optional;
@@ -20,18 +22,18 @@ record RolloutStatus(Kube kube, Optional<Kubectl> kubectl) {
     }
 
     /** Waits for a rollout, and returns whether it has completed. */
-    ProgramRun of(String deployment, Duration atMost) {
+    CommandResult of(String deployment, Duration atMost) {
         return kubectl.map(it -> it.run(
                         "rollout", "status", "deployment/" + deployment, "--timeout=" + atMost.toSeconds() + "s"))
                 .orElseGet(() -> byCondition(deployment, atMost));
     }
 
-    private ProgramRun byCondition(String deployment, Duration atMost) {
+    private CommandResult byCondition(String deployment, Duration atMost) {
         try {
             Awaitility.await().atMost(atMost).until(() -> hasEnded(kube.resource("apps/v1", "Deployment", deployment)));
-            return new ProgramRun(0, "successfully rolled out");
+            return new CommandResult(0, "successfully rolled out");
         } catch (ConditionTimeoutException _) {
-            return new ProgramRun(1, "timed out waiting for the condition");
+            return new CommandResult(1, "timed out waiting for the condition");
         }
     }
 

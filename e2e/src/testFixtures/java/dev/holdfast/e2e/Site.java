@@ -3,6 +3,8 @@ package dev.holdfast.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.Kubectl;
 import io.fabric8.kubernetes.api.model.Pod;
 import java.time.Duration;
 import java.time.Instant;
@@ -236,7 +238,7 @@ final class Site implements AutoCloseable {
     }
 
     private static void machine(String command, String machine) {
-        ProgramRun.of(System.getenv(MachinesE2eTest.COMMAND), command, machine).orThrow();
+        CommandLine.of(System.getenv(MachinesE2eTest.COMMAND), command, machine).output();
     }
 
     @Override

@@ -1,5 +1,7 @@
 package dev.holdfast.e2e;
 
+import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.Kubectl;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -34,7 +36,7 @@ final class SmallCluster implements AutoCloseable {
                 "load",
                 Project.imageTar("operator").toString(),
                 Project.imageTar("sidecar").toString());
-        ProgramRun.of(
+        CommandLine.of(
                         "helm",
                         "install",
                         "holdfast",
@@ -44,7 +46,7 @@ final class SmallCluster implements AutoCloseable {
                         "--create-namespace",
                         "--wait",
                         "--set=operator.replicas=1," + values)
-                .orThrow();
+                .output();
     }
 
     Kubectl kubectl() {
@@ -56,7 +58,7 @@ final class SmallCluster implements AutoCloseable {
         command.addFirst("env");
         command.add(SCRIPTS.resolve(script).toString());
         command.addAll(List.of(arguments));
-        return ProgramRun.of(command.toArray(String[]::new)).orThrow();
+        return CommandLine.of(command).output();
     }
 
     @Override

@@ -1,5 +1,6 @@
 package dev.holdfast.e2e;
 
+import dev.holdfast.kit.CommandLine;
 import io.fabric8.kubernetes.api.model.Pod;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -17,11 +18,9 @@ record Version(Path chart, ImageTar operator, ImageTar sidecar) {
 
     /** Builds a released version, unless an earlier run has. Its images have the commit as their tag. */
     static Version released(String commit, Path scratch) throws IOException {
-        String output = ProgramRun.of(
-                        Duration.ofMinutes(20),
-                        Project.ROOT.resolve("e2e/released").toString(),
-                        commit)
-                .orThrow();
+        String output = CommandLine.of(Project.ROOT.resolve("e2e/released").toString(), commit)
+                .timeout(Duration.ofMinutes(20))
+                .output();
         Path built = Path.of(output.lines().toList().getLast());
         return new Version(
                 built.resolve("chart"),

@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.Executables;
 import dev.holdfast.local.LocalCluster.Pod;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -29,15 +31,14 @@ class CeleryBeatExampleTest {
 
     @Test
     void commandEndsBeforeItStartsInTheNextPod() throws Exception {
-        assumeTrue(Executables.find("go").isPresent() && Files.exists(Path.of("/dev/shm")), "install Go, on Linux");
+        assumeTrue(Executables.has("go") && Files.exists(Path.of("/dev/shm")), "install Go, on Linux");
         // Both commands append to one file, so its lines have the order in which they were written.
         var journal = Files.createFile(directory.resolve("journal"));
         var lock = Files.readString(FOLDER.resolve("manifests/lock.yaml")).replace("{}", "{leaseDuration: 5s}");
         var binary = directory.resolve("holdfast-run").toString();
-        assertThat(new ProcessBuilder("go", "build", "-C", "../clients/go/cmd/holdfast-run", "-o", binary)
-                        .start()
-                        .waitFor())
-                .isZero();
+        CommandLine.of("go", "build", "-C", "../clients/go/cmd/holdfast-run", "-o", binary)
+                .timeout(CommandLine.NO_TIMEOUT)
+                .output();
         var command = List.of(binary, "--grace", "200ms", "beat", "--", "bash", "-c", SCHEDULER);
         try (var cluster = ExampleCluster.of(Files.writeString(directory.resolve("lock.yaml"), lock), 2)) {
             for (var pod : cluster.pods()) {

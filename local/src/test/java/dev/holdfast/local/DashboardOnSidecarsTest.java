@@ -6,11 +6,11 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.holdfast.kit.Executables;
+import dev.holdfast.kit.HttpCalls;
 import dev.holdfast.local.LocalCluster.Pod;
 import java.net.URI;
-import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
-import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -127,23 +127,15 @@ class DashboardOnSidecarsTest {
     }
 
     private static void takeAKey(Pod pod) throws Exception {
-        try (var client = HttpClient.newHttpClient()) {
-            var keys = pod.api().url() + "/v1/locks/reports/keys/monday/acquire";
-            var taken = client.send(
-                    HttpRequest.newBuilder(URI.create(keys))
-                            .header("Content-Type", "application/json")
-                            .POST(HttpRequest.BodyPublishers.ofString("{\"leaseDuration\":\"5s\"}"))
-                            .build(),
-                    BodyHandlers.ofString());
-            assertThat(taken.statusCode()).as(taken.body()).isEqualTo(201);
-            var lease = new ObjectMapper().readTree(taken.body()).at("/leaseId").asText();
-            var released = client.send(
-                    HttpRequest.newBuilder(URI.create(pod.api().url() + "/v1/leases/" + lease))
-                            .DELETE()
-                            .build(),
-                    BodyHandlers.ofString());
-            assertThat(released.statusCode()).as(released.body()).isLessThan(300);
-        }
+
+        var keys = pod.api().url() + "/v1/locks/reports/keys/monday/acquire";
+        var taken = HttpCalls.send(HttpRequest.newBuilder(URI.create(keys))
+                .header("Content-Type", "application/json")
+                .POST(HttpRequest.BodyPublishers.ofString("{\"leaseDuration\":\"5s\"}")));
+        assertThat(taken.statusCode()).as(taken.body()).isEqualTo(201);
+        var lease = new ObjectMapper().readTree(taken.body()).at("/leaseId").asText();
+        var released = HttpCalls.send("DELETE", pod.api().url() + "/v1/leases/" + lease, "");
+        assertThat(released.statusCode()).as(released.body()).isLessThan(300);
     }
 
     private static List<Panel> panels() throws Exception {

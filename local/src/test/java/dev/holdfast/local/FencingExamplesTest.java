@@ -5,6 +5,7 @@ import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.holdfast.jdbc.PostgresServer;
+import dev.holdfast.kit.Executables;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -59,7 +60,7 @@ class FencingExamplesTest {
 
     @Test
     void sqliteRefusesTheStalledWriter() throws Exception {
-        assumeTrue(Executables.find("python3").isPresent(), "install Python 3 as python3; SQLite comes with it");
+        assumeTrue(Executables.has("python3"), "install Python 3 as python3; SQLite comes with it");
         var file = scratch.resolve("test.db").toString();
         try (var one = SqlSession.sqlite(file);
                 var other = SqlSession.sqlite(file)) {
@@ -171,7 +172,7 @@ class FencingExamplesTest {
     }
 
     private URI startHttpResource() throws Exception {
-        assumeTrue(Executables.find("python3").isPresent(), "install Python 3.8 or later as python3");
+        assumeTrue(Executables.has("python3"), "install Python 3.8 or later as python3");
         int port = new Ports().free();
         var program = FOLDER.resolve("checker.py").toRealPath().toString();
         var file = scratch.resolve("resource.db").toString();

@@ -1,8 +1,8 @@
 package dev.holdfast.local;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.holdfast.kit.CommandLine;
 import java.io.File;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -57,12 +57,12 @@ class ImagesCommandTest {
         var maven = Files.writeString(
                 home.resolve("mvn"), "#!/bin/sh\necho \"$*\"\ncat <<'LOG'\n" + log + "LOG\nexit " + exitCode + "\n");
         Files.setPosixFilePermissions(maven, PosixFilePermissions.fromString("rwx------"));
-        var builder = new ProcessBuilder("bash", script.toString(), "images", "--load", "true");
-        builder.environment().put("PATH", home + File.pathSeparator + System.getenv("PATH"));
-        builder.environment().put("HOLDFAST_JAVA_HOME", System.getProperty("java.home"));
-        var process = builder.redirectErrorStream(true).start();
-        var output = new String(process.getInputStream().readAllBytes(), UTF_8);
-        assertThat(process.waitFor()).as(output).isEqualTo(exitCode);
-        return output;
+        var result = CommandLine.of("bash", script.toString(), "images", "--load", "true")
+                .env("PATH", home + File.pathSeparator + System.getenv("PATH"))
+                .env("HOLDFAST_JAVA_HOME", System.getProperty("java.home"))
+                .run();
+
+        assertThat(result.code()).as(result.output()).isEqualTo(exitCode);
+        return result.output();
     }
 }

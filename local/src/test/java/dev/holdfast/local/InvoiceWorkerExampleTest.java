@@ -6,6 +6,7 @@ import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.holdfast.jdbc.PostgresServer;
+import dev.holdfast.kit.Executables;
 import dev.holdfast.local.InvoiceWorkers.Entry;
 import dev.holdfast.local.LocalCluster.Pod;
 import java.nio.file.Files;
@@ -53,7 +54,7 @@ class InvoiceWorkerExampleTest {
 
     @BeforeEach
     void prepare() throws Exception {
-        assumeTrue(Executables.find("wget").isPresent(), "install wget");
+        assumeTrue(Executables.has("wget"), "install wget");
         example = InvoiceWorkers.prepare(3, scratch);
     }
 

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.holdfast.kit.Executables;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -35,7 +36,7 @@ class KeyedMutexExampleTest {
 
     @Test
     void oneReplicaAtATimeWorksOnEachOrder(@TempDir Path directory) throws Exception {
-        assumeTrue(Executables.find("curl").isPresent(), "install curl");
+        assumeTrue(Executables.has("curl"), "install curl");
         // All replicas append to one file, so its lines have the order in which they were written.
         var journal = directory.resolve("journal");
         try (var cluster = ExampleCluster.of(FOLDER.resolve("lock.yaml"), 3)) {

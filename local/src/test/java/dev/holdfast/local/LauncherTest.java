@@ -5,6 +5,9 @@ import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.sun.net.httpserver.HttpServer;
+import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.Executables;
+import dev.holdfast.kit.Signals;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -99,7 +102,7 @@ class LauncherTest {
         // A watchdog, three Redis nodes, three sidecars.
         assertThat(children).hasSize(7);
 
-        new ProcessBuilder("bash", "-c", "kill -" + signal + " " + local.pid()).start();
+        Signals.send(signal, local);
 
         await().atMost(Duration.ofSeconds(15)).untilAsserted(() -> {
             assertThat(local.isAlive()).isFalse();
@@ -110,15 +113,17 @@ class LauncherTest {
     /** A laptop may be on an untrusted network. */
     @Test
     void listensOnlyOnThisMachine() throws Exception {
-        assumeTrue(Executables.find("lsof").isPresent(), "install lsof");
+        assumeTrue(Executables.has("lsof"), "install lsof");
         var local = launcher.launch("local", "--port", ports(), "--pods", "1");
         await().atMost(START).until(() -> launcher.output().contains("state=Leading"));
         var processes = Stream.concat(Stream.of(local.toHandle()), local.descendants())
                 .map(process -> Long.toString(process.pid()))
                 .collect(Collectors.joining(","));
 
-        var lsof = new ProcessBuilder("lsof", "-nP", "-a", "-iTCP", "-sTCP:LISTEN", "-Fn", "-p", processes).start();
-        var listeners = new String(lsof.getInputStream().readAllBytes(), StandardCharsets.UTF_8)
+        var listeners = CommandLine.of("lsof", "-nP", "-a", "-iTCP", "-sTCP:LISTEN", "-Fn", "-p", processes)
+                .errors(ProcessBuilder.Redirect.DISCARD)
+                .run()
+                .output()
                 .lines()
                 .filter(line -> line.startsWith("n"))
                 .toList();
@@ -195,7 +200,7 @@ class LauncherTest {
         await().atMost(START).until(() -> launcher.output().split("state=Leading", -1).length == 3);
 
         for (var program : List.of("chromium", "node")) {
-            assumeTrue(Executables.find(program).isPresent(), "install " + program);
+            assumeTrue(Executables.has(program), "install " + program);
         }
         var address = launcher.output().replaceFirst("(?s).*see the locks at (\\S+).*", "$1");
         var shown = directory.resolve("page");

@@ -3,6 +3,8 @@ package dev.holdfast.local;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.kit.Jdk;
+import dev.holdfast.kit.Signals;
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
@@ -24,7 +26,7 @@ class ProcessesTest {
         var launcher = new ProcessBuilder(
                         "env",
                         "--default-signal=TERM,INT,HUP",
-                        Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+                        Jdk.program("java"),
                         "-XX:-UsePerfData",
                         "-XX:TieredStopAtLevel=1",
                         "-cp",
@@ -37,7 +39,7 @@ class ProcessesTest {
         var children = List.of(Long.parseLong(words[1]), Long.parseLong(words[2]));
         assertThat(children).allMatch(ProcessesTest::isAlive);
 
-        new ProcessBuilder("bash", "-c", "kill -" + signal + " " + launcher.pid()).start();
+        Signals.send(signal, launcher);
 
         await().atMost(Duration.ofSeconds(5)).untilAsserted(() -> {
             assertThat(launcher.isAlive()).isFalse();

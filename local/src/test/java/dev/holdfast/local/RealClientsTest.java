@@ -6,8 +6,10 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.CommandResult;
+import dev.holdfast.kit.Executables;
 import dev.holdfast.local.LocalCluster.Pod;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -51,8 +53,6 @@ class RealClientsTest {
           mode: Mutex
         """;
 
-    private record Ended(int exitCode, String output) {}
-
     private final List<Program> clients = new ArrayList<>();
     private ExampleCluster cluster;
 
@@ -78,14 +78,14 @@ class RealClientsTest {
         var holder = holder();
 
         assertThat(run(curl, "-sf", holder.api().url() + "/v1/locks/payments/held"))
-                .satisfies(answer -> assertThat(answer.exitCode()).isZero())
+                .satisfies(answer -> assertThat(answer.code()).isZero())
                 .satisfies(answer -> assertThat(JSON.readTree(answer.output())
                                 .path("fencingToken")
                                 .asLong())
                         .isPositive());
         // With -f, curl exits with 22 if the status is 400 or above.
         assertThat(run(curl, "-sf", other(holder).api().url() + "/v1/locks/payments/held"))
-                .isEqualTo(new Ended(22, ""));
+                .isEqualTo(new CommandResult(22, ""));
     }
 
     @Test
@@ -115,7 +115,7 @@ class RealClientsTest {
 
         // The key must be free before its lease of ten seconds expires.
         var taken = run(curl, "-sf", "-d", "{\"wait\":\"5s\"}", urls.getLast() + "acquire");
-        assertThat(taken.exitCode()).isZero();
+        assertThat(taken.code()).isZero();
         assertThat(JSON.readTree(taken.output()).path("fencingToken").asLong()).isGreaterThan(tokenIn(client));
     }
 
@@ -201,7 +201,7 @@ class RealClientsTest {
 
         var answer = run(curl, "-s", holder.api().url().replace("127.0.0.1", "localhost"));
 
-        assertThat(answer.exitCode()).isZero();
+        assertThat(answer.code()).isZero();
         assertThat(JSON.readTree(answer.output()).path("name").asText()).isEqualTo(holder.name());
     }
 
@@ -255,7 +255,7 @@ class RealClientsTest {
     }
 
     private static List<String> needs(String program, String otherwise) {
-        assumeTrue(Executables.find(program).isPresent(), otherwise);
+        assumeTrue(Executables.has(program), otherwise);
         return List.of(program);
     }
 
@@ -263,17 +263,13 @@ class RealClientsTest {
         needs("node", "install Node");
         assumeTrue(
                 run(EVENT_SOURCE, "-e", "if (!globalThis.EventSource) process.exit(1)")
-                                .exitCode()
+                                .code()
                         == 0,
                 "install Node 20.18, or 22.3 or later, which have --experimental-eventsource");
     }
 
-    private static Ended run(List<String> program, String... arguments) throws Exception {
-        var command = new ArrayList<>(program);
-        Collections.addAll(command, arguments);
-        var process = new ProcessBuilder(command).redirectErrorStream(true).start();
-        var output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-        return new Ended(process.waitFor(), output);
+    private static CommandResult run(List<String> program, String... arguments) {
+        return CommandLine.of(program).with(arguments).run();
     }
 
     private Program start(Pod pod, List<String> program, String... arguments) throws LocalFailure {

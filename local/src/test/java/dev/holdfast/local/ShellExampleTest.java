@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.sun.net.httpserver.HttpServer;
+import dev.holdfast.kit.Executables;
 import java.io.Closeable;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -69,9 +70,7 @@ class ShellExampleTest {
     }
 
     private Closeable start(String resource, String... responses) throws IOException {
-        assumeTrue(
-                Executables.find("curl").isPresent() && Files.exists(Path.of("/proc/uptime")),
-                "install bash and curl, on Linux");
+        assumeTrue(Executables.has("curl") && Files.exists(Path.of("/proc/uptime")), "install bash and curl, on Linux");
         var next = List.of(responses).iterator();
         var sidecar = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
         sidecar.createContext("/", call -> {

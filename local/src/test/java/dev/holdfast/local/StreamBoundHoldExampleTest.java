@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.holdfast.kit.Executables;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -31,7 +32,7 @@ class StreamBoundHoldExampleTest {
 
     @Test
     void waitingPodGetsTheKeyWhenTheHolderIsKilled(@TempDir Path directory) throws Exception {
-        assumeTrue(Executables.find("perl").isPresent(), "install Perl");
+        assumeTrue(Executables.has("perl"), "install Perl");
         var manifests = ExampleCluster.manifests(FOLDER.resolve("deployment.yaml"));
         var program = directory.resolve("print.pl");
         Files.writeString(program, manifests.getLast().at("/data/print.pl").asText());

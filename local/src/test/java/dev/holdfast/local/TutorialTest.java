@@ -4,7 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import java.nio.charset.StandardCharsets;
+import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.Executables;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -35,7 +36,7 @@ class TutorialTest {
     @Test
     void stepsPrintWhatThePageShows(@TempDir Path directory) throws Exception {
         for (var program : List.of("bash", "curl", "lsof", "python3")) {
-            assumeTrue(Executables.find(program).isPresent(), "install " + program);
+            assumeTrue(Executables.has(program), "install " + program);
         }
         var steps = steps();
         assertThat(steps).hasSizeGreaterThan(7);
@@ -81,14 +82,12 @@ class TutorialTest {
                 .replace("4050", Integer.toString(port + 10))
                 .replace("4060", Integer.toString(port + 20))
                 .replace("8080", Integer.toString(new Ports().free()));
-        var shell = new ProcessBuilder(
+        var printed = CommandLine.of(
                         "bash",
                         Files.writeString(directory.resolve("steps.sh"), here).toString())
-                .directory(ROOT.toFile())
-                .redirectErrorStream(true)
-                .start();
-        var printed = new String(shell.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-        assertThat(shell.waitFor()).as(printed).isZero();
+                .in(ROOT)
+                .timeout(CommandLine.NO_TIMEOUT)
+                .output();
         var parts = printed.split(Pattern.quote(end), -1);
         assertThat(parts).as(printed).hasSize(steps.size() + 1);
         return parts;

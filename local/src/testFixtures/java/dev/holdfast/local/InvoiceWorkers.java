@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.jdbc.PostgresServer;
+import dev.holdfast.kit.Signals;
 import dev.holdfast.local.LocalCluster.Pod;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -123,12 +124,10 @@ final class InvoiceWorkers implements AutoCloseable {
 
     /** Some of the processes may have already ended. */
     static void signal(String signal, List<Long> processes) throws Exception {
-        var command = "code=1; for process in \"$@\"; do kill -" + signal
-                + " $process 2>/dev/null && code=0; done; exit $code";
-        var program = new ArrayList<>(List.of("bash", "-c", command, "signal"));
-        processes.forEach(process -> program.add(process.toString()));
-        if (new ProcessBuilder(program).start().waitFor() != 0 && !signal.equals("CONT")) {
-            throw new IllegalStateException("none of " + processes + " got the signal " + signal);
+        if (signal.equals("CONT")) {
+            Signals.sendIfAlive(signal, processes);
+        } else {
+            Signals.send(signal, processes);
         }
     }
 

@@ -1,5 +1,6 @@
 package dev.holdfast.local;
 
+import dev.holdfast.kit.CommandLine;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -21,21 +22,19 @@ final class Launcher implements AutoCloseable {
     }
 
     Process launch(Map<String, String> variables, String... arguments) throws IOException {
-        var command = new ArrayList<>(List.of(
-                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-                "-XX:-UsePerfData",
-                "--enable-native-access=ALL-UNNAMED",
-                "-XX:+UseSerialGC",
-                "-XX:TieredStopAtLevel=1",
-                "-Dstdout.encoding=UTF-8", // Whatever the locale is.
-                "-Dholdfast.home=" + Path.of("..").toRealPath(),
-                "-cp",
-                System.getProperty("java.class.path"),
-                LocalMain.class.getName()));
-        command.addAll(List.of(arguments));
-        var builder = new ProcessBuilder(command).redirectErrorStream(true).redirectOutput(output.toFile());
-        builder.environment().putAll(variables);
-        var process = builder.start();
+        var process = CommandLine.java(
+                        "-XX:-UsePerfData",
+                        "--enable-native-access=ALL-UNNAMED",
+                        "-XX:+UseSerialGC",
+                        "-XX:TieredStopAtLevel=1",
+                        "-Dstdout.encoding=UTF-8", // Whatever the locale is.
+                        "-Dholdfast.home=" + Path.of("..").toRealPath(),
+                        "-cp",
+                        System.getProperty("java.class.path"),
+                        LocalMain.class.getName())
+                .with(arguments)
+                .env(variables)
+                .start(output);
         launched.add(process);
         return process;
     }

@@ -8,9 +8,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.crds.DistributedLock;
+import dev.holdfast.kit.FreePorts;
 import dev.holdfast.operator.webhook.SlowCallers;
 import io.fabric8.kubernetes.api.model.GenericKubernetesResourceBuilder;
-import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -45,7 +45,7 @@ class FloodTest {
                         .withAdditionalProperties(Map.of("spec", Map.of()))
                         .build())
                 .create();
-        int probePort = freePort();
+        int probePort = FreePorts.pair();
         Map<String, String> settings =
                 Map.of("HOLDFAST_HEALTH_PORT", Integer.toString(probePort), "HOLDFAST_CLUSTER_NODE_SET", "{}");
         try (OperatorProcess operator = OperatorProcess.start(server, directory, "holdfast-operator-1", settings)) {
@@ -122,11 +122,5 @@ class FloodTest {
 
     private static String annotated(String review, int size) {
         return review.replace("\"annotations\": {", "\"annotations\": {\"note\": \"" + "x".repeat(size) + "\", ");
-    }
-
-    private static int freePort() throws Exception {
-        try (ServerSocket socket = new ServerSocket(0)) {
-            return socket.getLocalPort();
-        }
     }
 }

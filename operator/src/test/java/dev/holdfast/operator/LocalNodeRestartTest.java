@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.kit.FreePorts;
 import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.certificates.OpensslAuthority;
 import dev.holdfast.operator.nodeset.NodeSetSettings;
@@ -62,8 +63,7 @@ class LocalNodeRestartTest {
     private final KubernetesClient client;
     private final RedisNodeClient nodes = new RedisNodeClient();
     private final Reconciliation operator;
-    private final List<Integer> ports =
-            List.of(ConfiguredRedis.freePort(), ConfiguredRedis.freePort(), ConfiguredRedis.freePort());
+    private final List<Integer> ports = List.of(FreePorts.pair(), FreePorts.pair(), FreePorts.pair());
     private final List<ConfiguredRedis> servers = new ArrayList<>();
 
     LocalNodeRestartTest(ApiServer server, @TempDir Path scratch) throws Exception {

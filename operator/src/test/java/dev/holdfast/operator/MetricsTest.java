@@ -5,12 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.contract.HoldReport;
+import dev.holdfast.kit.HttpCalls;
 import dev.holdfast.operator.webhook.HttpsClient;
 import io.fabric8.kubernetes.client.dsl.base.PatchContext;
 import io.fabric8.kubernetes.client.dsl.base.PatchType;
-import java.net.URI;
-import java.net.http.HttpClient;
-import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -100,13 +98,8 @@ class MetricsTest {
         chart.uninstall(server.client());
     }
 
-    private HttpResponse<String> get(String path) throws Exception {
-        try (HttpClient http = HttpClient.newHttpClient()) {
-            return http.send(
-                    HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + replica.healthPort() + path))
-                            .build(),
-                    HttpResponse.BodyHandlers.ofString());
-        }
+    private HttpResponse<String> get(String path) {
+        return HttpCalls.get("http://127.0.0.1:" + replica.healthPort() + path);
     }
 
     private static List<List<String>> rows() throws Exception {

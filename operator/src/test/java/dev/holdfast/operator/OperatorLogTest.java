@@ -6,6 +6,8 @@ import static org.awaitility.Awaitility.await;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.sun.net.httpserver.HttpServer;
+import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.Jdk;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -53,23 +55,14 @@ class OperatorLogTest {
     }
 
     private Process start(Map<String, String> settings, String server) throws IOException {
-        String classPath = System.getProperty("surefire.test.class.path", System.getProperty("java.class.path"));
-        ProcessBuilder builder = new ProcessBuilder(
-                        Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-                        "-XX:-UsePerfData",
-                        "--enable-native-access=ALL-UNNAMED",
-                        "-cp",
-                        classPath,
-                        OperatorMain.class.getName())
-                .redirectErrorStream(true)
+        Process started = CommandLine.java("-XX:-UsePerfData", "--enable-native-access=ALL-UNNAMED")
+                .with("-cp", Jdk.classPath(), OperatorMain.class.getName())
+                .unset("(HOLDFAST_|KUBE).*")
+                .env(settings)
+                .env("KUBERNETES_MASTER", server) // Not the developer's own cluster.
+                .env("KUBECONFIG", directory.resolve("nowhere").toString())
                 // Not a pipe, because a read cannot be interrupted if the process never ends.
-                .redirectOutput(log().toFile());
-        builder.environment().keySet().removeIf(name -> name.startsWith("HOLDFAST_") || name.startsWith("KUBE"));
-        builder.environment().putAll(settings);
-        builder.environment().put("KUBERNETES_MASTER", server);
-        // Not the developer's own cluster.
-        builder.environment().put("KUBECONFIG", directory.resolve("nowhere").toString());
-        Process started = builder.start();
+                .start(log());
         operator = started;
         return started;
     }

@@ -3,12 +3,13 @@ package dev.holdfast.operator;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.Jdk;
 import dev.holdfast.operator.ScaledCluster.HeldLock;
 import dev.holdfast.operator.nodeset.ClusterRedis;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -283,14 +284,10 @@ class OperatorScale {
         return new Memory(rss / 1024, used / 1024);
     }
 
-    private static String jcmd(long pid, String command) throws IOException, InterruptedException {
-        Process process = new ProcessBuilder(
-                        Path.of(System.getProperty("java.home"), "bin", "jcmd").toString(), Long.toString(pid), command)
-                .redirectErrorStream(true)
-                .start();
-        String text = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-        process.waitFor();
-        return text;
+    private static String jcmd(long pid, String command) {
+        return CommandLine.of(Jdk.program("jcmd"), Long.toString(pid), command)
+                .run()
+                .output();
     }
 
     private static String since(long start) {

@@ -4,6 +4,8 @@ import static dev.holdfast.operator.TestNamespace.SOON;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.Executables;
 import io.fabric8.kubernetes.api.model.Pod;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -11,7 +13,6 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Objects;
 import java.util.stream.IntStream;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -74,10 +75,7 @@ class SchedulerTest {
     }
 
     private static Process startScheduler(ApiServer server, Path folder) throws IOException {
-        Path program = Stream.of(System.getenv("PATH").split(":", -1))
-                .map(place -> Path.of(place, "kube-scheduler"))
-                .filter(Files::isExecutable)
-                .findFirst()
+        Path program = Executables.find("kube-scheduler")
                 .orElseThrow(() -> new TestAbortedException("install kube-scheduler to run this test"));
         Path configuration = Files.writeString(folder.resolve("scheduler.yaml"), """
                 apiVersion: kubescheduler.config.k8s.io/v1
@@ -87,9 +85,7 @@ class SchedulerTest {
                 profiles: [{schedulerName: %s}]
                 """.formatted(
                         Files.writeString(folder.resolve("kubeconfig"), server.kubeconfig()), SCHEDULER));
-        return new ProcessBuilder(program.toString(), "--config=" + configuration, "--secure-port=0")
-                .redirectErrorStream(true)
-                .redirectOutput(Path.of("target", "kube-scheduler.log").toFile())
-                .start();
+        return CommandLine.of(program.toString(), "--config=" + configuration, "--secure-port=0")
+                .start(Path.of("target", "kube-scheduler.log"));
     }
 }

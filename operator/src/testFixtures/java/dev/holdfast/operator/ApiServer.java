@@ -1,5 +1,7 @@
 package dev.holdfast.operator;
 
+import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.CommandResult;
 import dev.holdfast.sidecar.kubernetes.ApiServerProcess;
 import io.fabric8.kubernetes.client.Config;
 import io.fabric8.kubernetes.client.ConfigBuilder;
@@ -7,11 +9,8 @@ import io.fabric8.kubernetes.client.KubernetesClient;
 import io.fabric8.kubernetes.client.KubernetesClientBuilder;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.Map;
 
 /**
@@ -71,17 +70,17 @@ public final class ApiServer implements AutoCloseable {
      * @return what it printed
      * @throws AssertionError if it fails
      */
-    String kubectl(String... arguments) throws IOException, InterruptedException {
+    String kubectl(String... arguments) throws IOException {
         Path kubectl = ApiServerProcess.programs().orElseThrow().resolve("kubectl");
         Path kubeconfig = Files.writeString(audit.file().resolveSibling("kubeconfig"), kubeconfig());
-        List<String> command = new ArrayList<>(List.of(kubectl.toString(), "--kubeconfig", kubeconfig.toString()));
-        command.addAll(List.of(arguments));
-        Process process = new ProcessBuilder(command).redirectErrorStream(true).start();
-        String printed = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-        if (process.waitFor() != 0) {
-            throw new AssertionError(String.join(" ", command) + ": " + printed);
+        CommandLine command = CommandLine.of(kubectl.toString(), "--kubeconfig", kubeconfig.toString())
+                .with(arguments);
+        CommandResult result = command.timeout(CommandLine.NO_TIMEOUT).run();
+        if (!result.succeeded()) {
+            // Awaitility tries again only after this kind of error.
+            throw new AssertionError(command + ": " + result.output());
         }
-        return printed;
+        return result.output();
     }
 
     AuditLog audit() {

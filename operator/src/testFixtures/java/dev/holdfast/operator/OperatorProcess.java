@@ -1,16 +1,18 @@
 package dev.holdfast.operator;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.FreePorts;
+import dev.holdfast.kit.Jdk;
+import dev.holdfast.kit.Signals;
 import io.fabric8.kubernetes.client.Config;
 import java.io.IOException;
-import java.net.ServerSocket;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
 import java.util.Map;
@@ -44,25 +46,14 @@ final class OperatorProcess implements AutoCloseable {
             Class<?> main,
             List<String> arguments)
             throws IOException {
-        // Both are open at once, so that the ports differ.
-        try (ServerSocket webhook = new ServerSocket(0);
-                ServerSocket health = new ServerSocket(0)) {
-            this.webhookPort = webhook.getLocalPort();
-            this.healthPort = health.getLocalPort();
-        }
+        this.webhookPort = FreePorts.pair();
+        this.healthPort = webhookPort + 1;
         this.log = directory.resolve(pod + ".log");
-        String classPath = System.getProperty("surefire.test.class.path", System.getProperty("java.class.path"));
-        List<String> command = new ArrayList<>();
-        command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-        command.addAll(OPTIONS);
-        command.add("-Xmx" + heapMib + "m");
-        command.addAll(List.of("-ea:dev.holdfast...", "-cp", classPath, main.getName()));
-        command.addAll(arguments);
-        ProcessBuilder builder =
-                new ProcessBuilder(command).redirectErrorStream(true).redirectOutput(log.toFile());
-        builder.environment().keySet().removeIf(name -> name.startsWith("HOLDFAST_") || name.startsWith("KUBE"));
-        builder.environment()
-                .putAll(Map.of(
+        this.process = CommandLine.java(OPTIONS.toArray(String[]::new))
+                .with("-Xmx" + heapMib + "m", "-ea:dev.holdfast...", "-cp", Jdk.classPath(), main.getName())
+                .with(arguments.toArray(String[]::new))
+                .unset("(HOLDFAST_|KUBE).*")
+                .env(Map.of(
                         "KUBECONFIG",
                         kubeconfig(server, directory.resolve(pod + ".kubeconfig"))
                                 .toString(),
@@ -77,9 +68,9 @@ final class OperatorProcess implements AutoCloseable {
                         "HOLDFAST_WEBHOOK_PORT",
                         Integer.toString(webhookPort),
                         "HOLDFAST_HEALTH_PORT",
-                        Integer.toString(healthPort)));
-        builder.environment().putAll(settings);
-        this.process = builder.start();
+                        Integer.toString(healthPort)))
+                .env(settings)
+                .start(log);
     }
 
     /** The chart must be installed. */
@@ -205,12 +196,7 @@ final class OperatorProcess implements AutoCloseable {
 
     /** Sends a signal, such as STOP or CONT. */
     void signal(String name) throws IOException, InterruptedException {
-        int code = new ProcessBuilder("kill", "-" + name, Long.toString(pid()))
-                .start()
-                .waitFor();
-        if (code != 0) {
-            throw new IllegalStateException("kill -" + name + " ended with " + code);
-        }
+        Signals.send(name, process);
     }
 
     /** Like the kubelet, which first sends SIGTERM. */

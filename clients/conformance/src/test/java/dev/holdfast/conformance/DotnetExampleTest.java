@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.kit.CommandLine;
 import dev.holdfast.redlock.redis.RedisCluster;
 import dev.holdfast.sidecar.faults.SidecarProcess;
 import java.io.IOException;
@@ -41,10 +42,11 @@ class DotnetExampleTest {
 
     @BeforeAll
     static void build() throws Exception {
-        Shell.run(
-                folder,
-                "cp '%s'/../examples/from-your-language/dotnet/*.cs* .; dotnet build -o out --disable-build-servers"
-                        .formatted(Shell.CLIENTS));
+        CommandLine.bash(
+                        folder,
+                        "cp '%s'/../examples/from-your-language/dotnet/*.cs* .; dotnet build -o out --disable-build-servers"
+                                .formatted(Driver.CLIENTS))
+                .output();
     }
 
     @BeforeEach
@@ -62,10 +64,10 @@ class DotnetExampleTest {
     }
 
     private void startWorker() throws IOException {
-        var builder = new ProcessBuilder("dotnet", folder + "/out/Example.dll")
-                .redirectError(ProcessBuilder.Redirect.DISCARD);
-        builder.environment().put("HOLDFAST_URL", sidecar.base().toString());
-        Process process = builder.start();
+        Process process = CommandLine.of("dotnet", folder + "/out/Example.dll")
+                .errors(ProcessBuilder.Redirect.DISCARD)
+                .env("HOLDFAST_URL", sidecar.base().toString())
+                .start();
         processes.add(process);
         Thread.ofPlatform()
                 .daemon()

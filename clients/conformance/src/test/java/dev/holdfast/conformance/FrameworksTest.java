@@ -3,6 +3,7 @@ package dev.holdfast.conformance;
 import static dev.holdfast.conformance.Languages.LONG;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.holdfast.kit.CommandLine;
 import dev.holdfast.redlock.redis.RedisCluster;
 import dev.holdfast.sidecar.faults.SidecarProcess;
 import java.io.IOException;
@@ -22,8 +23,9 @@ class FrameworksTest {
         try (RedisCluster nodes = new RedisCluster(3, LONG);
                 SidecarProcess a = sidecar("a", nodes);
                 SidecarProcess b = sidecar("b", nodes)) {
-            String output = Shell.run(Shell.CLIENTS, "conformance/frameworks/run " + a.base() + " " + b.base());
-
+            String output = CommandLine.bash(Driver.CLIENTS, "conformance/frameworks/run " + a.base() + " " + b.base())
+                    .output()
+                    .strip();
             assertThat(output.lines().toList().getLast())
                     .matches("\\d+ passed.*")
                     .doesNotContain("skipped");

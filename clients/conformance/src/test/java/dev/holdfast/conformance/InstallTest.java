@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.client.Holdfast;
+import dev.holdfast.kit.CommandLine;
 import dev.holdfast.redlock.redis.RedisCluster;
 import dev.holdfast.sidecar.faults.SidecarProcess;
 import java.io.IOException;
@@ -42,14 +43,14 @@ class InstallTest {
     @BeforeAll
     void build(@TempDir Path scratch) throws Exception {
         folder = scratch;
-        Shell.run(folder, """
+        CommandLine.bash(folder, """
                 git init -q -b main repository
                 (cd '%s/..' && git ls-files -co --exclude-standard LICENSE package.json .gitignore .ci clients/{go,python,node,package} examples/from-your-language | tar -c -T -) | tar -x -C repository
                 git -C repository add .
                 git -C repository -c user.name=test -c user.email=test@example.com commit -qm test
                 repository/clients/package release
                 git clone -q repository holdfast
-                """.formatted(Shell.CLIENTS));
+                """.formatted(Driver.CLIENTS)).output();
         nodes = new RedisCluster(3, LONG);
         sidecar = new SidecarProcess(
                 "pod",
@@ -109,7 +110,7 @@ class InstallTest {
     }
 
     private static String firstCommand(String client) throws IOException {
-        return Files.readAllLines(Shell.CLIENTS.resolve(client + "/README.md")).stream()
+        return Files.readAllLines(Driver.CLIENTS.resolve(client + "/README.md")).stream()
                 .filter(line -> line.startsWith("    "))
                 .findFirst()
                 .orElseThrow();
@@ -119,13 +120,18 @@ class InstallTest {
     @MethodSource("ways")
     void examplesRunOnTheInstalledClient(String install, String run) throws Exception {
         Path project = Files.createTempDirectory(folder, "project");
-        Shell.run(
-                project,
-                "export CGO_ENABLED=0; git=file://" + folder
-                        + "/repository; cp ../repository/examples/from-your-language/*{eyed,orker}.* .; " + install);
+        CommandLine.bash(
+                        project,
+                        "export CGO_ENABLED=0; git=file://" + folder
+                                + "/repository; cp ../repository/examples/from-your-language/*{eyed,orker}.* .; "
+                                + install)
+                .output();
         String start = "export HOLDFAST_URL=" + sidecar.base() + "; name=%s; exec " + run;
 
-        assertThat(Shell.run(project, start.formatted("keyed") + " order-7")).matches("orders/order-7 with token \\d+");
+        assertThat(CommandLine.bash(project, start.formatted("keyed") + " order-7")
+                        .output()
+                        .strip())
+                .matches("orders/order-7 with token \\d+");
 
         Process worker = new ProcessBuilder("bash", "-c", start.formatted("worker"))
                 .directory(project.toFile())

@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import com.sun.net.httpserver.HttpServer;
+import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.Signals;
 import dev.holdfast.redlock.redis.RedisCluster;
 import dev.holdfast.sidecar.faults.SidecarProcess;
 import io.vertx.core.json.JsonObject;
@@ -49,8 +51,10 @@ class SupervisorTest {
     private SidecarProcess sidecar;
 
     private void start(String setting, Object value) throws Exception {
-        Shell.run(
-                Shell.CLIENTS, "CGO_ENABLED=0 go build -C go -o ../conformance/target/holdfast-run ./cmd/holdfast-run");
+        CommandLine.bash(
+                        Driver.CLIENTS,
+                        "CGO_ENABLED=0 go build -C go -o ../conformance/target/holdfast-run ./cmd/holdfast-run")
+                .output();
         nodes = new RedisCluster(3, LONG);
         Path locks = Files.createDirectory(folder.resolve("locks"));
         Files.writeString(
@@ -199,14 +203,15 @@ class SupervisorTest {
     void standbyTakesOverFromAFrozenContainer() throws Exception {
         start("lockDelay", "1s");
         Process frozen = run("reports", "echo $$; exec sleep 100");
-        String processes = frozen.pid() + " " + frozen.inputReader(UTF_8).readLine();
+        List<Long> processes =
+                List.of(frozen.pid(), Long.valueOf(frozen.inputReader(UTF_8).readLine()));
         try (var other = sidecar("other")) {
             Process standby = run(other, "reports", "true");
 
-            Shell.run(folder, "kill -STOP " + processes);
+            Signals.send("STOP", processes);
 
             assertThat(standby.waitFor()).isZero();
-            Shell.run(folder, "kill -CONT " + processes);
+            Signals.send("CONT", processes);
             assertThat(frozen.waitFor()).isEqualTo(75);
         }
     }

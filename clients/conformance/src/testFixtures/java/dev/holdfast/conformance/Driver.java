@@ -3,6 +3,9 @@ package dev.holdfast.conformance;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.Jdk;
+import dev.holdfast.kit.Signals;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.URLDecoder;
@@ -23,6 +26,8 @@ import java.util.stream.Stream;
 
 /** The process of one client in one pod, and what its work has logged. Thread-safe. */
 final class Driver implements AutoCloseable {
+    /** The folder with the clients of all languages. */
+    static final Path CLIENTS = Path.of("..").toAbsolutePath().normalize();
 
     /** @param at milliseconds of the wall clock, which the worker itself has read */
     record Entry(long at, String call, String event, String name, long number) {
@@ -43,18 +48,15 @@ final class Driver implements AutoCloseable {
 
     /** Builds the drivers, and returns the command of each language. The property {@code clients} selects some. */
     static Map<String, List<String>> build() throws Exception {
-        Shell.run(Shell.CLIENTS, "node/build");
-        return commands(Shell.CLIENTS, classPath());
-    }
-
-    static String classPath() {
-        return System.getProperty("surefire.test.class.path", System.getProperty("java.class.path"));
+        CommandLine.bash(CLIENTS, "node/build").output();
+        return commands(CLIENTS, Jdk.classPath());
     }
 
     /** @param clients has a folder for each language, of which Node's is built */
     static Map<String, List<String>> commands(Path clients, String classPath) throws Exception {
         Path binary = Path.of("target/driver").toAbsolutePath();
-        Shell.run(clients, "CGO_ENABLED=0 go build -C go -o '" + binary + "' ./internal/driver");
+        CommandLine.bash(clients, "CGO_ENABLED=0 go build -C go -o '" + binary + "' ./internal/driver")
+                .output();
         String sources = "PYTHONPATH=" + clients.resolve("python/src");
         String python = clients.resolve("python/tests/driver.py").toString();
         Map<String, List<String>> commands = new TreeMap<>(Map.of(
@@ -68,7 +70,7 @@ final class Driver implements AutoCloseable {
                 List.of("env", sources, "python3", python, "asyncio"),
                 "java",
                 List.of(
-                        System.getProperty("java.home") + "/bin/java",
+                        Jdk.program("java"),
                         "-XX:TieredStopAtLevel=1",
                         "-XX:+UseSerialGC",
                         // A JVM warns on its standard output, as when another one has just locked its file in /tmp.
@@ -166,7 +168,7 @@ final class Driver implements AutoCloseable {
     }
 
     void signal(String signal) throws IOException, InterruptedException {
-        Shell.run(Shell.CLIENTS, "kill -" + signal + ' ' + process.pid());
+        Signals.send(signal, process);
     }
 
     /** Returns the log since the last call of this method. */

@@ -1,5 +1,8 @@
 package dev.holdfast.conformance;
 
+import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.Jdk;
+import dev.holdfast.kit.ReleasedImage;
 import java.io.File;
 import java.nio.file.Path;
 import java.util.List;
@@ -11,24 +14,22 @@ final class Released {
 
     /** Returns the options that make a JVM run the sidecar from that version's image. */
     static List<String> sidecar(String commit, Path scratch) throws Exception {
-        String folder = Shell.run(Shell.CLIENTS, "../e2e/released " + commit);
-        Shell.run(scratch, """
-                tar -xf '%s/sidecar.tar'
-                for layer in *.tar.gz; do tar -xf $layer app/sidecar.jar 2>/dev/null || true; done
-                test -f app/sidecar.jar""".formatted(folder));
-        return List.of("-cp", scratch.resolve("app/sidecar.jar").toString());
+        ReleasedImage.unpackSidecar(Driver.CLIENTS.resolve(".."), commit, scratch);
+        return List.of("-cp", scratch.resolve(ReleasedImage.JAR).toString());
     }
 
     /** Like {@link Driver#build}, for that version's clients. */
     static Map<String, List<String>> drivers(String commit, Path scratch) throws Exception {
-        Shell.run(
-                Shell.CLIENTS,
-                "node/build; git archive %s go java node python | tar -x -C '%s'".formatted(commit, scratch));
-        Shell.run(scratch, """
+        CommandLine.bash(
+                        Driver.CLIENTS,
+                        "node/build; git archive %s go java node python | tar -x -C '%s'".formatted(commit, scratch))
+                .output();
+        CommandLine.bash(scratch, """
                 ln -s '%s/node/node_modules' node/
                 touch -t 200001010000 node/package-lock.json # So the build takes today's compiler, and installs none.
                 node/build
-                '%s/bin/javac' -proc:none -cp '%s' -d classes $(find java/src/main -name '*.java')""".formatted(Shell.CLIENTS, System.getProperty("java.home"), Driver.classPath()));
-        return Driver.commands(scratch, scratch.resolve("classes") + File.pathSeparator + Driver.classPath());
+                '%s/bin/javac' -proc:none -cp '%s' -d classes $(find java/src/main -name '*.java')""".formatted(Driver.CLIENTS, System.getProperty("java.home"), Jdk.classPath()))
+                .output();
+        return Driver.commands(scratch, scratch.resolve("classes") + File.pathSeparator + Jdk.classPath());
     }
 }

@@ -5,14 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.conformance.Driver.Call;
 import dev.holdfast.conformance.Languages.Language;
+import dev.holdfast.kit.HttpCalls;
 import dev.holdfast.sidecar.faults.SidecarProcess;
 import java.io.IOException;
-import java.net.URI;
-import java.net.http.HttpClient;
-import java.net.http.HttpClient.Version;
-import java.net.http.HttpRequest;
-import java.net.http.HttpRequest.BodyPublishers;
-import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -170,13 +165,7 @@ abstract class Scenarios {
     }
 
     static String send(String method, String url, String body) {
-        try (HttpClient client =
-                HttpClient.newBuilder().version(Version.HTTP_1_1).build()) {
-            var request = HttpRequest.newBuilder(URI.create(url)).method(method, BodyPublishers.ofString(body));
-            return client.sendAsync(request.build(), BodyHandlers.ofString())
-                    .join()
-                    .body();
-        }
+        return HttpCalls.send(method, url, body).body();
     }
 
     /** Waits for a line in the log of a client, and returns all that match. */

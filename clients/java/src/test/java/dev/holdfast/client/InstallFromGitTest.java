@@ -3,11 +3,12 @@ package dev.holdfast.client;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import dev.holdfast.redlock.redis.FreePorts;
+import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.FreePorts;
+import dev.holdfast.kit.Jdk;
 import dev.holdfast.redlock.redis.RedisProcess;
 import java.io.File;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -175,26 +176,13 @@ class InstallFromGitTest {
                 }
                 """.replace("STATEMENTS", statements));
 
-        Path tools = Path.of(System.getProperty("java.home"), "bin");
         Path classes = folder.resolve("classes");
-        run(
-                tools.resolve("javac").toString(),
-                "-p",
-                jars.toString(),
-                "-d",
-                classes.toString(),
-                module.toString(),
-                main.toString());
-        run(tools.resolve("java").toString(), "-p", jars + File.pathSeparator + classes, "-m", "app/app.App");
+        run(Jdk.program("javac"), "-p", jars.toString(), "-d", classes.toString(), module.toString(), main.toString());
+        run(Jdk.program("java"), "-p", jars + File.pathSeparator + classes, "-m", "app/app.App");
     }
 
-    private static void run(String... command) throws Exception {
-        Process process = new ProcessBuilder(command)
-                .directory(application.toFile())
-                .redirectErrorStream(true)
-                .start();
-        String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-        assertThat(process.waitFor()).as(output).isZero();
+    private static void run(String... command) {
+        CommandLine.of(command).in(application).timeout(CommandLine.NO_TIMEOUT).output();
     }
 
     private static List<String> found(String pattern, String text) {

@@ -4,11 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.sun.net.httpserver.HttpServer;
+import dev.holdfast.kit.CommandLine;
 import dev.holdfast.redlock.redis.RedisCluster;
 import dev.holdfast.sidecar.faults.SidecarProcess;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -100,20 +100,17 @@ class ReadmeTest {
                         cluster.set().nodes(),
                         Map.of(),
                         List.of())) {
-            ProcessBuilder builder = new ProcessBuilder(
-                    java.toString(),
-                    "-Dhttp.proxyHost=127.0.0.1",
-                    "-Dhttp.proxyPort=" + proxy.getAddress().getPort(),
-                    "-Dhttp.nonProxyHosts=",
-                    "-cp",
-                    Path.of("target/classes").toAbsolutePath().toString(),
-                    program.toString());
-            builder.environment().put("HOLDFAST_URL", sidecar.base());
-            builder.command().add(1, "-Djava.util.logging.SimpleFormatter.format=%5$s%n");
-            Process process = builder.redirectErrorStream(true).start();
-            String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-
-            assertThat(process.waitFor()).as(output).isZero();
+            String output = CommandLine.of(
+                            java.toString(),
+                            "-Djava.util.logging.SimpleFormatter.format=%5$s%n",
+                            "-Dhttp.proxyHost=127.0.0.1",
+                            "-Dhttp.proxyPort=" + proxy.getAddress().getPort(),
+                            "-Dhttp.nonProxyHosts=",
+                            "-cp",
+                            Path.of("target/classes").toAbsolutePath().toString(),
+                            program.toString())
+                    .env("HOLDFAST_URL", sidecar.base())
+                    .output();
             assertThat(output.lines())
                     .containsExactly(
                             "paid order-7",

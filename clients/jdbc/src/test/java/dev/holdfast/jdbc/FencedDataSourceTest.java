@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.holdfast.client.Holdfast;
 import dev.holdfast.client.InMemoryLocks;
 import dev.holdfast.client.Lease;
-import dev.holdfast.redlock.redis.FreePorts;
+import dev.holdfast.kit.FreePorts;
 import java.io.IOException;
 import java.io.StringReader;
 import java.nio.file.Path;

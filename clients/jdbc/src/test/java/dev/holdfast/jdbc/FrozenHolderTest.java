@@ -3,13 +3,15 @@ package dev.holdfast.jdbc;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.client.Holdfast;
-import dev.holdfast.redlock.redis.FreePorts;
+import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.FreePorts;
+import dev.holdfast.kit.Jdk;
+import dev.holdfast.kit.Signals;
 import dev.holdfast.redlock.redis.RedisCluster;
 import dev.holdfast.sidecar.faults.SidecarProcess;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.net.URI;
-import java.nio.file.Path;
 import java.sql.Connection;
 import java.sql.ResultSet;
 import java.sql.Statement;
@@ -79,13 +81,13 @@ class FrozenHolderTest {
         try (BufferedReader output = old.inputReader();
                 Holdfast holdfast = Holdfast.connect(URI.create(b.base()))) {
             assertThat(output.readLine()).isEqualTo("has read");
-            signal(old, "STOP");
+            Signals.send("STOP", old);
 
             // The next holder waits for the lease of the frozen process, but not for its transaction.
             Payer next = new Payer(database, isolation, isFenced);
             assertThat(next.pay(holdfast, "new", () -> {})).isTrue();
 
-            signal(old, "CONT");
+            Signals.sendIfAlive("CONT", old);
             old.outputWriter().append('\n').flush();
             assertThat(output.readLine()).isEqualTo(said);
         } finally {
@@ -95,26 +97,17 @@ class FrozenHolderTest {
     }
 
     private static Process start(int isolation, boolean isFenced) throws IOException {
-        ProcessBuilder builder = new ProcessBuilder(
-                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-                "-XX:-UsePerfData",
-                "-cp",
-                System.getProperty("surefire.test.class.path", System.getProperty("java.class.path")),
-                Payer.class.getName(),
-                postgres.jdbcUrl(),
-                Integer.toString(isolation),
-                Boolean.toString(isFenced));
-        builder.environment().put("HOLDFAST_URL", a.base());
-        return builder.redirectError(ProcessBuilder.Redirect.INHERIT).start();
-    }
-
-    private static void signal(Process process, String name) throws Exception {
-        int code = new ProcessBuilder("kill", "-" + name, Long.toString(process.pid()))
-                .start()
-                .waitFor();
-        if (code != 0 && !name.equals("CONT")) {
-            throw new IllegalStateException("kill -" + name + " ended with " + code);
-        }
+        return CommandLine.java(
+                        "-XX:-UsePerfData",
+                        "-cp",
+                        Jdk.classPath(),
+                        Payer.class.getName(),
+                        postgres.jdbcUrl(),
+                        Integer.toString(isolation),
+                        Boolean.toString(isFenced))
+                .env("HOLDFAST_URL", a.base())
+                .errors(ProcessBuilder.Redirect.INHERIT)
+                .start();
     }
 
     private static void sql(String statement) throws Exception {

@@ -3,7 +3,9 @@ package dev.holdfast.jdbc;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import dev.holdfast.redlock.redis.FreePorts;
+import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.Executables;
+import dev.holdfast.kit.FreePorts;
 import dev.holdfast.redlock.redis.RedisCluster;
 import dev.holdfast.sidecar.faults.SidecarProcess;
 import java.io.IOException;
@@ -45,12 +47,7 @@ class ShardsPageTest {
     @Test
     @Timeout(180)
     void eachRowIsSentOnceThroughARollout() throws Exception {
-        assumeTrue(
-                new ProcessBuilder("sh", "-c", "command -v jq && command -v curl")
-                                .start()
-                                .waitFor()
-                        == 0,
-                "install jq and curl");
+        assumeTrue(Executables.has("jq") && Executables.has("curl"), "install jq and curl");
         Path send = Files.writeString(folder.resolve("send"), SEND);
         assertThat(send.toFile().setExecutable(true)).isTrue();
         try (PostgresServer postgres = PostgresServer.start(FreePorts.pair());
@@ -120,13 +117,11 @@ class ShardsPageTest {
         Matcher program = PROGRAM.matcher(Files.readString(Path.of("../../docs/shards.md")));
         assertThat(program.find()).isTrue();
         // With a trap, bash ends its present command before it stops.
-        ProcessBuilder loop = new ProcessBuilder("bash", "-c", "trap exit TERM\n" + program.group(1))
-                .directory(folder.toFile())
-                .redirectErrorStream(true)
-                .redirectOutput(config.resolve("log").toFile());
-        loop.environment().putAll(postgres.environment());
-        loop.environment().putAll(Map.of("HOLDFAST_URL", sidecar.base(), "POD", name, "no_proxy", "127.0.0.1"));
-        Pod pod = new Pod(name, sidecar, loop.start());
+        CommandLine loop = CommandLine.of("bash", "-c", "trap exit TERM\n" + program.group(1))
+                .in(folder)
+                .env(postgres.environment())
+                .env(Map.of("HOLDFAST_URL", sidecar.base(), "POD", name, "no_proxy", "127.0.0.1"));
+        Pod pod = new Pod(name, sidecar, loop.start(config.resolve("log")));
         pods.add(pod);
         do {
             feed(postgres);

@@ -1,6 +1,7 @@
 package dev.holdfast.jdbc;
 
-import dev.holdfast.redlock.redis.FreePorts;
+import dev.holdfast.kit.Executables;
+import dev.holdfast.kit.FreePorts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -32,8 +33,9 @@ final class InnoDbServer implements AutoCloseable {
 
         /** Follows links, because MariaDB also has one named mysqld. */
         Optional<Path> program() throws IOException {
-            for (String folder : (System.getenv("PATH") + ":/usr/sbin").split(":")) {
-                Path program = Path.of(folder, file);
+            Stream<Path> inSbin = Stream.of(Path.of("/usr/sbin", file));
+            for (Path program :
+                    Stream.concat(Executables.findAll("PATH", file), inSbin).toList()) {
                 if (Files.isExecutable(program) && program.toRealPath().endsWith(file)) {
                     return Optional.of(program.toRealPath());
                 }

@@ -1,9 +1,11 @@
 package dev.holdfast.jdbc;
 
+import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.Executables;
+import dev.holdfast.kit.Signals;
 import java.io.IOException;
 import java.lang.annotation.Retention;
 import java.lang.annotation.RetentionPolicy;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -65,23 +67,20 @@ public final class PostgresServer implements AutoCloseable {
         List<String> asOtherUser = List.of();
         if (System.getProperty("user.name").equals("root")) {
             // PostgreSQL refuses to run as root.
-            run(List.of("chown", "nobody", directory.toString()));
+            CommandLine.of("chown", "nobody", directory.toString()).output();
             asOtherUser = List.of("setpriv", "--reuid=nobody", "--clear-groups");
         }
         List<String> create = new ArrayList<>(asOtherUser);
         create.addAll(List.of(initdb.resolveSibling(program).toString(), "--pgdata=" + data, "--no-sync"));
         create.addAll(List.of(options));
-        run(create);
+        CommandLine.of(create).output();
 
         List<String> serve = new ArrayList<>(asOtherUser);
         serve.add(initdb.resolveSibling("postgres").toString());
         serve.addAll(List.of("-D", data, "-h", "127.0.0.1", "-p", Integer.toString(port), "-k", "", "-F"));
         serve.addAll(List.of("-c", "max_prepared_transactions=2")); // for commits in two phases
         serve.addAll(List.of("-c", "primary_conninfo=")); // A replica does not follow.
-        Process process = new ProcessBuilder(serve)
-                .redirectErrorStream(true)
-                .redirectOutput(directory.resolve("log").toFile())
-                .start();
+        Process process = CommandLine.of(serve).start(directory.resolve("log"));
         Runtime.getRuntime().addShutdownHook(new Thread(process::destroyForcibly));
         PostgresServer server = new PostgresServer(initdb, directory, port, process);
         server.awaitAnswer();
@@ -90,11 +89,9 @@ public final class PostgresServer implements AutoCloseable {
 
     /** Finds it on the {@code PATH}, or else the newest version in Debian's folder. The other programs are beside it. */
     private static Optional<Path> initdb() throws IOException {
-        for (String folder : System.getenv("PATH").split(":")) {
-            Path initdb = Path.of(folder, "initdb");
-            if (Files.isExecutable(initdb)) {
-                return Optional.of(initdb.toRealPath());
-            }
+        Optional<Path> onPath = Executables.find("initdb");
+        if (onPath.isPresent()) {
+            return Optional.of(onPath.get().toRealPath());
         }
         Path versions = Path.of("/usr/lib/postgresql");
         if (!Files.isDirectory(versions)) {
@@ -108,10 +105,9 @@ public final class PostgresServer implements AutoCloseable {
     }
 
     private void awaitAnswer() throws IOException, InterruptedException {
-        List<String> ask = new ArrayList<>(psql());
-        ask.addAll(List.of("-c", "SELECT 1"));
+        CommandLine ask = CommandLine.of(psql()).with("-c", "SELECT 1");
         long start = System.nanoTime();
-        while (new ProcessBuilder(ask).start().waitFor() != 0) {
+        while (!ask.run().succeeded()) {
             if (!process.isAlive() || System.nanoTime() - start > TimeUnit.SECONDS.toNanos(START_SECONDS)) {
                 throw new IOException("PostgreSQL did not start:\n" + Files.readString(directory.resolve("log")));
             }
@@ -148,24 +144,21 @@ public final class PostgresServer implements AutoCloseable {
 
     /** Runs a SQL file, and returns its rows. */
     public List<String> run(Path sql) throws IOException, InterruptedException {
-        List<String> command = new ArrayList<>(psql());
-        command.addAll(List.of("-v", "ON_ERROR_STOP=1", "-f", sql.toString()));
-        return run(command).lines().toList();
-    }
-
-    private static String run(List<String> command) throws IOException, InterruptedException {
-        Process process = new ProcessBuilder(command).redirectErrorStream(true).start();
-        String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-        if (process.waitFor() != 0) {
-            throw new IOException(command + " failed:\n" + output);
-        }
-        return output;
+        return CommandLine.of(psql())
+                .with("-v", "ON_ERROR_STOP=1", "-f", sql.toString())
+                .output()
+                .lines()
+                .toList();
     }
 
     /** Ends the server and all connections, and deletes its data. */
     @Override
     public void close() throws IOException {
-        new ProcessBuilder("kill", "-QUIT", Long.toString(process.pid())).start();
+        try {
+            Signals.sendIfAlive("QUIT", process);
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt(); // The signal is on its way.
+        }
         process.onExit().join();
         try (Stream<Path> files = Files.walk(directory)) {
             for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {

@@ -3,7 +3,7 @@ package dev.holdfast.jdbc;
 import dev.holdfast.client.Holdfast;
 import dev.holdfast.client.InMemoryLocks;
 import dev.holdfast.client.Lease;
-import dev.holdfast.redlock.redis.FreePorts;
+import dev.holdfast.kit.FreePorts;
 import java.io.IOException;
 import java.sql.Connection;
 import java.sql.PreparedStatement;

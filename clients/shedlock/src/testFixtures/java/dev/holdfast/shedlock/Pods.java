@@ -1,13 +1,11 @@
 package dev.holdfast.shedlock;
 
 import dev.holdfast.client.Holdfast;
+import dev.holdfast.kit.HttpCalls;
 import dev.holdfast.redlock.redis.RedisCluster;
 import dev.holdfast.sidecar.faults.SidecarProcess;
 import java.io.IOException;
 import java.net.URI;
-import java.net.http.HttpClient;
-import java.net.http.HttpRequest;
-import java.net.http.HttpResponse.BodyHandlers;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -64,15 +62,9 @@ final class Pods implements AutoCloseable {
     }
 
     boolean isLocked(String name) {
-        URI key = URI.create(sidecars.get(0).base() + "/v1/locks/orders/keys/" + name);
-        try {
-            String state = HttpClient.newHttpClient()
-                    .send(HttpRequest.newBuilder(key).build(), BodyHandlers.ofString())
-                    .body();
-            return state.contains("\"held\":true") || !state.contains("\"keptForMs\":0");
-        } catch (IOException | InterruptedException e) {
-            throw new AssertionError(e);
-        }
+        String state = HttpCalls.get(sidecars.get(0).base() + "/v1/locks/orders/keys/" + name)
+                .body();
+        return state.contains("\"held\":true") || !state.contains("\"keptForMs\":0");
     }
 
     @Override

@@ -2,6 +2,8 @@ package dev.holdfast.spring;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.Jdk;
 import dev.holdfast.redlock.redis.RedisCluster;
 import dev.holdfast.sidecar.faults.SidecarProcess;
 import java.io.File;
@@ -11,7 +13,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import javax.tools.ToolProvider;
 import org.junit.jupiter.api.Tag;
@@ -24,8 +25,7 @@ import org.springframework.boot.SpringApplicationAotProcessor;
 class AotTest {
 
     private static final String APPLICATION = AotApplication.class.getName();
-    private static final String LIBRARIES =
-            System.getProperty("surefire.test.class.path", System.getProperty("java.class.path"));
+    private static final String LIBRARIES = Jdk.classPath();
 
     @TempDir
     Path folder;
@@ -79,26 +79,14 @@ class AotTest {
     }
 
     /** Runs a program to its end, and returns its output. */
-    private String java(Map<String, String> environment, String... arguments) throws Exception {
-        List<String> command = new ArrayList<>(List.of(
-                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-                "-XX:TieredStopAtLevel=1",
-                "-cp",
-                folder.resolve("classes") + File.pathSeparator + LIBRARIES));
-        command.addAll(List.of(arguments));
-        Path output = folder.resolve("output");
-        ProcessBuilder builder =
-                new ProcessBuilder(command).redirectErrorStream(true).redirectOutput(output.toFile());
-        builder.environment().remove("HOLDFAST_URL");
-        builder.environment().putAll(environment);
-        Process process = builder.start();
-        try {
-            assertThat(process.waitFor(60, TimeUnit.SECONDS))
-                    .as(Files.readString(output))
-                    .isTrue();
-        } finally {
-            process.destroyForcibly();
-        }
-        return Files.readString(output);
+    private String java(Map<String, String> environment, String... arguments) {
+        return CommandLine.java(
+                        "-XX:TieredStopAtLevel=1", "-cp", folder.resolve("classes") + File.pathSeparator + LIBRARIES)
+                .with(arguments)
+                .unset("HOLDFAST_URL")
+                .env(environment)
+                .timeout(Duration.ofSeconds(60))
+                .run()
+                .output();
     }
 }

@@ -2,8 +2,9 @@ package dev.holdfast.spring;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.Jdk;
 import java.io.File;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
@@ -53,21 +54,19 @@ class DistributedLocksTest {
 
     @Test
     void locksAreDistributedLocks(@TempDir Path folder) throws Exception {
-        String libraries = System.getProperty("surefire.test.class.path", System.getProperty("java.class.path"));
-        Process process = new ProcessBuilder(
-                        Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+        String output = CommandLine.java(
                         "-XX:-UsePerfData",
                         "-XX:TieredStopAtLevel=1",
                         "-Djava.util.logging.SimpleFormatter.format=%4$s: %5$.28s%n",
                         "-Duser.language=en",
                         "-cp",
-                        "target/spring-integration-7/*" + File.pathSeparator + libraries,
+                        "target/spring-integration-7/*" + File.pathSeparator + Jdk.classPath(),
                         Files.writeString(folder.resolve("Program.java"), PROGRAM)
                                 .toString())
-                .redirectErrorStream(true)
-                .start();
+                .run()
+                .output();
 
-        assertThat(new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8).lines())
+        assertThat(output.lines())
                 .containsExactly(
                         "equal true false",
                         "WARNING: a time to live has no effect",

@@ -5,11 +5,13 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.tuple;
 
 import dev.holdfast.client.InMemoryLocks;
+import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.Jdk;
+import dev.holdfast.kit.Signals;
 import dev.holdfast.redlock.redis.RedisCluster;
 import dev.holdfast.sidecar.faults.SidecarProcess;
 import java.io.BufferedReader;
 import java.io.IOException;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
@@ -62,15 +64,11 @@ class HoldfastLeaderInitiatorTest {
 
         /** Starts the application. After a crash, the test calls this again, as the kubelet would. */
         Process start() throws IOException {
-            ProcessBuilder builder = new ProcessBuilder(
-                    Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-                    "-XX:-UsePerfData",
-                    "-cp",
-                    System.getProperty("surefire.test.class.path", System.getProperty("java.class.path")),
-                    CandidateMain.class.getName());
-            builder.environment().put("HOLDFAST_URL", sidecar.base());
-            Process started =
-                    builder.redirectError(ProcessBuilder.Redirect.DISCARD).start();
+            Process started = CommandLine.java(
+                            "-XX:-UsePerfData", "-cp", Jdk.classPath(), CandidateMain.class.getName())
+                    .env("HOLDFAST_URL", sidecar.base())
+                    .errors(ProcessBuilder.Redirect.DISCARD)
+                    .start();
             Thread.ofVirtual().start(() -> read(started));
             return started;
         }
@@ -112,7 +110,7 @@ class HoldfastLeaderInitiatorTest {
             if (victim.equals("sidecar")) {
                 first.pod().sidecar.signal(signal);
             } else {
-                signal(first.pod().application, signal);
+                Signals.send(signal, first.pod().application);
             }
 
             // Each application has its own thread that reads its events, so they arrive in any order.
@@ -131,7 +129,7 @@ class HoldfastLeaderInitiatorTest {
                 Pod a = new Pod("pod-a", cluster);
                 Pod b = new Pod("pod-b", cluster)) {
             Pod leader = next("OnGrantedEvent", a, b).pod();
-            signal(leader.application, "KILL");
+            Signals.send("KILL", leader.application);
             leader.application.waitFor();
             leader.application = leader.start();
 
@@ -147,10 +145,10 @@ class HoldfastLeaderInitiatorTest {
                 Pod b = new Pod("pod-b", cluster)) {
             Pod leader = next("OnGrantedEvent", a, b).pod();
 
-            signal(leader.application, "STOP");
+            Signals.send("STOP", leader.application);
 
             next("OnGrantedEvent", leader == a ? b : a);
-            signal(leader.application, "CONT");
+            Signals.sendIfAlive("CONT", leader.application);
             next("OnRevokedEvent", leader);
         }
     }
@@ -283,14 +281,5 @@ class HoldfastLeaderInitiatorTest {
         assertThat(event.name()).isEqualTo(name);
         assertThat(event.pod()).isIn((Object[]) pods);
         return event;
-    }
-
-    private static void signal(Process process, String name) throws Exception {
-        int code = new ProcessBuilder("kill", "-" + name, Long.toString(process.pid()))
-                .start()
-                .waitFor();
-        if (code != 0 && !name.equals("CONT")) {
-            throw new IllegalStateException("kill -" + name + " ended with " + code);
-        }
     }
 }

@@ -1,12 +1,13 @@
 package dev.holdfast.operator.certificates;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import java.io.IOException;
+import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.CommandResult;
+import dev.holdfast.kit.Executables;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import org.opentest4j.TestAbortedException;
 
 /** A CA as a user makes it, with the texts of {@code ca.crt} and {@code ca.key}. */
 public record OpensslAuthority(String certificate, String key) {
@@ -27,19 +28,13 @@ public record OpensslAuthority(String certificate, String key) {
     }
 
     static String openssl(Path scratch, String arguments) throws Exception {
+        assumeTrue(Executables.has("openssl"), "install openssl to run this test");
         Path errors = scratch.resolve("errors");
-        Process process;
-        try {
-            process = new ProcessBuilder(("openssl " + arguments).strip().split(" ", -1))
-                    .directory(scratch.toFile())
-                    .redirectError(errors.toFile())
-                    .start();
-        } catch (IOException e) {
-            throw new TestAbortedException("install openssl to run this test", e);
-        }
-        String output = new String(process.getInputStream().readAllBytes(), UTF_8);
-        int status = process.waitFor();
-        assertThat(status).as(Files.readString(errors)).isZero();
-        return output;
+        CommandResult result = CommandLine.of(("openssl " + arguments).strip().split(" ", -1))
+                .in(scratch)
+                .errors(ProcessBuilder.Redirect.to(errors.toFile()))
+                .run();
+        assertThat(result.code()).as(Files.readString(errors)).isZero();
+        return result.output();
     }
 }

@@ -5,6 +5,7 @@ import static dev.holdfast.redlock.redis.ExternalServers.awaitAllVoting;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.kit.FreePorts;
 import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.ExternalNode.Look;
 import dev.holdfast.redlock.ExternalNode.Sight;

@@ -1,9 +1,9 @@
 package dev.holdfast.redlock.redis;
 
 import static dev.holdfast.redlock.Asking.ask;
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.holdfast.kit.CommandLine;
 import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.Lease;
 import dev.holdfast.redlock.Lock;
@@ -103,19 +103,13 @@ class JedisVersionsTest {
         assertThat(classPath).contains(jedis.toString());
 
         try (RedisProcess server = RedisProcess.any()) {
-            Process program = new ProcessBuilder(
-                            Path.of(System.getProperty("java.home"), "bin", "java")
-                                    .toString(),
+            CommandLine.java(
                             "-XX:TieredStopAtLevel=1",
                             "-cp",
                             classPath,
                             Program.class.getName(),
                             server.endpoint().toString())
-                    .redirectErrorStream(true)
-                    .start();
-            String output = new String(program.getInputStream().readAllBytes(), UTF_8);
-
-            assertThat(program.waitFor()).as(output).isZero();
+                    .output();
         }
     }
 

@@ -5,6 +5,7 @@ import static dev.holdfast.redlock.redis.RedlockOnRedisTest.acquired;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.kit.CommandLine;
 import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.Contender;
 import dev.holdfast.redlock.Lease;
@@ -59,19 +60,16 @@ class KilledHolderTest {
     }
 
     private static Process holder(Path directory, NodeSet set) throws Exception {
-        List<String> command = new ArrayList<>(List.of(
-                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+        CommandLine command = CommandLine.java(
                 "-XX:-UsePerfData",
                 "--enable-native-access=ALL-UNNAMED",
                 "-cp",
                 System.getProperty("java.class.path"),
                 Holder.class.getName(),
                 directory.toString(),
-                set.uid()));
-        set.nodes().forEach(node -> command.add(node.toString()));
-        return new ProcessBuilder(command)
-                .redirectError(ProcessBuilder.Redirect.INHERIT)
-                .start();
+                set.uid());
+        set.nodes().forEach(node -> command.with(node.toString()));
+        return command.errors(ProcessBuilder.Redirect.INHERIT).start();
     }
 
     @Test

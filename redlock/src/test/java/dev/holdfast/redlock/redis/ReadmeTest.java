@@ -3,6 +3,7 @@ package dev.holdfast.redlock.redis;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.holdfast.kit.CommandLine;
 import java.io.BufferedReader;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -44,13 +45,11 @@ class ReadmeTest {
         for (int node = 0; node < addresses.size(); node++) {
             source = source.replace("redis-" + node + ":6379", addresses.get(node));
         }
-        List<String> command = new ArrayList<>();
-        command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-        command.addAll(List.of(inReadme("(?m)^    java (.+) -cp ").getFirst().split(" ")));
-        command.addAll(
-                List.of("-XX:TieredStopAtLevel=1", "-XX:-UsePerfData", "-cp", System.getProperty("java.class.path")));
-        command.add(Files.writeString(folder.resolve("Program.java"), source).toString());
-        Process process = new ProcessBuilder(command).redirectErrorStream(true).start();
+        Process process = CommandLine.java(
+                        inReadme("(?m)^    java (.+) -cp ").getFirst().split(" "))
+                .with("-XX:TieredStopAtLevel=1", "-XX:-UsePerfData", "-cp", System.getProperty("java.class.path"))
+                .with(Files.writeString(folder.resolve("Program.java"), source).toString())
+                .start();
         try (BufferedReader output = process.inputReader(UTF_8)) {
             List<String> lines = new ArrayList<>();
             lines.add(String.valueOf(output.readLine()));

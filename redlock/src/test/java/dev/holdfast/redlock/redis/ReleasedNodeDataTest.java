@@ -3,6 +3,7 @@ package dev.holdfast.redlock.redis;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.kit.CommandLine;
 import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.Acquisition.Holder;
 import dev.holdfast.redlock.Lock;
@@ -169,14 +170,11 @@ class ReleasedNodeDataTest {
                         entry(1798797422215867L, keeper + "8@keeper-7674f75d97-hb8nk", 8, 30_000)));
     }
 
-    static boolean canReadTheData() throws IOException, InterruptedException {
-        if (RedisProcess.installedExecutable().isEmpty()) {
-            return false;
-        }
-        Process version =
-                new ProcessBuilder(RedisProcess.installedExecutable().get().toString(), "--version").start();
-        String text = new String(version.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-        return version.waitFor() == 0 && !text.contains("v=6.");
+    static boolean canReadTheData() {
+        return RedisProcess.installedExecutable()
+                .map(server -> CommandLine.of(server.toString(), "--version").run())
+                .filter(version -> version.succeeded() && !version.output().contains("v=6."))
+                .isPresent();
     }
 
     @BeforeEach

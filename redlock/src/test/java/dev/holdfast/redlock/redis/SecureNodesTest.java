@@ -5,6 +5,7 @@ import static dev.holdfast.redlock.redis.RedlockOnRedisTest.acquired;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.holdfast.kit.FreePorts;
 import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.Lease;
 import dev.holdfast.redlock.Lock;

@@ -30,7 +30,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * Measures the load of many namespaces on three Redis nodes. Each namespace has two pods, and the first one holds all
  * locks. With {@code -Dscale.waiting=true}, the second one waits for them.
  *
- * <p>This takes minutes, so run it by hand: {@code mvn -pl redlock test -Dtest=SharedRedisScale}.
+ * <p>This takes minutes, so run it by hand: {@code mvn -pl redlock -am test -Dtest=SharedRedisScale}.
  */
 class SharedRedisScale {
 

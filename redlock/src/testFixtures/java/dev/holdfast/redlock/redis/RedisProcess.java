@@ -1,16 +1,14 @@
 package dev.holdfast.redlock.redis;
 
+import dev.holdfast.kit.Executables;
+import dev.holdfast.kit.FreePorts;
+import dev.holdfast.kit.RedisLauncher;
+import dev.holdfast.kit.Signals;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
 import java.io.IOException;
-import java.io.InputStream;
 import java.io.UncheckedIOException;
-import java.net.InetAddress;
-import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
-import java.time.Instant;
-import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
@@ -49,7 +47,7 @@ public final class RedisProcess implements AutoCloseable {
 
     /** The bundled server, and Redis and Valkey if they are on the PATH. */
     public static Stream<Path> executables() throws IOException {
-        return Stream.of(Stream.of(bundledExecutable()), installed("redis-server"), installedValkey().stream())
+        return Stream.of(Stream.of(bundledExecutable()), installedExecutable().stream(), installedValkey().stream())
                 .flatMap(found -> found);
     }
 
@@ -59,21 +57,14 @@ public final class RedisProcess implements AutoCloseable {
     }
 
     static Optional<Path> installedExecutable() {
-        return installed("redis-server").findFirst();
+        return Executables.find("redis-server");
     }
 
     /** The variable names another version than that on the PATH. */
     static Optional<Path> installedValkey() {
         return Optional.ofNullable(System.getenv("HOLDFAST_TEST_VALKEY"))
                 .map(Path::of)
-                .or(() -> installed("valkey-server").findFirst());
-    }
-
-    private static Stream<Path> installed(String name) {
-        return Stream.of(System.getenv("PATH").split(":", -1))
-                .map(folder -> Path.of(folder, name))
-                .filter(Files::isExecutable)
-                .limit(1);
+                .or(() -> Executables.find("valkey-server"));
     }
 
     public Endpoint endpoint() {
@@ -97,34 +88,17 @@ public final class RedisProcess implements AutoCloseable {
 
     /** Sends SIGSTOP. */
     public void freeze() throws IOException, InterruptedException {
-        signal("STOP");
+        Signals.send("STOP", process);
     }
 
     /** Sends SIGCONT. */
     public void thaw() throws IOException, InterruptedException {
-        signal("CONT");
-    }
-
-    private void signal(String name) throws IOException, InterruptedException {
-        int code = new ProcessBuilder("kill", "-" + name, Long.toString(process.pid()))
-                .start()
-                .waitFor();
-        if (code != 0 && !name.equals("CONT")) {
-            throw new IOException("kill -" + name + " ended with " + code);
-        }
+        Signals.sendIfAlive("CONT", process);
     }
 
     /** Sends one inline command, and returns the first line of the answer. */
     public String command(String text) throws IOException {
-        try (Socket socket = new Socket(InetAddress.getLoopbackAddress(), port)) {
-            socket.getOutputStream().write((text + "\r\n").getBytes(java.nio.charset.StandardCharsets.UTF_8));
-            InputStream in = socket.getInputStream();
-            StringBuilder line = new StringBuilder();
-            for (int c = in.read(); c != '\n' && c != -1; c = in.read()) {
-                line.append((char) c);
-            }
-            return line.toString().strip();
-        }
+        return RedisLauncher.command(port, text);
     }
 
     /** The locks that this holder has on this node. */
@@ -137,44 +111,7 @@ public final class RedisProcess implements AutoCloseable {
     }
 
     private Process launch() throws IOException {
-        List<String> command = new ArrayList<>(List.of(
-                executable.toString(),
-                "--port",
-                Integer.toString(port),
-                "--bind",
-                "127.0.0.1",
-                "--dir",
-                directory.toString(),
-                "--save",
-                "",
-                "--maxmemory-policy",
-                "noeviction"));
-        command.addAll(options);
-        Path log = directory.resolve("redis.log");
-        Process started = new ProcessBuilder(command)
-                .redirectErrorStream(true)
-                .redirectOutput(ProcessBuilder.Redirect.appendTo(log.toFile()))
-                .start();
-        Instant deadline = Instant.now().plus(Duration.ofSeconds(10));
-        while (!answers()) {
-            if (!started.isAlive() || Instant.now().isAfter(deadline)) {
-                throw new IOException("redis-server did not start:\n" + Files.readString(log));
-            }
-            try {
-                Thread.sleep(10);
-            } catch (InterruptedException e) {
-                throw new IOException(e);
-            }
-        }
-        return started;
-    }
-
-    private boolean answers() {
-        try {
-            return !command("PING").isEmpty();
-        } catch (IOException _) {
-            return false;
-        }
+        return RedisLauncher.start(executable, port, directory, options);
     }
 
     @Override

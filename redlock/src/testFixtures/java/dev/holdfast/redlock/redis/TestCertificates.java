@@ -1,5 +1,7 @@
 package dev.holdfast.redlock.redis;
 
+import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.Jdk;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
@@ -15,31 +17,10 @@ public record TestCertificates(Path certificate, Path key) {
     public static TestCertificates make() throws IOException, InterruptedException, GeneralSecurityException {
         Path folder = Files.createTempDirectory("holdfast-tls");
         Path store = folder.resolve("store.p12");
-        Path keytool = Path.of(System.getProperty("java.home"), "bin", "keytool");
-        int code = new ProcessBuilder(
-                        keytool.toString(),
-                        "-genkeypair",
-                        "-alias",
-                        "node",
-                        "-keyalg",
-                        "EC",
-                        "-dname",
-                        "CN=holdfast test",
-                        "-ext",
-                        "SAN=ip:127.0.0.1,ip:::1",
-                        "-storetype",
-                        "PKCS12",
-                        "-storepass",
-                        "changeit",
-                        "-keystore",
-                        store.toString())
-                .redirectErrorStream(true)
-                .redirectOutput(folder.resolve("keytool.log").toFile())
-                .start()
-                .waitFor();
-        if (code != 0) {
-            throw new IOException(Files.readString(folder.resolve("keytool.log")));
-        }
+        CommandLine.of(Jdk.program("keytool"), "-genkeypair", "-alias", "node", "-keyalg", "EC")
+                .with("-dname", "CN=holdfast test", "-ext", "SAN=ip:127.0.0.1,ip:::1")
+                .with("-storetype", "PKCS12", "-storepass", "changeit", "-keystore", store.toString())
+                .output();
         char[] password = "changeit".toCharArray();
         KeyStore keys = KeyStore.getInstance("PKCS12");
         try (InputStream in = Files.newInputStream(store)) {

@@ -3,6 +3,7 @@ package dev.holdfast.sidecar.faults;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.kit.CommandLine;
 import dev.holdfast.redlock.redis.RedisCluster;
 import java.net.ConnectException;
 import java.net.Socket;
@@ -35,8 +36,7 @@ class EarlyEndTest {
     @BeforeEach
     void startUntilThePipe(@TempDir Path config) throws Exception {
         pipe = Files.createDirectories(config.resolve("locks")).resolve("orders.json");
-        assertThat(new ProcessBuilder("mkfifo", pipe.toString()).start().waitFor())
-                .isZero();
+        CommandLine.of("mkfifo", pipe.toString()).output();
         cluster = new RedisCluster(1, LEASE);
         sidecar = new SidecarProcess(
                 "pod",

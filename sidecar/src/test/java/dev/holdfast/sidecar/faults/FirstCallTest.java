@@ -3,6 +3,7 @@ package dev.holdfast.sidecar.faults;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.kit.CommandLine;
 import dev.holdfast.redlock.redis.RedisCluster;
 import io.vertx.core.json.JsonObject;
 import java.net.ConnectException;
@@ -30,8 +31,7 @@ class FirstCallTest {
     @Test
     void aCallBeforeTheSidecarHasReadItsLocksWaitsAndGetsItsKey(@TempDir Path config) throws Exception {
         Path file = Files.createDirectories(config.resolve("locks")).resolve("orders.json");
-        assertThat(new ProcessBuilder("mkfifo", file.toString()).start().waitFor())
-                .isZero();
+        CommandLine.of("mkfifo", file.toString()).output();
         try (RedisCluster cluster = new RedisCluster(3, LEASE);
                 SidecarProcess sidecar = new SidecarProcess(
                         "pod",

@@ -2,6 +2,7 @@ package dev.holdfast.sidecar.faults;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.holdfast.kit.CommandLine;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
 import dev.holdfast.redlock.redis.RedisCluster;
 import io.vertx.core.json.JsonObject;
@@ -46,10 +47,9 @@ class WithoutDnsTest {
                 Thread.sleep(LEASE.plusSeconds(1));
                 assertThat(sidecar.state().orElseThrow().getString("state")).isEqualTo("NoQuorum");
 
-                Process freeze = new ProcessBuilder("sh", "-c", "mkfifo pipe && mv pipe hosts")
-                        .directory(folder.toFile())
-                        .start();
-                assertThat(freeze.waitFor()).isZero();
+                CommandLine.of("sh", "-c", "mkfifo pipe && mv pipe hosts")
+                        .in(folder)
+                        .output();
 
                 sidecar.await(PATIENCE, state -> state.getBoolean("held"));
                 assertThat(sidecar.log()).doesNotContain("configuration change ignored");

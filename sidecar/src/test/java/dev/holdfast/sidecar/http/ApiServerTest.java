@@ -3,7 +3,7 @@ package dev.holdfast.sidecar.http;
 import static dev.holdfast.sidecar.http.ApiFixture.assertProblem;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.holdfast.redlock.redis.FreePorts;
+import dev.holdfast.kit.FreePorts;
 import dev.holdfast.sidecar.http.ApiServer.WorkerSettings;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;

@@ -3,6 +3,7 @@ package dev.holdfast.sidecar.http;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.holdfast.kit.Executables;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -23,7 +24,7 @@ class BrowserTest {
     @ParameterizedTest
     @CsvSource({"localhost, true", "foreign.test, false"})
     void onlyALocalPageCanAcquireAKey(String host, boolean acquires, @TempDir Path profile) throws Exception {
-        assumeTrue(Program.isInstalled("chromium"), "needs chromium");
+        assumeTrue(Executables.has("chromium"), "needs chromium");
         ApiFixture pods = new ApiFixture(ApiFixture.WAITING, ApiFixture.KEYS, Duration.ofMinutes(1));
         try {
             CountDownLatch answered = new CountDownLatch(1);

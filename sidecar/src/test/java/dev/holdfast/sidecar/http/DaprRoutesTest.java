@@ -3,12 +3,12 @@ package dev.holdfast.sidecar.http;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.kit.FreePorts;
 import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.LeaseTiming;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.SystemEnvironment;
-import dev.holdfast.redlock.redis.FreePorts;
 import dev.holdfast.sidecar.http.ApiServer.WorkerSettings;
 import dev.holdfast.sidecar.mutex.Leases;
 import dev.holdfast.sidecar.mutex.Mutex;

@@ -1,12 +1,12 @@
 package dev.holdfast.sidecar.http;
 
-import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import java.io.IOException;
+import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.Executables;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.concurrent.TimeUnit;
+import java.time.Duration;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -35,7 +35,7 @@ class DaprSdkTest extends TwoPods {
 
     @Test
     void javaScriptSdkLocksAndUnlocks(@TempDir Path directory) throws Exception {
-        assumeTrue(Program.isInstalled("npm") && Program.isInstalled("node"), "needs npm and node");
+        assumeTrue(Executables.has("npm") && Executables.has("node"), "needs npm and node");
         install(directory);
         Path application = Files.writeString(directory.resolve("application.mjs"), APPLICATION);
 
@@ -46,14 +46,10 @@ class DaprSdkTest extends TwoPods {
         }
     }
 
-    private static void install(Path directory) throws IOException, InterruptedException {
-        Path log = directory.resolve("npm.log");
-        Process npm = new ProcessBuilder("npm", "install", "--no-audit", "--no-fund", "--ignore-scripts", SDK)
-                .directory(directory.toFile())
-                .redirectErrorStream(true)
-                .redirectOutput(log.toFile())
-                .start();
-        assertThat(npm.waitFor(4, TimeUnit.MINUTES)).isTrue();
-        assertThat(npm.exitValue()).as(Files.readString(log)).isZero();
+    private static void install(Path directory) {
+        CommandLine.of("npm", "install", "--no-audit", "--no-fund", "--ignore-scripts", SDK)
+                .in(directory)
+                .timeout(Duration.ofMinutes(4))
+                .output();
     }
 }

@@ -3,7 +3,7 @@ package dev.holdfast.sidecar.http;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.holdfast.redlock.redis.FreePorts;
+import dev.holdfast.kit.FreePorts;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import java.io.IOException;

@@ -3,9 +3,9 @@ package dev.holdfast.sidecar.http;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.kit.FreePorts;
 import dev.holdfast.redlock.Redlock.Inspection;
 import dev.holdfast.redlock.election.Leadership;
-import dev.holdfast.redlock.redis.FreePorts;
 import io.vertx.core.json.JsonObject;
 import java.time.Duration;
 import java.util.List;

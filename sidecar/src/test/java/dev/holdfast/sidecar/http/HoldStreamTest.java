@@ -7,6 +7,7 @@ import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeFalse;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.holdfast.kit.Executables;
 import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.sidecar.http.EventReader.Event;
@@ -71,7 +72,7 @@ class HoldStreamTest extends TwoPods {
 
     @Test
     void keyOfAKilledApplicationGoesToTheNextWaiter() throws Exception {
-        assumeTrue(Program.isInstalled("curl"), "needs curl");
+        assumeTrue(Executables.has("curl"), "needs curl");
         try (Program application = Program.start(
                 "curl", "-sN", ApiFixture.uri(pods.portOfA, hold("killed")).toString())) {
             application.awaitLine("event: acquired");
@@ -91,7 +92,7 @@ class HoldStreamTest extends TwoPods {
 
     @Test
     void keyOfAClientThatVanishedSilentlyIsReleased() throws Exception {
-        assumeTrue(Program.isInstalled("python3"), "needs python3");
+        assumeTrue(Executables.has("python3"), "needs python3");
         try (Program peer = Program.start("python3", "-c", """
                 import socket, sys
                 peer = socket.create_connection(("127.0.0.1", int(sys.argv[1])))

@@ -3,7 +3,8 @@ package dev.holdfast.sidecar.http;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import java.nio.charset.StandardCharsets;
+import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.Executables;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -47,7 +48,7 @@ class HttpApiPageTest {
 
     @Test
     void everyCurlCommandWorks() throws Exception {
-        assumeTrue(Program.isInstalled("curl"), "needs curl");
+        assumeTrue(Executables.has("curl"), "needs curl");
         List<String> lines = Files.readString(PAGE)
                 .lines()
                 .filter(line -> line.startsWith("    curl "))
@@ -78,10 +79,10 @@ class HttpApiPageTest {
     }
 
     /** Runs a command, and returns the status. Ends a stream after a second. */
-    private static String run(String line) throws Exception {
-        Process shell = new ProcessBuilder("sh", "-c", line + " -m 1 -o /dev/null -w '%{http_code}'").start();
-        String status = new String(shell.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-        shell.waitFor();
-        return status;
+    private static String run(String line) {
+        return CommandLine.of("sh", "-c", line + " -m 1 -o /dev/null -w '%{http_code}'")
+                .errors(ProcessBuilder.Redirect.DISCARD)
+                .run()
+                .output();
     }
 }

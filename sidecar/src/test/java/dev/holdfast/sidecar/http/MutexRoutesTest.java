@@ -4,6 +4,7 @@ import static dev.holdfast.sidecar.http.ApiFixture.assertProblem;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.kit.FreePorts;
 import dev.holdfast.redlock.Environment;
 import dev.holdfast.redlock.LeaseTiming;
 import dev.holdfast.redlock.Lock;
@@ -11,7 +12,6 @@ import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.RedlockObserver;
 import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.redlock.Tick;
-import dev.holdfast.redlock.redis.FreePorts;
 import dev.holdfast.sidecar.http.ApiServer.WorkerSettings;
 import dev.holdfast.sidecar.mutex.Leases;
 import dev.holdfast.sidecar.mutex.Mutex;

@@ -3,9 +3,9 @@ package dev.holdfast.sidecar.http;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.kit.FreePorts;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.election.Election;
-import dev.holdfast.redlock.redis.FreePorts;
 import dev.holdfast.sidecar.http.ApiServer.WorkerSettings;
 import dev.holdfast.sidecar.workers.Workers;
 import io.vertx.core.json.JsonObject;

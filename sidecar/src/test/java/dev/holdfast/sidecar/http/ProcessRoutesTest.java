@@ -4,10 +4,10 @@ import static dev.holdfast.sidecar.http.ApiFixture.assertProblem;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.kit.FreePorts;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.election.ActiveTerm;
 import dev.holdfast.redlock.election.Election;
-import dev.holdfast.redlock.redis.FreePorts;
 import dev.holdfast.sidecar.http.ApiServer.WorkerSettings;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;

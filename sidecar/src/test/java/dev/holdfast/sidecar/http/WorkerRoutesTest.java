@@ -5,12 +5,12 @@ import static dev.holdfast.sidecar.http.ShardedPod.each;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.kit.FreePorts;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.Standing;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Leadership;
 import dev.holdfast.redlock.election.Shards;
-import dev.holdfast.redlock.redis.FreePorts;
 import dev.holdfast.sidecar.workers.WorkerReport;
 import dev.holdfast.sidecar.workers.WorkerReport.Status;
 import dev.holdfast.sidecar.workers.Workers;

@@ -1,6 +1,9 @@
 package dev.holdfast.sidecar.faults;
 
-import dev.holdfast.redlock.redis.FreePorts;
+import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.FreePorts;
+import dev.holdfast.kit.Jdk;
+import dev.holdfast.kit.Signals;
 import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
 import dev.holdfast.sidecar.SidecarMain;
@@ -22,7 +25,6 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
@@ -44,7 +46,7 @@ public final class SidecarProcess implements AutoCloseable {
     private final Path directory;
     private final boolean ownDirectory;
     private final int port;
-    private final ProcessBuilder builder;
+    private final CommandLine command;
     private final Path log;
     private final HttpClient client = HttpClient.newHttpClient();
     private volatile Process process;
@@ -85,40 +87,35 @@ public final class SidecarProcess implements AutoCloseable {
             Files.writeString(keys, config(MUTEX, "Mutex", lease, set, nodes).encode());
         }
         log = Files.createTempFile("holdfast-sidecar", ".log");
-        String classPath = System.getProperty("surefire.test.class.path", System.getProperty("java.class.path"));
-        List<String> command = new ArrayList<>(List.of(
-                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-                "-XX:-UsePerfData",
-                "--enable-native-access=ALL-UNNAMED",
-                "-XX:+UseSerialGC",
-                "-XX:TieredStopAtLevel=1",
-                "-Xmx48m",
-                "-ea:dev.holdfast...",
-                // The container of a sidecar has no writable directory.
-                "-Djava.io.tmpdir=/proc/nowhere"));
-        command.addAll(List.of("-cp", classPath));
-        command.addAll(options); // They may name another class path.
-        command.add(SidecarMain.class.getName());
-        builder = new ProcessBuilder(command).redirectErrorStream(true).redirectOutput(log.toFile());
-        builder.environment().remove("HOLDFAST_LOG_LEVEL"); // Tests read its whole log.
-        builder.environment()
-                .putAll(Map.of(
-                        "HOLDFAST_CONFIG", directory.toString(),
-                        "HOLDFAST_POD", pod,
-                        "HOLDFAST_PORT", Integer.toString(port)));
-        builder.environment().putAll(environment);
-        process = launch(builder);
+        command = CommandLine.java(
+                        "-XX:-UsePerfData",
+                        "--enable-native-access=ALL-UNNAMED",
+                        "-XX:+UseSerialGC",
+                        "-XX:TieredStopAtLevel=1",
+                        "-Xmx48m",
+                        "-ea:dev.holdfast...",
+                        // The container of a sidecar has no writable directory.
+                        "-Djava.io.tmpdir=/proc/nowhere")
+                .with("-cp", Jdk.classPath())
+                .with(options.toArray(String[]::new)) // They may name another class path.
+                .with(SidecarMain.class.getName())
+                .unset("HOLDFAST_LOG_LEVEL") // Tests read its whole log.
+                .env("HOLDFAST_CONFIG", directory.toString())
+                .env("HOLDFAST_POD", pod)
+                .env("HOLDFAST_PORT", Integer.toString(port))
+                .env(environment);
+        process = launch();
     }
 
-    private static Process launch(ProcessBuilder builder) throws IOException {
-        Process started = builder.start();
+    private Process launch() throws IOException {
+        Process started = command.start(log);
         Runtime.getRuntime().addShutdownHook(new Thread(started::destroyForcibly));
         return started;
     }
 
     /** Starts a process in place of one that has ended, with the same ports and a new log, as a kubelet does. */
     public void startAgain() throws IOException {
-        process = launch(builder);
+        process = launch();
     }
 
     /** Sets the pod's annotation {@code resign.holdfast.dev/<lock>}, as the kubelet writes it. */
@@ -329,12 +326,7 @@ public final class SidecarProcess implements AutoCloseable {
 
     /** Sends a signal. For STOP, waits until all threads have stopped, which may take a while on a busy machine. */
     public void signal(String name) throws IOException, InterruptedException {
-        int code = new ProcessBuilder("kill", "-" + name, Long.toString(process.pid()))
-                .start()
-                .waitFor();
-        if (code != 0 && process.isAlive()) {
-            throw new IOException("kill -" + name + " ended with " + code);
-        }
+        Signals.sendIfAlive(name, process);
         while (name.equals("STOP") && !isStopped()) {
             Thread.sleep(1);
         }

@@ -2,11 +2,11 @@ package dev.holdfast.sidecar.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.holdfast.kit.FreePorts;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.redlock.election.Election;
-import dev.holdfast.redlock.redis.FreePorts;
 import dev.holdfast.redlock.redis.RedisCluster;
 import dev.holdfast.sidecar.mutex.KeyLease;
 import dev.holdfast.sidecar.mutex.Leases;

@@ -1,14 +1,10 @@
 package dev.holdfast.sidecar.http;
 
 import java.io.BufferedReader;
-import java.io.File;
 import java.io.IOException;
 import java.io.InputStreamReader;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
-import java.nio.file.Path;
-import java.util.Arrays;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 
@@ -23,12 +19,6 @@ final class Program implements AutoCloseable {
     private Program(Process process) {
         this.process = process;
         Thread.ofVirtual().start(this::read);
-    }
-
-    /** Whether such a program is on the PATH. */
-    static boolean isInstalled(String name) {
-        return Arrays.stream(System.getenv("PATH").split(File.pathSeparator))
-                .anyMatch(folder -> Files.isExecutable(Path.of(folder, name)));
     }
 
     static Program start(String... command) throws IOException {

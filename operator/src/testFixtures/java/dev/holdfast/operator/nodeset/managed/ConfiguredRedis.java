@@ -2,9 +2,9 @@ package dev.holdfast.operator.nodeset.managed;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.holdfast.kit.FreePorts;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Comparator;
@@ -23,7 +23,7 @@ public final class ConfiguredRedis implements AutoCloseable {
 
     /** @param files by name, as they would be mounted; {@code redis.conf} is one of them */
     public ConfiguredRedis(Path executable, Map<String, byte[]> files) throws IOException {
-        this(executable, files, freePort());
+        this(executable, files, FreePorts.pair());
     }
 
     /** For an address that is known before the files are. */
@@ -34,12 +34,6 @@ public final class ConfiguredRedis implements AutoCloseable {
         this.port = port;
         mount(files);
         this.process = launch();
-    }
-
-    public static int freePort() throws IOException {
-        try (ServerSocket free = new ServerSocket(0)) {
-            return free.getLocalPort();
-        }
     }
 
     public int port() {

@@ -1,4 +1,4 @@
-package dev.holdfast.redlock.redis;
+package dev.holdfast.kit;
 
 import java.io.IOException;
 import java.net.ServerSocket;
@@ -26,12 +26,12 @@ public final class FreePorts {
     public static int pair() {
         while (true) {
             int port = ThreadLocalRandom.current().nextInt(FIRST, LAST);
-            try (ServerSocket _ = new ServerSocket(port);
-                    ServerSocket _ = new ServerSocket(port + 1)) {
-                if (RETURNED.add(port) && RETURNED.add(port + 1)) {
+            try (ServerSocket first = new ServerSocket(port);
+                    ServerSocket second = new ServerSocket(port + 1)) {
+                if (RETURNED.add(first.getLocalPort()) && RETURNED.add(second.getLocalPort())) {
                     return port;
                 }
-            } catch (IOException _) {
+            } catch (IOException e) {
                 // In use, so try another one.
             }
         }
