@@ -26,7 +26,7 @@ final class Report {
         lines.add("");
         lines.add("All contestants in one run on one machine, in alternating rounds. Machine: "
                 + Runtime.getRuntime().availableProcessors() + " cores (" + processor() + "), Linux "
-                + System.getProperty("os.version") + "; Java " + System.getProperty("java.version") + "; Redis: "
+                + kernelVersion() + "; Java " + System.getProperty("java.version") + "; Redis: "
                 + firstLine(redisServer.toString(), "--version") + version("etcd") + version("node")
                 + ". Servers and contestants share the cores of this machine. Load average at the start: "
                 + String.format(
@@ -34,6 +34,11 @@ final class Report {
                         "%.1f",
                         ManagementFactory.getOperatingSystemMXBean().getSystemLoadAverage())
                 + " (near 0 on a quiet machine).");
+    }
+
+    /** The rest of the kernel's name describes only how that kernel was built. */
+    private static String kernelVersion() {
+        return System.getProperty("os.version").replaceFirst("^(\\d+\\.\\d+).*", "$1");
     }
 
     private static String version(String program) {
