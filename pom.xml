@@ -72,7 +72,7 @@
     <exec.executable>java</exec.executable>
     <!-- The artifacts that applications depend on, as a regular expression. -->
     <libraries>holdfast-(client|jdbc|redlock|shedlock|spring-boot-starter)</libraries>
-    <!-- Only the two modules that are images say false. -->
+    <!-- Only the modules that are images say false: operator, sidecar and local. -->
     <jib.skip>true</jib.skip>
     <image.base>docker.io/library/eclipse-temurin:25-jre</image.base>
     <image.registry>ghcr.io/holdfast-dev</image.registry>
