@@ -49,7 +49,7 @@ final class Local {
 
     /** Shows the cluster, and returns when a signal has closed it. */
     void run(int portOfPage) throws LocalFailure {
-        var locks = new LocalLocks(cluster, Instant.now());
+        var locks = new ShownLocks(cluster, Instant.now());
         try (var page = new PageServer(portOfPage, locks::shown)) {
             announce(page.url());
             cluster.programs().forEach(this::restartWhenItEnds);

@@ -118,7 +118,7 @@ class LocalShardsTest {
         return IntStream.rangeClosed(ends.getFirst(), ends.getLast()).boxed();
     }
 
-    private static ShownLock look(ExampleCluster cluster, LocalLocks locks, String name) {
+    private static ShownLock look(ExampleCluster cluster, ShownLocks locks, String name) {
         locks.saw(cluster.rows(), Instant.now());
         return locks.shown().stream()
                 .filter(lock -> lock.name().equals(name))

@@ -60,8 +60,8 @@ final class ExampleCluster implements AutoCloseable {
     }
 
     /** What the page of {@code ./holdfast local} would be served. */
-    LocalLocks locks() {
-        return new LocalLocks(cluster, Instant.now());
+    ShownLocks locks() {
+        return new ShownLocks(cluster, Instant.now());
     }
 
     /** What the table of {@code ./holdfast local} would show now. */

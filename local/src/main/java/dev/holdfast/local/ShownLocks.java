@@ -14,7 +14,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
 
 /** Keeps what the page shows of the local locks up to date. */
-final class LocalLocks {
+final class ShownLocks {
     /** A change in the number of Redis nodes that vote starts an inspection at once. */
     private static final Duration BETWEEN_INSPECTIONS = Duration.ofSeconds(15);
 
@@ -26,7 +26,7 @@ final class LocalLocks {
     private volatile List<ShownLock> shown = List.of();
     private volatile Instant nextInspection = Instant.EPOCH;
 
-    LocalLocks(LocalCluster cluster, Instant started) {
+    ShownLocks(LocalCluster cluster, Instant started) {
         this.cluster = cluster;
         this.started = started;
     }
