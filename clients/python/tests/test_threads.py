@@ -234,6 +234,28 @@ def test_task_that_outlives_the_work_gets_only_the_last_validity(locks, kind, sh
     asyncio.run(main())
 
 
+def test_anyio_job_of_an_unknown_shape_keeps_the_lock(locks, monkeypatch, caplog):
+    begun, end = threading.Event(), threading.Event()
+
+    def step():
+        begun.set()
+        end.wait(5)
+
+    async def main():
+        first = asyncio.create_task(hold(locks, "key", lambda _: anyio.to_thread.run_sync(step, abandon_on_cancel=True)))
+        await until(begun.is_set)
+        rename_all_variables(monkeypatch)
+        monkeypatch.setattr("holdfast._heap._anyio_calls", lambda _: [])
+        monkeypatch.setattr("holdfast._heap._JOB_VARIABLES", frozenset({"renamed"}))
+        first.cancel()
+        await until(lambda: "may belong to the work" in caplog.text)
+        assert not first.done()
+        end.set()
+        await take_over(locks, "key")
+
+    asyncio.run(main())
+
+
 def rename_contexts(monkeypatch):
     monkeypatch.setattr("holdfast._stacks._unwrap", lambda _: None)
 

@@ -14,6 +14,8 @@ from typing import Any
 
 from ._stacks import EXECUTOR, Call, Future, call_of, held_by
 
+_JOB_VARIABLES = frozenset({"context", "func", "future"})
+
 
 def busy_threads(may_be_step: Callable[[Future], bool]) -> dict[int, Call]:
     """As that of the stacks. The heap does not say which thread runs a call, so calls have negative keys."""
@@ -24,8 +26,9 @@ def busy_threads(may_be_step: Callable[[Future], bool]) -> dict[int, Call]:
     # A work item has no future yet while another thread constructs it.
     items = [each for each in found if type(each) in kinds and hasattr(each, "future") and each.future.running()]
     calls = [call_of(_variables(item), is_pool=True) for item in items]
-    if any(map(_runs_anyio_job, threads.values())):
+    if workers := list(filter(_runs_anyio_job, threads.values())):
         calls += _anyio_calls([each for each in found if type(each) is asyncio.Future and may_be_step(each)])
+        calls += [Call([], [], True) for worker in workers if not _unpacks_jobs(worker)]
 
     def is_idle(thread: threading.Thread | None) -> bool:
         if type(thread).__module__.startswith("anyio"):
@@ -49,6 +52,12 @@ def _variables(work_item: object) -> list[object]:
 
 def _runs_anyio_job(thread: Any) -> bool:
     return type(thread).__module__.startswith("anyio") and getattr(thread.queue, "unfinished_tasks", 1) > 0
+
+
+def _unpacks_jobs(worker: Any) -> bool:
+    """Otherwise AnyIO has changed its jobs, and a search that finds none proves nothing."""
+    codes = [method.__code__ for method in vars(type(worker)).values() if hasattr(method, "__code__")]
+    return any(_JOB_VARIABLES.issubset(code.co_varnames) for code in codes)
 
 
 def _anyio_calls(futures: list[Future]) -> Iterator[Call]:
