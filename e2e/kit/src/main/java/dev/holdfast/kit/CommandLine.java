@@ -141,8 +141,10 @@ public final class CommandLine {
             }
         }
         if (!process.waitFor(timeout.toNanos(), TimeUnit.NANOSECONDS)) {
-            process.descendants().forEach(ProcessHandle::destroyForcibly);
+            // The parent goes first, because a shell that sees its child end would run its next command.
+            List<ProcessHandle> descendants = process.descendants().toList();
             process.destroyForcibly();
+            descendants.forEach(ProcessHandle::destroyForcibly);
             throw new IllegalStateException(this + " did not end within " + timeout.toSeconds() + " s: " + read(log));
         }
         return new CommandResult(process.exitValue(), read(log));
