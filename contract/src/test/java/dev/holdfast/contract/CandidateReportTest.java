@@ -6,6 +6,7 @@ import dev.holdfast.contract.CandidateReport.Cause;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
@@ -15,6 +16,24 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
 class CandidateReportTest {
+
+    /** One report of each kind. Those that name a lock or another pod use {@code name}. */
+    static List<CandidateReport> reportsOfEachKind(String name, Optional<String> holder) {
+        return List.of(
+                CandidateReport.campaigning(holder),
+                CandidateReport.withoutShard(16),
+                CandidateReport.suspended(),
+                CandidateReport.starting(),
+                CandidateReport.noQuorum(1, 3, 2),
+                CandidateReport.stopping(),
+                CandidateReport.unhealthy().handingOver(),
+                CandidateReport.unhealthy().watching(holder),
+                CandidateReport.lacksEarlierLock().handingOver(),
+                CandidateReport.lacksEarlierLock().watching(holder),
+                CandidateReport.notAsking(name),
+                CandidateReport.askingTooSeldom(Duration.ofSeconds(10)),
+                CandidateReport.otherShardCount(name, 16, 32));
+    }
 
     private static Optional<Cause> cause(@Nullable String reason, @Nullable String message) {
         return ConditionMessage.parse(message).cause(reason);
@@ -32,19 +51,7 @@ class CandidateReportTest {
             Optional<String> holder = Optional.of(name).filter(_ -> random.nextBoolean());
             String marks = (random.nextBoolean() ? "ready for 8 shards; " : "")
                     + (random.nextBoolean() ? "short of CPU, " : "");
-            List<CandidateReport> reports = List.of(
-                    CandidateReport.campaigning(holder),
-                    CandidateReport.withoutShard(16),
-                    CandidateReport.suspended(),
-                    CandidateReport.starting(),
-                    CandidateReport.noQuorum(1, 3, 2),
-                    CandidateReport.stopping(),
-                    CandidateReport.unhealthy().handingOver(),
-                    CandidateReport.unhealthy().watching(holder),
-                    CandidateReport.lacksEarlierLock().handingOver(),
-                    CandidateReport.lacksEarlierLock().watching(holder),
-                    CandidateReport.notAsking(name),
-                    CandidateReport.otherShardCount(name, 16, 32));
+            List<CandidateReport> reports = reportsOfEachKind(name, holder);
 
             assertThat(reports)
                     .allSatisfy(report -> assertThat(cause(report.reason(), marks + report.conditionMessage()))

@@ -7,7 +7,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.holdfast.contract.CandidateReport.Cause;
 import dev.holdfast.contract.ConditionMessage.Flag;
 import dev.holdfast.contract.ShardReport.OwnedShard;
-import java.time.Duration;
 import java.time.Instant;
 import java.util.EnumSet;
 import java.util.List;
@@ -187,18 +186,7 @@ class ConditionMessageTest {
 
     private CandidateReport anyReport() {
         Optional<String> holder = Optional.of(name()).filter(_ -> random.nextBoolean());
-        List<CandidateReport> reports = List.of(
-                CandidateReport.campaigning(holder),
-                CandidateReport.withoutShard(16),
-                CandidateReport.suspended(),
-                CandidateReport.starting(),
-                CandidateReport.noQuorum(1, 3, 2),
-                CandidateReport.stopping(),
-                CandidateReport.unhealthy().handingOver(),
-                CandidateReport.lacksEarlierLock().watching(holder),
-                CandidateReport.notAsking(name()),
-                CandidateReport.askingTooSeldom(Duration.ofSeconds(10)),
-                CandidateReport.otherShardCount(name(), 16, 32));
+        List<CandidateReport> reports = CandidateReportTest.reportsOfEachKind(name(), holder);
         return reports.get(random.nextInt(reports.size()));
     }
 
