@@ -184,12 +184,13 @@ spec:
                     minProperties: 1
                     type: "object"
                     x-kubernetes-validations:
-                    - message: "list 1, 3, 5, 7 or 9 nodes"
+                    - message: "list 1, 3, 5, 7 or 9 Redis nodes"
                       rule: "size(self) in [1, 3, 5, 7, 9]"
-                    - message: "a node has its cluster's name: at most 63 lower-case\
-                        \ letters, digits and, between them, '-'"
+                    - message: "a Redis node has the name of its cluster: at most\
+                        \ 63 lower-case letters, digits and, between them, '-'"
                       rule: "self.all(name, name.matches('^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$'))"
-                    - message: "the names of nodes never change; make a new node set"
+                    - message: "the names of Redis nodes never change; make a new\
+                        \ node set"
                       rule: "size(self) == size(oldSelf) && self.all(name, name in\
                         \ oldSelf)"
                     - message: "an address is listed twice; each Redis node must be\
@@ -214,8 +215,8 @@ spec:
                 - message: "endpoints and nodes cannot replace each other; make a\
                     \ new node set"
                   rule: "has(self.nodes) == has(oldSelf.nodes)"
-                - message: "nodes needs clusters; list the clusters whose pods use\
-                    \ the locks"
+                - message: "external.nodes needs external.clusters; list the clusters\
+                    \ whose pods use the locks"
                   rule: "!has(self.nodes) || has(self.clusters)"
                 - message: "a Redis node that the operator runs needs credentialsSecret;\
                     \ name a Secret with username and password"
@@ -432,7 +433,7 @@ spec:
               rule: "has(self.storage) == has(oldSelf.storage)"
             - message: "external cannot be added or removed; make a new node set"
               rule: "has(self.external) == has(oldSelf.external)"
-            - message: "external nodes bring their own storage; remove storage"
+            - message: "external Redis nodes bring their own storage; remove storage"
               rule: "!has(self.external) || !has(self.storage) || (has(self.external.nodes)\
                 \ && self.external.nodes.exists(n, self.external.nodes[n].run))"
             - message: "a Redis node that the operator runs is durable only with a\

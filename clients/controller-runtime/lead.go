@@ -44,7 +44,7 @@ func lead(mgr manager.Manager, client *holdfast.Client, lock string, setup func(
 	next := newTerm(mgr)
 	if err := setup(next); err != nil {
 		next.stop()
-		return fmt.Errorf("the setup has failed at its second call; move what can happen only once out of it: %w", err)
+		return fmt.Errorf("the setup has failed at its second call; move what can happen only once out of the setup: %w", err)
 	}
 	e := elector{client: client, lock: lock, api: api, log: log, exit: exit}
 	return errors.Join(mgr.Add(onEachReplica(first.run)), mgr.Add(onEachReplica(func(ctx context.Context) error {

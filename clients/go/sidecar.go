@@ -122,7 +122,7 @@ func (c *Client) send(ctx context.Context, r request) (response, error) {
 	case status < 300 || status == http.StatusConflict || status == http.StatusGone:
 		return result, nil
 	case result.Code == "NoSuchPath" || strings.HasPrefix(result.Detail, "no such path"): // Sidecars up to 0.0.4 send no code.
-		return result, fmt.Errorf("%w: the sidecar is too old for it; upgrade Holdfast, and restart the pod", ErrRefused)
+		return result, fmt.Errorf("%w: the sidecar is too old for this call; upgrade Holdfast, and restart the pod", ErrRefused)
 	}
 	return result, fmt.Errorf("%w: %s", ErrRefused, result.Detail)
 }

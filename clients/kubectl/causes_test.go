@@ -71,9 +71,9 @@ func ofEvent(needsPerson bool, name, uid string) cause {
 func withoutQuorum(t *testing.T, reason string) string {
 	lock, _ := example(t, "no quorum")
 	set := edited(nodeSet(condition("Ready", "False", reason), condition("AllNodesVoting", "False", "SomeDoNotVote")),
-		"holdfast-system", "shop", `"cluster"`, `"vault"`, said, "1 of 3 nodes vote")
+		"holdfast-system", "shop", `"cluster"`, `"vault"`, said, "1 of 3 Redis nodes vote")
 	newMock(t, "no quorum").on("list redisnodesets*", set).on("list distributedlocks*", items(lock, edited(lock, `"pay"`, `"mail"`)))
-	return "1 of 3 nodes"
+	return "1 of 3 Redis nodes"
 }
 
 // sidecarWaits gives the only pod of a lock this state.
@@ -98,7 +98,7 @@ func refusedPods(t *testing.T, _ string) string {
 var causes = map[string]cause{
 	"Pods or locks are refused.": {true, refusedPods},
 	"check the webhook":          fromResponse("create*", failure(`failed calling webhook "inject.holdfast.dev"`), "does not give a new pod"),
-	"A pod stays in `Init`.":     sidecarWaits("no quorum", "PodInitializing", "1 of 3 nodes vote"),
+	"A pod stays in `Init`.":     sidecarWaits("no quorum", "PodInitializing", "1 of 3 Redis nodes vote"),
 	"A Job's pod stays in `Init` after a crash of its sidecar.": sidecarWaits("no pods", "CrashLoopBackOff", "a port of its sidecar is in use"),
 	"`holdfast-wait` exits with code 2.":                        fromExample(true, "an init container keeps ending", "keeps ending"),
 	"`Init:ImagePullBackOff`":                                   sidecarWaits("no pods", "ImagePullBackOff", "cannot be pulled"),

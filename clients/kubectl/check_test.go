@@ -35,7 +35,7 @@ ok  operator  2 of 2 replicas ready
 ok  operator  operator-1 leads
 ok  webhook   it is registered, with a caBundle
 ok  webhook   it gives a new pod its sidecar
-ok  nodes     all nodes vote in holdfast-system/cluster
+ok  nodes     all Redis nodes vote in holdfast-system/cluster
 ok  locks     1 in use, 0 idle
 ok  pods      3 with locks and without a fault
 ok  sidecars  all have the image v2
@@ -73,7 +73,7 @@ func TestCheckSaysWhatToDo(t *testing.T) {
 	f.on("list leases*", lease("11:50:00")).on("list deployments*", operator(1)).on("list mutating*", webhook("")).
 		on("get schema", object{}).
 		on("list redisnodesets*", nodeSet(
-			object{"type": "AllNodesVoting", "status": "False", "message": "2 of 3 nodes vote"},
+			object{"type": "AllNodesVoting", "status": "False", "message": "2 of 3 Redis nodes vote"},
 			object{"type": "NodesSpread", "status": "False", "reason": "MajorityOnOneMachine", "message": "node1 runs 2 nodes"},
 			object{"type": "UpToDate", "status": "False", "reason": "Replacing", "message": "replacing a node"})).
 		expect("check", 1, `
@@ -83,7 +83,7 @@ func TestCheckSaysWhatToDo(t *testing.T) {
                 kubectl -n holdfast-system logs -l app.kubernetes.io/component=operator
 !!  webhook   its configuration has no caBundle, so the API server does not trust it
                 See docs/install.md#the-webhooks-certificate
-!!  nodes     holdfast-system/cluster: 2 of 3 nodes vote
+!!  nodes     holdfast-system/cluster: 2 of 3 Redis nodes vote
                 kubectl -n holdfast-system describe rns cluster
 !!  nodes     holdfast-system/cluster: node1 runs 2 nodes
                 kubectl -n holdfast-system describe rns cluster
@@ -119,7 +119,7 @@ func TestCheckTriesTheWebhook(t *testing.T) {
 func TestCheckMentionsALockThatKeepsTheQuarantineLong(t *testing.T) {
 	set := edited(nodeSet(), `"status":{"conditions"`, `"spec":{"maxLeaseDuration":"1m"},"status":{"conditions"`)
 	for spec, remark := range map[string]string{
-		`{"mode":"Mutex","leaseDuration":"10s"}`:                          "at 1m0s, so two Redis restarts can stop all locks there for so long\n                Set its maxLeaseDuration",
+		`{"mode":"Mutex","leaseDuration":"10s"}`:                          "at 1m0s, so two Redis restarts can stop all locks of the namespace for that long\n                Set its maxLeaseDuration",
 		`{"mode":"Shards","leaseDuration":"20s","lockDelay":"5s"}`:        "at 45s",
 		`{"mode":"Mutex","leaseDuration":"10s","maxLeaseDuration":"10s"}`: "",
 		`{"mode":"Mutex","leaseDuration":"10s","nodeSet":"own"}`:          "",
@@ -127,7 +127,7 @@ func TestCheckMentionsALockThatKeepsTheQuarantineLong(t *testing.T) {
 		lock := object{"metadata": object{"namespace": "shop", "name": "pay"}, "spec": json.RawMessage(spec)}
 		newMock(t, "no pods").on("list distributedlocks*", items(lock)).on("list redisnodesets*", set)
 		_, out := execute(t.Context(), "check", "-A")
-		if strings.Contains(out, "it keeps the quarantine of its namespace "+remark) != (remark != "") {
+		if strings.Contains(out, "this lock keeps the quarantine of its namespace "+remark) != (remark != "") {
 			t.Errorf("%s:\n%s", spec, out)
 		}
 	}

@@ -66,29 +66,29 @@ func TestWhatEndangersASharedLockIsNamed(t *testing.T) {
 	newMock(t, "a cluster has no candidate").on("list redisnodesets*", set)
 	assertRun(t, "check", 1, "!!  nodes     eu: "+disagreement)
 	assertRun(t, "check", 1, "!!  locks     pay: cluster fra has no candidate")
-	assertRun(t, "check", 1, "--  nodes     eu: it is not durable")
+	assertRun(t, "check", 1, "--  nodes     eu: the node set is not durable")
 	assertRun(t, "status pay", 0, "!!  nodes  eu: "+disagreement)
 	assertRun(t, "why pay-a", 0, "!!  locks  pay: cluster fra has no candidate")
 
 	sound := edited(set, `"False"`, `"True"`, `"clusters"`, `"durable":true,"clusters"`)
 	newMock(t, passive).on("list redisnodesets*", sound)
-	assertRun(t, "check", 0, "ok  nodes     all nodes vote in shop/eu\nok  locks     1 in use")
+	assertRun(t, "check", 0, "ok  nodes     all Redis nodes vote in shop/eu\nok  locks     1 in use")
 	newMock(t, "not Ready: NodeSetNotNamed")
 	assertRun(t, "check", 1, "!!  locks     pay: clusters share")
 }
 
 func TestCheckOfNodesThatOperatorsRun(t *testing.T) {
-	set := edited(nodeSet(object{"type": "LocalNodeReady", "status": "True", "message": "node dub does not answer"}), `"status":{`,
+	set := edited(nodeSet(object{"type": "LocalNodeReady", "status": "True", "message": "Redis node dub does not answer"}), `"status":{`,
 		`"spec":{"storage":{},"external":{"clusters":["fra","dub"],"nodes":{"ams":{"run":true},"dub":{"run":true},"fra":{"run":true}}}},"status":{`)
 	f := newMock(t, passive)
 	f.on("list redisnodesets*", set)
-	assertRun(t, "check", 0, "ok  nodes     all nodes vote")
+	assertRun(t, "check", 0, "ok  nodes     all Redis nodes vote")
 	for _, change := range [][]string{{`"ams":{"run":true}`, `"ams":{}`}, {`"storage":{}`, `"storage":null`}} {
 		f.on("list redisnodesets*", edited(set, change...))
-		assertRun(t, "check", 0, "it is not durable")
+		assertRun(t, "check", 0, "the node set is not durable")
 	}
 	f.on("list redisnodesets*", edited(set, `"True","type":"LocalNodeReady"`, `"False","type":"LocalNodeReady"`))
-	assertRun(t, "check", 1, ": node dub does not answer")
+	assertRun(t, "check", 1, ": Redis node dub does not answer")
 }
 
 // moving returns a lock with an annotation, and the operator's answer to a request.
@@ -113,7 +113,7 @@ func TestHandOverToAClusterWaitsForTheAnswerToItsOwnRequest(t *testing.T) {
 	f := newMock(t, passive).on("patch*", object{}).on("list pods*", forbidden).on(rereadLock,
 		moving(t, passive, toDub, "fra earlier", "HandedOver"), moving(t, passive, toDub, toDub, "HandOverRequested"), moving(t, active, toDub, toDub, "HandedOver"))
 	f.expect("hand-over pay --to-cluster dub", 0, `
-pay-a.fra hands pay over to cluster dub. It keeps the lock until its last promise to the application ends.
+pay-a.fra hands pay over to cluster dub. The holder keeps the lock until the validity that its application was given ends.
 pay-a holds pay in cluster dub with token 1798800000000005, after 1 s.
 `)
 	f.expectCalls("patch", annotate(toDub))
@@ -159,7 +159,7 @@ func TestRefusalsAcrossClustersChangeNothing(t *testing.T) {
 		{"a cluster has no candidate", "hand-over pay --to-cluster fra", 1, "no pod of cluster fra can take pay over"},
 		{"only another cluster has candidates", "hand-over pay --to-cluster fra", 1, "nobody holds pay"},
 		{"the other clusters are unknown", "hand-over pay --to-cluster fra", 1, "does not read a quorum"},
-		{"the other clusters are unknown", "resume pay", 1, "too few nodes answer"},
+		{"the other clusters are unknown", "resume pay", 1, "too few Redis nodes answer"},
 		{healthy, "hand-over pay --to-cluster fra", 1, "no clusters share pay"},
 		{pausedByFra, "hand-over pay --to-cluster dub", 1, "pay is paused by cluster fra"},
 		{pausedByFra, "resume pay", 1, "pay is paused by cluster fra; with its context, run kubectl holdfast --context CONTEXT resume shop/pay"},
@@ -175,7 +175,7 @@ func TestHandOverRecognizesAHolderInAnotherCluster(t *testing.T) {
 	lock, after := example(t, passive)
 	f := newMock(t, active).on("patch*", object{}).on(rereadLock, edited(lock, "1798800000000005", "1798800000000009"))
 	f.on("list pods*", items(before...), items(after...)).expect("hand-over pay", 0, `
-pay-a hands pay over to pay-b. It keeps the lock until its last promise to the application ends.
+pay-a hands pay over to pay-b. The holder keeps the lock until the validity that its application was given ends.
 pay-a.fra holds pay with token 1798800000000009, after 0 s.
 `)
 	f.on("list pods*", items(before...), items(after...))

@@ -101,11 +101,11 @@ pay: 2 of 3 slots are held
 `)
 	node := object{"address": "vault-1:6379", "state": "Unreachable", "reason": "refused\nok  all is well"}
 	set := object{"metadata": object{"namespace": "shop", "name": "vault"}, "status": object{"nodes": []object{node},
-		"conditions": []object{{"type": "Ready", "status": "False", "message": "1 of 3 nodes vote"}}}}
+		"conditions": []object{{"type": "Ready", "status": "False", "message": "1 of 3 Redis nodes vote"}}}}
 	newMock(t, "no quorum").on("list redisnodesets shop/", items(set)).expect("status dlock/pay -n shop", 0, `
 pay: nobody holds it, for 10 min
 
-!!  nodes    vault: 1 of 3 nodes vote; vault-1:6379 is Unreachable: refused ok  all is well
+!!  nodes    vault: 1 of 3 Redis nodes vote; vault-1:6379 is Unreachable: refused ok  all is well
                kubectl -n shop describe rns vault
 ??  unknown  webhook; see kubectl holdfast check -n shop
 

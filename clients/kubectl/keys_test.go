@@ -49,7 +49,7 @@ Ask for the rights get on pods and create on pods/portforward. The role edit has
 error: pay has mode Leader, and so no keys; see kubectl holdfast status shop/pay
 `)
 	newMock(t, "Mutex without pods").expect("key pay k", 1, `
-error: no sidecar of pay runs, so none can ask the nodes; see kubectl holdfast status shop/pay
+error: no sidecar of pay runs, so none can ask the Redis nodes; see kubectl holdfast status shop/pay
 `)
 }
 

@@ -67,7 +67,7 @@ func TestHandOverChoosesAsTheOperatorDoes(t *testing.T) {
 
 func TestHandOverWarnsIfTheOperatorWillUndoIt(t *testing.T) {
 	const (
-		asks  = "\npay-a hands pay over to pay-c. It keeps the lock until its last promise to the application ends.\n"
+		asks  = "\npay-a hands pay over to pay-c. The holder keeps the lock until the validity that its application was given ends.\n"
 		holds = "pay-c holds pay with token 1798800000000009, after 0 s.\n"
 	)
 	lock, pods := example(t, ranked)
@@ -78,7 +78,7 @@ func TestHandOverWarnsIfTheOperatorWillUndoIt(t *testing.T) {
 	prepared().expect("hand-over pay pay-c", 0, asks+
 		"!! pay-c has rank 1, so the operator moves the lock back after 5 minutes, to a pod such as pay-a with rank 0. To keep it there, change spec.prefer.\n"+holds)
 	prepared().on("list nodes*", cordoned("node-c")).expect("hand-over pay pay-c", 0, asks+
-		"!! pay-c runs on node-c, and the operator hands locks over from a cordoned machine.\n"+holds)
+		"!! pay-c runs on node-c, and the operator hands locks over from a cordoned Kubernetes node.\n"+holds)
 	prepared().on("list nodes*", cordoned("node-a")).expect("hand-over pay pay-c", 0, asks+holds)
 
 	pods[0] = owned(edited(pods[0], `"annotations":{`, `"annotations":{"holdfast.dev/on-lost":"Stop",`), "Job", "pay", "")

@@ -16,7 +16,7 @@ func TestHandOverPrefersAnotherMachineAndRemovesItsRequest(t *testing.T) {
 	pods[2] = edited(pods[2], "node1", "node2")
 	f := newMock(t, healthy).on("patch*", object{}).on("list pods*", items(pods...), failure("timeout"), items(pods...), moved(pods, "pay-b"))
 	f.expect("hand-over pay", 0, `
-pay-a hands pay over to pay-b. It keeps the lock until its last promise to the application ends.
+pay-a hands pay over to pay-b. The holder keeps the lock until the validity that its application was given ends.
 pay-b holds pay with token 1798800000000009, after 1 s.
 `)
 	f.expectCalls("patch", request("pay-a", `"1798800000000001 pay-b"`), request("pay-a", "null"))
@@ -26,12 +26,12 @@ func TestHandOverFailsUnlessTheNamedPodHolds(t *testing.T) {
 	_, pods := example(t, healthy)
 	f := newMock(t, healthy).on("patch*", object{})
 	f.expect("hand-over pay pay-b --timeout 1s", 1, `
-pay-a hands pay over to pay-b. It keeps the lock until its last promise to the application ends.
+pay-a hands pay over to pay-b. The holder keeps the lock until the validity that its application was given ends.
 error: after 1s: pay-a still reports that it holds pay
 The hand-over may still happen. See kubectl holdfast status shop/pay
 `)
 	f.on("list pods*", items(pods...), moved(pods, "pay-c")).expect("hand-over pay pay-b", 1, `
-pay-a hands pay over to pay-b. It keeps the lock until its last promise to the application ends.
+pay-a hands pay over to pay-b. The holder keeps the lock until the validity that its application was given ends.
 pay-c holds pay with token 1798800000000009, after 0 s.
 error: pay-b did not acquire the lock in time; run the command again, or see kubectl holdfast why pod/pay-b -n shop
 `)
@@ -47,7 +47,7 @@ func TestHandOverBetweenPodsThatCannotReportSaysWhichToRestart(t *testing.T) {
 	for _, later := range [][]object{withdrawn, pods} {
 		f := newMock(t, healthy).on("patch*", object{}).on("list pods*", items(pods...), items(pods...), items(later...)).on(rereadLock, before, after)
 		f.expect("hand-over pay pay-b", 1, `
-pay-a hands pay over to pay-b. It keeps the lock until its last promise to the application ends.
+pay-a hands pay over to pay-b. The holder keeps the lock until the validity that its application was given ends.
 error: the term of pay-a is over, but no pod reports that it has acquired pay. `+remedy)
 	}
 	newMock(t, contradicted).expect("hand-over pay", 1, "\nerror: no pod reports that it holds pay. "+remedy)
@@ -67,7 +67,7 @@ error: 2 pods hold pay; write --from with one of: pay-a, pay-b
 error: pay-c does not hold pay; write --from with one of: pay-a, pay-b
 `)
 	f.on("list pods*", items(pods...), moved(pods, "pay-c")).expect("hand-over pay --from pay-a", 0, `
-pay-a hands pay over to pay-c. It keeps the lock until its last promise to the application ends.
+pay-a hands pay over to pay-c. The holder keeps the lock until the validity that its application was given ends.
 pay-c holds pay with token 1798800000000009, after 0 s.
 `)
 }

@@ -24,7 +24,7 @@ groups:
         annotations:
           summary: No pod holds lock {{ $labels.namespace }}/{{ $labels.lock }}
           description: >-
-            Pods campaign for lock {{ $labels.lock }} in namespace {{ $labels.namespace }}, and a quorum of its nodes votes, but no pod has
+            Pods campaign for lock {{ $labels.lock }} in namespace {{ $labels.namespace }}, and a quorum of its Redis nodes votes, but no pod has
             held the lock for two minutes. The work of the holder has stopped. The conditions holdfast.dev/{{ $labels.lock }} of the pods
             say why they do not hold the lock, for example because the application is not healthy.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastlockwithoutholder
@@ -66,7 +66,7 @@ groups:
           summary: '{{ $value }} pods run without their sidecar'
           description: >-
             {{ $value }} pods name locks, but their sidecar is missing or does not run. They can hold no lock, and an application that
-            does not ask works without one. kubectl holdfast check names them. Read the log of the sidecar, or recreate the pod.
+            does not ask its sidecar works without a lock. kubectl holdfast check names the pods. Read the log of the sidecar, or recreate the pod.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastpodwithoutsidecar
       - alert: HoldfastTooManyHolders
         # After a hand-over, two pods may report the lock for one scrape. This counts pods that do so for a minute.
@@ -81,8 +81,8 @@ groups:
           summary: '{{ $value }} pods report that they hold lock {{ $labels.namespace }}/{{ $labels.lock }}'
           description: >-
             {{ $value }} pods report at every scrape that they hold lock {{ $labels.lock }} in namespace {{ $labels.namespace }}, which is
-            more than the lock allows. The pods use different nodes, or nodes have lost data. Scale the workload of the lock to one pod.
-            Then compare the nodes that its pods use.
+            more than the lock allows. The pods use different Redis nodes, or Redis nodes have lost data. Scale the workload of the lock to one pod.
+            Then compare the Redis nodes that its pods use.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfasttoomanyholders
       - alert: HoldfastLeadershipFlaps
         # One frozen pod loses many shards at once. Locks of mode Shards have HoldfastShardChangesOwner instead.
@@ -95,7 +95,7 @@ groups:
           summary: Lock {{ $labels.namespace }}/{{ $labels.lock }} is lost repeatedly
           description: >-
             Holders of lock {{ $labels.lock }} in namespace {{ $labels.namespace }} have lost it {{ $value | printf "%.0f" }} times in 15
-            minutes, because it was not renewed in time. Check the round trips of its nodes and the CPU of its pods. A longer leaseDuration
+            minutes, because it was not renewed in time. Check the round trips of its Redis nodes and the CPU of its pods. A longer leaseDuration
             tolerates longer delays.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastleadershipflaps
       - alert: HoldfastLeaseLost
@@ -107,8 +107,8 @@ groups:
           summary: Pod {{ $labels.namespace }}/{{ $labels.pod }}{{ with $labels.cluster }} in cluster {{ . }}{{ end }} lost lock {{ $labels.lock }} without releasing it
           description: >-
             Pod {{ $labels.pod }} in namespace {{ $labels.namespace }} held lock {{ $labels.lock }} and could not renew it in time. The pod
-            was frozen or had too little CPU, or too few nodes answered. Its last work may overlap with that of the next holder, unless the
-            resource checks fencing tokens. Check the pod's log and its machine at that time.
+            was frozen or had too little CPU, or too few Redis nodes answered. Its last work may overlap with that of the next holder, unless the
+            resource checks fencing tokens. Check the pod's log and its Kubernetes node at that time.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastleaselost
       - alert: HoldfastMutexLeaseLost
         # Locks of modes Leader and Shards have the alert above.
@@ -122,7 +122,7 @@ groups:
           summary: Keys of lock {{ $labels.namespace }}/{{ $labels.lock }} were lost or held too long
           description: >-
             {{ $value | printf "%.0f" }} leases on keys of lock {{ $labels.lock }} in namespace {{ $labels.namespace }} have ended in 10
-            minutes with the reason {{ $labels.reason }}. The reason is lost if too few nodes renewed a key in time, and max-hold if it was
+            minutes with the reason {{ $labels.reason }}. The reason is lost if too few Redis nodes renewed a key in time, and max-hold if it was
             held longer than maxHold. The callers may have continued their work without the lock. The logs of the sidecars name the keys.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastmutexleaselost
       - alert: HoldfastRenewalsMissed
@@ -137,7 +137,7 @@ groups:
           description: >-
             {{ $value | humanizePercentage }} of the renewals of lock {{ $labels.lock }} in namespace {{ $labels.namespace }} had no
             quorum. A lease is at risk when a renewal has failed and less than half of the lease is left. It is lost if no renewal succeeds
-            before it ends. Compare the round trips of the nodes with the time-out, which is a tenth of leaseDuration and at most 0.5 s.
+            before it ends. Compare the round trips of the Redis nodes with the time-out, which is a tenth of leaseDuration and at most 0.5 s.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastrenewalsmissed
   - name: holdfast-shards
     rules:
@@ -208,8 +208,8 @@ groups:
           summary: '{{ $value }} pods report that they own shard {{ $labels.shard }} of lock {{ $labels.namespace }}/{{ $labels.lock }}'
           description: >-
             {{ $value }} pods report at every scrape that they own shard {{ $labels.shard }} of lock {{ $labels.lock }} in namespace
-            {{ $labels.namespace }}. The pods use different nodes, or nodes have lost data. Scale the workload of the lock to one pod. Then
-            compare the nodes that its pods use.
+            {{ $labels.namespace }}. The pods use different Redis nodes, or Redis nodes have lost data. Scale the workload of the lock to one pod. Then
+            compare the Redis nodes that its pods use.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastshardhastwoowners
       - alert: HoldfastShardCountsDiffer
         expr: |-
@@ -249,9 +249,9 @@ groups:
         annotations:
           summary: Node set {{ $labels.namespace }}/{{ $labels.node_set }} has no quorum{{ with $labels.cluster }} in cluster {{ . }}{{ end }}
           description: >-
-            No pod reaches more than {{ $value }} voting nodes of node set {{ $labels.node_set }} in namespace {{ $labels.namespace }},
+            No pod reaches more than {{ $value }} voting Redis nodes of node set {{ $labels.node_set }} in namespace {{ $labels.namespace }},
             which is less than a quorum. No lock on this node set can be acquired or renewed. status.nodes of the RedisNodeSet has the
-            reason for each node. Do not restart nodes that still vote.{{ with $labels.cluster }} This is the view of cluster {{ . }}.
+            reason for each Redis node. Do not restart Redis nodes that still vote.{{ with $labels.cluster }} This is the view of cluster {{ . }}.
             Other clusters that share the node set may still have a quorum.{{ end }}
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastnoquorum
       - alert: HoldfastPodWithoutQuorum
@@ -271,9 +271,9 @@ groups:
         annotations:
           summary: Pod {{ $labels.namespace }}/{{ $labels.pod }}{{ with $labels.cluster }} in cluster {{ . }}{{ end }} reaches no quorum of node set {{ $labels.node_set }}
           description: >-
-            Pod {{ $labels.pod }} in namespace {{ $labels.namespace }} reaches only {{ $value }} voting nodes of node set
+            Pod {{ $labels.pod }} in namespace {{ $labels.namespace }} reaches only {{ $value }} voting Redis nodes of node set
             {{ $labels.node_set }}, while another pod reaches a quorum. This pod cannot hold locks on the node set. Check the network of
-            its machine, and the NetworkPolicies between the pod and the nodes.
+            its Kubernetes node, and the NetworkPolicies between the pod and the Redis nodes.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastpodwithoutquorum
       - alert: HoldfastNoSpareNode
         # The first line excludes sets of one node, which never have a spare node.
@@ -288,10 +288,10 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Node {{ $labels.node }} of {{ $labels.namespace }}/{{ $labels.node_set }} does not vote{{ with $labels.cluster }} in cluster {{ . }}{{ end }}, and no other may fail
+          summary: Redis node {{ $labels.node }} of {{ $labels.namespace }}/{{ $labels.node_set }} does not vote{{ with $labels.cluster }} in cluster {{ . }}{{ end }}, and no other may fail
           description: >-
-            Node {{ $labels.node }} of node set {{ $labels.node_set }} in namespace {{ $labels.namespace }} does not vote, and the other
-            nodes are exactly a quorum. Locks keep working, but they stop if another node fails. Repair this node before you drain machines
+            Redis node {{ $labels.node }} of node set {{ $labels.node_set }} in namespace {{ $labels.namespace }} does not vote, and the other
+            Redis nodes are exactly a quorum. Locks keep working, but they stop if another Redis node fails. Repair this Redis node before you drain Kubernetes nodes
             or change the node set.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastnosparenode
       - alert: HoldfastNodeNotVoting
@@ -307,10 +307,10 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Node {{ $labels.node }} of {{ $labels.namespace }}/{{ $labels.node_set }} does not vote{{ with $labels.cluster }} in cluster {{ . }}{{ end }}
+          summary: Redis node {{ $labels.node }} of {{ $labels.namespace }}/{{ $labels.node_set }} does not vote{{ with $labels.cluster }} in cluster {{ . }}{{ end }}
           description: >-
-            Node {{ $labels.node }} of node set {{ $labels.node_set }} in namespace {{ $labels.namespace }} has not voted for 15 minutes.
-            Another node may still fail without harm. status.nodes of the RedisNodeSet says whether the node is unreachable or repeatedly
+            Redis node {{ $labels.node }} of node set {{ $labels.node_set }} in namespace {{ $labels.namespace }} has not voted for 15 minutes.
+            Another Redis node may still fail without harm. status.nodes of the RedisNodeSet says whether this Redis node is unreachable or repeatedly
             loses its data.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastnodenotvoting
       - alert: HoldfastMajorityOnOneMachine
@@ -321,11 +321,11 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The quorum of {{ $value }} node sets depends on one machine
+          summary: The quorum of {{ $value }} node sets depends on one Kubernetes node
           description: >-
-            For 30 minutes, one machine has run a majority of the nodes of a node set, and the operator could not move them apart. If this
-            machine fails, all holders of the set lose their locks. The condition NodesSpread of the RedisNodeSet names the machine and the
-            nodes, and says why they stay.
+            For 30 minutes, one Kubernetes node has run a majority of the Redis nodes of a node set, and the operator could not move them apart. If this
+            Kubernetes node fails, all holders of the set lose their locks. The condition NodesSpread of the RedisNodeSet names the Kubernetes node and the
+            Redis nodes, and says why they stay.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastmajorityononemachine
       - alert: HoldfastNodesExhausted
         expr: |-
@@ -336,7 +336,7 @@ groups:
           summary: The memory or the connections of the cluster's Redis are used up
           description: >-
             The namespace at fault may acquire no lock, and others depend on a small reserve. The condition CapacitySufficient of the
-            RedisNodeSet cluster names that namespace. Stop its application, or make the nodes larger.
+            RedisNodeSet cluster names that namespace. Stop its application, or make the Redis nodes larger.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastnodesexhausted
       - alert: HoldfastClockRecovery
         expr: |-
@@ -344,10 +344,10 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Node {{ $labels.node }} of {{ $labels.namespace }}/{{ $labels.node_set }} votes again after the loss of a majority
+          summary: Redis node {{ $labels.node }} of {{ $labels.namespace }}/{{ $labels.node_set }} votes again after the loss of a majority
           description: >-
-            Node {{ $labels.node }} of node set {{ $labels.node_set }} in namespace {{ $labels.namespace }} votes again after a majority of
-            nodes had lost their data or were unreachable. Locks stayed exclusive, but fencing tokens rise only if the wall clocks were
+            Redis node {{ $labels.node }} of node set {{ $labels.node_set }} in namespace {{ $labels.namespace }} votes again after a majority of
+            Redis nodes had lost their data or were unreachable. Locks stayed exclusive, but fencing tokens rise only if the wall clocks were
             right. Find out why a majority failed at once, and compare the tokens if a clock was wrong.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastclockrecovery
       - alert: HoldfastPodConditionsFail

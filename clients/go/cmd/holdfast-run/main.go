@@ -148,7 +148,7 @@ func parse(arguments []string) (o options, err error) {
 	case o.noWait && o.keepFor != nil:
 		return o, errors.New("--keep-for waits until the work is done, so it excludes --no-wait; remove one of them")
 	case o.grace < 0 || o.grace > longestGrace:
-		return o, errors.New("--grace must be from 0s to 6s, because a sidecar promises 10s at most")
+		return o, errors.New("--grace must be from 0s to 6s, because a sidecar gives a validity of 10s at most")
 	}
 	o.once = o.once || o.noWait // After an interrupted run, exitHeld would claim that the program has not started.
 	o.command = flags.Args()[2:]

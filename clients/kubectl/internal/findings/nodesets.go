@@ -23,7 +23,7 @@ func (r *Report) checkNodeSets() {
 		}
 	}
 	if len(well) > 0 {
-		r.add(OK, "nodes", "all nodes vote in "+text.Some(well), "")
+		r.add(OK, "nodes", "all Redis nodes vote in "+text.Some(well), "")
 	}
 }
 
@@ -32,8 +32,8 @@ func (r *Report) checkNodeSet(set cluster.NodeSet) {
 		r.ofSet[set.String()] = r.addAboutSet(Fault, set, why)
 	}
 	if len(set.Spec.External.Clusters) > 0 && !set.IsDurable() {
-		f := r.addAboutSet(Remark, set, "it is not durable, so while a cluster is lost, one restart of another node can stop all its locks")
-		f.Next = "Make a new set with external.durable: true, or with storage if operators run all nodes; see docs/clusters.md"
+		f := r.addAboutSet(Remark, set, "the node set is not durable, so while a cluster is lost, one restart of another Redis node can stop all its locks")
+		f.Next = "Make a new set with external.durable: true, or with storage if operators run all Redis nodes; see docs/clusters.md"
 	}
 	for _, kind := range []string{"NodesSpread", "UpToDate", "CapacitySufficient"} {
 		switch condition := set.Condition(kind); {
@@ -60,7 +60,7 @@ func missingVotes(set cluster.NodeSet) (why string) {
 	case ready.Status != "True":
 		say(cmp.Or(ready.Message, "it is not Ready"))
 	case votes.Status != "True":
-		say(cmp.Or(votes.Message, "not all nodes vote"))
+		say(cmp.Or(votes.Message, "not all Redis nodes vote"))
 	}
 	if local := set.Condition("LocalNodeReady"); local.Status == "False" {
 		say(local.Message)

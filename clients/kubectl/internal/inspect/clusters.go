@@ -11,7 +11,7 @@ import (
 
 func printClusters(out io.Writer, lock cluster.Lock) {
 	if len(lock.Status.Clusters) == 0 {
-		text.Linef(out, "  This is cluster %s. The others are unknown, because too few nodes answer.", lock.Status.Cluster)
+		text.Linef(out, "  This is cluster %s. The others are unknown, because too few Redis nodes answer.", lock.Status.Cluster)
 	} else {
 		text.Table(out, "  ", clusterRows(lock))
 	}

@@ -42,7 +42,7 @@ func (v view) printDetails(api cluster.API, lock cluster.Lock) {
 	turns, err := turnsOf(api, lock)
 	if err != nil {
 		fmt.Fprintln(out)
-		text.Linef(out, "  Earlier turns are missing: %v", err)
+		text.Linef(out, "  Earlier terms are missing: %v", err)
 	} else if len(turns) > 0 && lock.IsShards() {
 		moves := rules.Moves(turns)
 		fmt.Fprintln(out)

@@ -65,7 +65,7 @@ func (c reader) one(ctx context.Context, arguments []string) error {
 	}
 	pods = slices.DeleteFunc(pods, func(pod cluster.Pod) bool { return !pod.SidecarRuns() })
 	if len(pods) == 0 {
-		return fmt.Errorf("no sidecar of %s runs, so none can ask the nodes; see kubectl holdfast status %v", lock.Metadata.Name, lock)
+		return fmt.Errorf("no sidecar of %s runs, so none can ask the Redis nodes; see kubectl holdfast status %v", lock.Metadata.Name, lock)
 	}
 	key := arguments[1]
 	var failures []string
@@ -106,7 +106,7 @@ func (s slot) describe(lock cluster.Lock, now time.Time) string {
 	case !s.Held:
 		return "nobody holds it"
 	case s.Holder == nil:
-		return "a pod holds it, but the nodes do not agree which"
+		return "a pod holds it, but the Redis nodes do not agree which pod"
 	}
 	sentence := s.Holder.Pod + " holds it"
 	if name := s.Holder.Cluster; name != "" && name == lock.Status.Cluster {

@@ -79,7 +79,7 @@ func (a assessed) pausedElsewhere() Assessment {
 }
 
 func (a assessed) blind() Assessment {
-	const why = "the operator does not read a quorum of the nodes, so a pod of another cluster may hold it"
+	const why = "the operator does not read a quorum of the Redis nodes, so a pod of another cluster may hold the lock"
 	if a.now.Sub(a.Lock.Condition("StandbyReady").LastTransitionTime) < timeToStart {
 		return Assessment{Group: Idle, Why: why}
 	}
@@ -90,7 +90,7 @@ func (a assessed) blind() Assessment {
 func (a assessed) wantedElsewhere(isOverdue bool) Assessment {
 	where := Clusters(a.Lock.OtherCandidates())
 	if isOverdue {
-		return Assessment{Group: NeedsYou, Why: "pods of " + where + " campaign, but none acquires it; look there", Next: a.describe()}
+		return Assessment{Group: NeedsYou, Why: "pods of " + where + " campaign, but none acquires the lock; run kubectl holdfast why with the context of such a cluster", Next: a.describe()}
 	}
 	return Assessment{Group: Idle, Why: "a pod of " + where + " is about to acquire it"}
 }

@@ -100,7 +100,7 @@ func (j judged) verdict() Verdict {
 	}
 	switch sidecar := pod.SidecarStatus().State; {
 	case pod.Spec.NodeName == "":
-		return j.notYet(with("the pod has no machine", pod.Condition("PodScheduled").Message), j.describe())
+		return j.notYet(with("the pod has no Kubernetes node", pod.Condition("PodScheduled").Message), j.describe())
 	case j.pod.HasLostItsMachine():
 		return cannot(j.lostMachine())
 	case sidecar.CannotStart():
@@ -263,7 +263,7 @@ func (j judged) failure(container cluster.ContainerStatus, subject string) (faul
 }
 
 func (j judged) lostMachine() (fault, next string) {
-	return "its machine " + j.pod.Spec.NodeName + " does not answer", "kubectl describe node " + j.pod.Spec.NodeName
+	return "its Kubernetes node " + j.pod.Spec.NodeName + " does not answer", "kubectl describe node " + j.pod.Spec.NodeName
 }
 
 // notYet is a fault only in a pod that has had the time to start.

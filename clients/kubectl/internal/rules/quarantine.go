@@ -29,7 +29,7 @@ func LongQuarantine(lock cluster.Lock, set *cluster.NodeSet) (why, next string) 
 	if quarantine <= longQuarantine {
 		return "", ""
 	}
-	return "it keeps the quarantine of its namespace at " + quarantine.String() + ", so two Redis restarts can stop all locks there for so long", next
+	return "this lock keeps the quarantine of its namespace at " + quarantine.String() + ", so two Redis restarts can stop all locks of the namespace for that long", next
 }
 
 // durationOf is 0 for a field that is not set.

@@ -145,7 +145,7 @@ func (c *handOver) run(ctx context.Context, typed, wanted string) error {
 		return fmt.Errorf("%s cannot be asked to hand over: %w", holder.Metadata.Name, err)
 	}
 	defer removeRequest(out, api, holder, name)
-	text.Linef(out, "%s hands %s over to %s. It keeps the lock until its last promise to the application ends.", holder.Metadata.Name, name, next)
+	text.Linef(out, "%s hands %s over to %s. The holder keeps the lock until the validity that its application was given ends.", holder.Metadata.Name, name, next)
 	if warning := warning(order, chosen, append(able, holder)); warning != "" {
 		text.Linef(out, "!! %s", warning)
 	}

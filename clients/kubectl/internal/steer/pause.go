@@ -132,7 +132,7 @@ func (c *suspension) resume(ctx context.Context, typed string) error {
 		if err := pausedElsewhere(lock); err != nil {
 			return err
 		} else if lock.IsBlind() {
-			return fmt.Errorf("this cluster does not pause %s, and too few nodes answer to say whether another does; see kubectl holdfast status %v", name, lock)
+			return fmt.Errorf("this cluster does not pause %s, and too few Redis nodes answer to say whether another cluster does; see kubectl holdfast status %v", name, lock)
 		}
 		text.Linef(out, "%s is not paused.", name)
 		return nil
@@ -162,7 +162,7 @@ func (c *suspension) resume(ctx context.Context, typed string) error {
 		case now.Condition("Suspended").Type != "":
 			return errors.New("the operator has not ended the pause: " + text.Line(now.Condition("Suspended").Message))
 		case now.IsBlind():
-			return errors.New("the operator does not read a quorum of the nodes")
+			return errors.New("the operator does not read a quorum of the Redis nodes")
 		case now.Status.Candidates > 0 || len(now.OtherCandidates()) > 0:
 			return errors.New("the pause is over, but no pod has acquired the lock")
 		}

@@ -42,7 +42,7 @@ func warning(order rules.Succession, next cluster.Pod, standbys []cluster.Pod) s
 	name := next.Metadata.Name
 	switch better, cause := order.NextMove(next, standbys); {
 	case cause == rules.Cordon:
-		return fmt.Sprintf("%s runs on %s, and the operator hands locks over from a cordoned machine.", name, next.Spec.NodeName)
+		return fmt.Sprintf("%s runs on %s, and the operator hands locks over from a cordoned Kubernetes node.", name, next.Spec.NodeName)
 	case cause == rules.Rollout:
 		return fmt.Sprintf("%s has an old revision, so the operator moves the lock on, to a pod such as %s.", name, better.Metadata.Name)
 	case cause == rules.Preference:

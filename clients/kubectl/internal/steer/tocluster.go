@@ -43,7 +43,7 @@ func (c *handOver) moveToCluster(ctx context.Context, api cluster.API, s *survey
 		}
 		defer removeRequest(out, api, local[0], name)
 	}
-	text.Linef(out, "%s hands %s over to cluster %s. It keeps the lock until its last promise to the application ends.", holderNames(lock), name, c.toCluster)
+	text.Linef(out, "%s hands %s over to cluster %s. The holder keeps the lock until the validity that its application was given ends.", holderNames(lock), name, c.toCluster)
 	var now cluster.Lock
 	err := c.until(ctx, c.Clock, func() (err error) {
 		if now, err = reread(api, lock); err != nil {
@@ -71,7 +71,7 @@ func (c *handOver) allowsMove(lock cluster.Lock, local []cluster.Pod) error {
 	case !lock.IsShared():
 		return fmt.Errorf("no clusters share %s; that needs a RedisNodeSet with external.clusters, and clusterName in the chart; see docs/clusters.md", name)
 	case len(clusters) == 0:
-		return fmt.Errorf("the operator does not read a quorum of the nodes of %s; see kubectl holdfast status %v", name, lock)
+		return fmt.Errorf("the operator does not read a quorum of the Redis nodes of %s; see kubectl holdfast status %v", name, lock)
 	case index < 0:
 		return fmt.Errorf("%s has no cluster %q%s", name, c.toCluster, text.Line(text.Hint(c.toCluster, clusters)))
 	case len(lock.Holders()) == 0:

@@ -134,7 +134,7 @@ func (u *upgrade) checkImages(ctx context.Context, pods []cluster.Pod) error {
 	return first(inParallel(ctx, checksAtOnce, checks, func(ctx context.Context, c check) error {
 		resumes, err := u.runCheck(ctx, c)
 		if err != nil {
-			return fmt.Errorf("%s does not start in namespace %s on machine %s: %w\n"+
+			return fmt.Errorf("%s does not start in namespace %s on Kubernetes node %s: %w\n"+
 				"Correct the image, its pull secret or what refuses the pod. If you know that the image starts, use --skip-image-check",
 				c.image, c.beside.Metadata.Namespace, c.beside.Spec.NodeName, err)
 		}
@@ -169,7 +169,7 @@ func (u *upgrade) runCheck(ctx context.Context, c check) (resumes bool, err erro
 	err = u.until(ctx, func() error {
 		now, err := u.api.Reread(pod)
 		if errors.Is(err, cluster.ErrGone) {
-			return final{errors.New("something has deleted the pod that tried it")}
+			return final{errors.New("something has deleted the pod that tried the image")}
 		} else if err == nil {
 			resumes, err = verdict(now)
 		}

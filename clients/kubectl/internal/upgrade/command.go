@@ -37,9 +37,9 @@ func Command(session *cli.Session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "upgrade [-n NAMESPACE | -A] [-l SELECTOR]",
 		Short: "Give running pods another sidecar, and restart no application",
-		Long: `Gives running pods another sidecar, and restarts no application. It first proves that the image starts on each machine.
-Then it changes one pod of a workload at a time, holders last. If a pod does not recover, it gets its old image back,
-and the command stops. You can run it again at any time.
+		Long: `Gives running pods another sidecar, and restarts no application. It first proves that the image starts on each
+Kubernetes node. Then it changes one pod of a workload at a time, holders last. If a pod does not recover, that pod gets
+its old image back, and the command stops. You can run it again at any time.
 
 Exit codes: 0 all pods have the image; 1 it failed or was interrupted; 3 it skipped pods.`,
 		Args:              cli.Operands(0, 0),

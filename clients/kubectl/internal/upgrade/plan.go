@@ -150,7 +150,7 @@ func (r planner) decide(m *member, members []*member, locks []cluster.Lock) step
 	case !m.SidecarRuns() || !m.SidecarStatus().Started:
 		return skipped(m, "it is starting; run this again when it runs")
 	case isBefore(r.kubelets[m.Spec.NodeName], firstKubelet):
-		return skipped(m, fmt.Sprintf("its machine has Kubernetes %s, and this needs 1.%d; %s",
+		return skipped(m, fmt.Sprintf("its Kubernetes node has version %s, and an upgrade in place needs 1.%d; %s",
 			r.kubelets[m.Spec.NodeName], firstKubelet, recreate(m.Pod)))
 	}
 	return r.decideForRunning(m, members, locks)

@@ -171,7 +171,7 @@ func TestPlan(t *testing.T) {
 		"an old kubelet would ignore the patch": {
 			rules: planner{kubelets: map[string]string{"node1": "v1.31.9-eks-1", "node2": "v1.32.0"}},
 			pods:  pods{pod("a-1", "plain"), pod("a-2", "plain", on("node2"))},
-			want:  []string{"SKIP a-1: its machine has Kubernetes v1.31.9-eks-1, and this needs 1.32; " + rollOut, "a-2: restart its sidecar"},
+			want:  []string{"SKIP a-1: its Kubernetes node has version v1.31.9-eks-1, and an upgrade in place needs 1.32; " + rollOut, "a-2: restart its sidecar"},
 		},
 		"a pod whose state is unknown is skipped": {
 			pods: pods{pod("a-1", "deleted"), pod("a-2", "plain", func(p *cluster.Pod) { p.Status.Conditions = nil })},

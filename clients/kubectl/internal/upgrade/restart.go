@@ -56,7 +56,7 @@ func adviceAfterLoss(pod cluster.Pod) string {
 	if pod.StartsWhenHeld() {
 		return "Its application may run WITHOUT THE LOCK: delete the pod now"
 	}
-	return "Unless maxHold or the application ended its turn, the sidecar was away for longer than leaseDuration"
+	return "Unless maxHold or the application ended the term, the sidecar was away for longer than leaseDuration"
 }
 
 // failure says why the new sidecar of a pod has failed, or is nil if it may still start.

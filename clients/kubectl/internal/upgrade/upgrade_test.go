@@ -126,7 +126,7 @@ func TestImageThatDoesNotStartChangesNoPod(t *testing.T) {
 	} {
 		f := holderAndFollower()
 		_, err := f.upgrade(background, options{image: name})
-		assertError(t, err, name+" does not start in namespace shop on machine node1", reason, "No pod was changed")
+		assertError(t, err, name+" does not start in namespace shop on Kubernetes node node1", reason, "No pod was changed")
 		assertLines(t, f.calls)
 		if len(f.checks) > 0 {
 			t.Errorf("checks left: %v", f.checks)

@@ -34,7 +34,7 @@ spec:
   validations:
     - expression: object.?spec.?nodeSet.hasValue() || object.metadata.?labels[?'holdfast.dev/nodes'].orValue('') == 'cluster'
       message: >-
-        this namespace has the label holdfast.dev/nodes=own, but the operator gave the lock no nodes; apply it again when
+        this namespace has the label holdfast.dev/nodes=own, but the operator gave the lock no Redis nodes; apply the lock again when
         the upgrade of Holdfast is complete (kubectl -n {{ $.Release.Namespace }} rollout status deployment/holdfast-operator)
       reason: Forbidden
   {{- else if eq $name "holdfast-lock-label" }}
@@ -83,8 +83,8 @@ spec:
         (oldObject == null && object.metadata.?labels[?'holdfast.dev/nodes'].orValue('') != 'cluster')
       messageExpression: >-
         'lock ' + object.metadata.name + " stays on the cluster's Redis, because " +
-        (oldObject == null ? 'its pods run there' : 'a lock never changes its nodes') +
-        "; to move it to this namespace's own nodes, scale its pods to zero, delete it and apply it again"
+        (oldObject == null ? 'its pods run there' : 'a lock never changes its Redis nodes') +
+        "; to move it to this namespace's own Redis nodes, scale its pods to zero, delete it and apply it again"
   {{- else }}
   # Without its nodes, a lock stops until all its pods are gone. That gives no second holder, so the policy may fail open.
   failurePolicy: Ignore

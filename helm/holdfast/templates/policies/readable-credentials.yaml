@@ -33,7 +33,7 @@ spec:
         authorizer.group('').resource('secrets').namespace(request.namespace)
           .name(object.spec.external.credentialsSecret).check('get').allowed()
       messageExpression: >-
-        'the operator would log in to these nodes with Secret ' + object.spec.external.credentialsSecret +
+        'the operator would log in to these Redis nodes with Secret ' + object.spec.external.credentialsSecret +
         ', which you may not read; you need the right to get that Secret'
       reason: Forbidden
     # The operator opens such a node to other clusters, and the author chooses the annotations of its Service.
@@ -45,7 +45,7 @@ spec:
     - expression: >-
         !has(object.spec.external.nodes) || object.spec.external.nodes.all(name, !object.spec.external.nodes[name].run) ||
         authorizer.group('networking.k8s.io').resource('networkpolicies').namespace(request.namespace).check('create').allowed()
-      message: the operator would open a node to all networks; you need the right to create NetworkPolicies
+      message: the operator would open a Redis node to all networks; you need the right to create NetworkPolicies
       reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1

@@ -70,7 +70,7 @@ function clusters({ here, clusters: all, faults = [], pendingHandOver }, view) {
     { key: "clusters" },
     rows.length > 0
       ? table("clusters", ["Cluster", "Candidates", "State", h("span", { class: "spoken" }, "Command")], rows)
-      : h("p", { class: "soft" }, `This is cluster ${here}. The others are unknown, because too few nodes answer.`),
+      : h("p", { class: "soft" }, `This is cluster ${here}. The others are unknown, because too few Redis nodes answer.`),
     faults.map((fault) => h("p", { class: "bad" }, fault)),
     pendingHandOver !== undefined && h("p", { class: "soft" }, withDetail("Hand-over", pendingHandOver)),
   );

@@ -48,8 +48,8 @@ export function lockWithPods(key, { turns = [], pods = turns.map(([pod]) => pod)
       transitions: history.length,
       conditions: [
         ...conditions,
-        { type: "Ready", status: "True", reason: "Ready", message: "3 of 3 nodes vote" },
-        { type: "NodeSetReady", status: "True", message: "3 of 3 nodes vote" },
+        { type: "Ready", status: "True", reason: "Ready", message: "3 of 3 Redis nodes vote" },
+        { type: "NodeSetReady", status: "True", message: "3 of 3 Redis nodes vote" },
         {
           type: "Held",
           status: holders.length > 0 ? "True" : "False",

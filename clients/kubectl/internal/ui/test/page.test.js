@@ -225,7 +225,7 @@ test("300 locks show, follow a change, and can be narrowed down", async () => {
   assert.equal(api.watches.size, 2);
 
   api.put(
-    lockWithPods("travel/scheduler-us", { conditions: [{ type: "Ready", status: "False", message: "1 of 3 nodes vote" }] }),
+    lockWithPods("travel/scheduler-us", { conditions: [{ type: "Ready", status: "False", message: "1 of 3 Redis nodes vote" }] }),
   );
   await tab.shows("#groups .bad", ["4 need you"]);
   await tab.click("#groups .bad");

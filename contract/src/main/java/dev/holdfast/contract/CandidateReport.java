@@ -85,12 +85,12 @@ public record CandidateReport(Cause cause, String message) {
     }
 
     public static CandidateReport starting() {
-        return new CandidateReport(Cause.STARTING, "starting: no quorum of nodes has answered yet");
+        return new CandidateReport(Cause.STARTING, "starting: no quorum of Redis nodes has answered yet");
     }
 
     public static CandidateReport noQuorum(long voting, int nodes, int needed) {
         return new CandidateReport(
-                Cause.NO_QUORUM, "no quorum: " + voting + " of " + nodes + " nodes, " + needed + " needed");
+                Cause.NO_QUORUM, "no quorum: " + voting + " of " + nodes + " Redis nodes vote, " + needed + " needed");
     }
 
     public static CandidateReport stopping() {

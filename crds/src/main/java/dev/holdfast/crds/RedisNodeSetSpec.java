@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
         message = "external cannot be added or removed; make a new node set")
 @ValidationRule(
         value = "!has(self.external) || !has(self.storage) || " + RedisNodeSetSpec.RUNS_ANY,
-        message = "external nodes bring their own storage; remove storage")
+        message = "external Redis nodes bring their own storage; remove storage")
 @ValidationRule(
         value = "!has(self.external) || !has(self.external.durable) || !self.external.durable || has(self.storage) || !"
                 + RedisNodeSetSpec.RUNS_ANY,
@@ -280,7 +280,7 @@ public record RedisNodeSetSpec(
             message = "endpoints and nodes cannot replace each other; make a new node set")
     @ValidationRule(
             value = "!has(self.nodes) || has(self.clusters)",
-            message = "nodes needs clusters; list the clusters whose pods use the locks")
+            message = "external.nodes needs external.clusters; list the clusters whose pods use the locks")
     @ValidationRule(
             value = "has(self.credentialsSecret) || !" + External.RUNS_ANY,
             message =
@@ -369,14 +369,14 @@ public record RedisNodeSetSpec(
                     "Instead of endpoints: 1, 3, 5, 7 or 9 Redis nodes, each under the clusterName of its"
                             + " cluster. Each must be a separate server. If you set nodes, also set clusters.")
             @Size(min = 1, max = 9)
-            @ValidationRule(value = "size(self) in [1, 3, 5, 7, 9]", message = "list 1, 3, 5, 7 or 9 nodes")
+            @ValidationRule(value = "size(self) in [1, 3, 5, 7, 9]", message = "list 1, 3, 5, 7 or 9 Redis nodes")
             @ValidationRule(
                     value = "self.all(name, name.matches('^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$'))",
                     message =
-                            "a node has its cluster's name: at most 63 lower-case letters, digits and, between them, '-'")
+                            "a Redis node has the name of its cluster: at most 63 lower-case letters, digits and, between them, '-'")
             @ValidationRule(
                     value = "size(self) == size(oldSelf) && self.all(name, name in oldSelf)",
-                    message = "the names of nodes never change; make a new node set")
+                    message = "the names of Redis nodes never change; make a new node set")
             @ValidationRule(
                     value = "self.all(a, self.exists_one(b, self[a].address == self[b].address))",
                     message = "an address is listed twice; each Redis node must be a separate server")

@@ -157,7 +157,7 @@ final class Demo {
         var calm = lease.plusSeconds(1);
         Program.pause(calm);
         requireUnmoved(holder, seen);
-        screen.done(holder.pod() + " still holds after " + Screen.seconds(calm) + ", on the other nodes");
+        screen.done(holder.pod() + " still holds after " + Screen.seconds(calm) + ", on the other Redis nodes");
         screen.step("start it again, empty");
         var startedAt = System.nanoTime();
         node.start();
@@ -183,7 +183,7 @@ final class Demo {
                     < cluster.nodes().size()) {
                 require(
                         since(startedAt, System.nanoTime()).compareTo(patience) < 0,
-                        "the restarted node does not vote again");
+                        "the restarted Redis node does not vote again");
                 Program.pause(Duration.ofMillis(50));
             }
         } catch (IOException e) {

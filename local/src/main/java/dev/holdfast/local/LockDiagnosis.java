@@ -261,7 +261,7 @@ final class LockDiagnosis {
     }
 
     private String votes() {
-        return answers.isEmpty() ? "no sidecar answers" : voting() + " of " + nodes + " nodes vote";
+        return answers.isEmpty() ? "no sidecar answers" : voting() + " of " + nodes + " Redis nodes vote";
     }
 
     /** Writes the time until now with one unit, rounded down. */

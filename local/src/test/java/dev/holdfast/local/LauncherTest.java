@@ -210,7 +210,12 @@ class LauncherTest {
                 .start();
         try {
             awaitTexts(
-                    shown, "default/payments", "1 fine", "vanished", "3 of 3 nodes vote, 2 needed", "Acquired 2 times");
+                    shown,
+                    "default/payments",
+                    "1 fine",
+                    "vanished",
+                    "3 of 3 Redis nodes vote, 2 needed",
+                    "Acquired 2 times");
 
             new SidecarApi(port).resign("payments", START);
 

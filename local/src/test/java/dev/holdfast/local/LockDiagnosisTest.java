@@ -34,7 +34,7 @@ class LockDiagnosisTest {
         holders: 2              |  0 | 0 dead           | needs-you | 1 slot without a holder; 1 of 2 pods: its sidecar has not started | holds cannot
         lockDelay: 5s           | 24 | Following        | idle      | a pod is about to acquire it        | ready
         lockDelay: 5s           | 26 | Following        | needs-you | pods campaign, but none acquires it | ready
-        lockDelay: 0s           |  0 | NoQuorum         | needs-you | 1 of 3 nodes vote                   | cannot
+        lockDelay: 0s           |  0 | NoQuorum         | needs-you | 1 of 3 Redis nodes vote                   | cannot
         lockDelay: 0s           |  0 | dead             | needs-you | no sidecar answers                  | cannot
         lockDelay: 0s           |  0 | Stopping         | idle      | no pod uses it now                  | ended
         suspend: true           | 120 | Following       | idle      | paused for 2 min                    | paused

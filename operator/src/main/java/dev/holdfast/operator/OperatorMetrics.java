@@ -53,7 +53,7 @@ final class OperatorMetrics {
     void showLoops(Supplier<@Nullable Reconciliation> newest) {
         count(
                 "holdfast.crowded.node.sets",
-                "Node sets with a majority on one machine",
+                "Node sets with a majority of their Redis nodes on one Kubernetes node",
                 newest,
                 loops -> loops.setReconciler.crowdedSets());
         count(

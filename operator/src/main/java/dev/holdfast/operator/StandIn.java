@@ -84,7 +84,8 @@ final class StandIn implements AutoCloseable {
     private void sweepFor(Duration time) throws InterruptedException {
         HolderSweep running = sweep;
         if (running == null) {
-            log.info("no leader shows the holders of locks; this replica does so meanwhile");
+            log.info(
+                    "no leading replica of the operator shows the holders of locks, so this replica shows them meanwhile");
             running = sweeps.get();
             sweep = running;
         }

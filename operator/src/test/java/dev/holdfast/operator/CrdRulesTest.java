@@ -108,7 +108,7 @@ class CrdRulesTest {
                     resources: {limits: {memory: "1e400000000"}} | write amounts such as 100m for cpu and 128Mi for memory
                     resources: {requests: {memory: "1e-999999999"}} | write amounts such as 100m for cpu and 128Mi for memory
                     storage: {size: "1e-999999999"}       | size is an amount of bytes, such as 1Gi
-                    {storage: {size: 1Gi}, external: {endpoints: [a:1]}} | external nodes bring their own storage; remove storage
+                    {storage: {size: 1Gi}, external: {endpoints: [a:1]}} | external Redis nodes bring their own storage; remove storage
                     """)
     void theRefusalOfABadNodeSetSaysWhatToChange(String spec, String message, KubernetesClient client) {
         assertThatThrownBy(() -> apply(client, "RedisNodeSet", "bad", spec)).hasMessageContaining(message);
@@ -312,10 +312,10 @@ class CrdRulesTest {
     @CsvSource(delimiter = '|', quoteCharacter = '`', textBlock = """
                     external: {$} | write either endpoints or nodes
                     external: {$, endpoints: [a:1], nodes: {fra: {address: a:1}}} | write either endpoints or nodes
-                    external: {nodes: {fra: {address: a:1}}} | nodes needs clusters
-                    external: {$, nodes: {}} | list 1, 3, 5, 7 or 9 nodes
-                    external: {$, nodes: {fra: {address: a:1}, dub: {address: b:1}}} | list 1, 3, 5, 7 or 9 nodes
-                    external: {$, nodes: {Fra: {address: a:1}}} | a node has its cluster's name
+                    external: {nodes: {fra: {address: a:1}}} | external.nodes needs external.clusters
+                    external: {$, nodes: {}} | list 1, 3, 5, 7 or 9 Redis nodes
+                    external: {$, nodes: {fra: {address: a:1}, dub: {address: b:1}}} | list 1, 3, 5, 7 or 9 Redis nodes
+                    external: {$, nodes: {Fra: {address: a:1}}} | a Redis node has the name of its cluster
                     external: {$, nodes: {a: {address: a:1}, b: {address: b:1}, c: {address: a:1}}} | an address is listed twice
                     external: {$, nodes: {fra: {run: true}}} | address: Required value
                     external: {$, nodes: {fra: {address: "rediss://a:1"}}} | set external.tls to Enabled
@@ -341,8 +341,8 @@ class CrdRulesTest {
 
     @ParameterizedTest
     @CsvSource(delimiter = '|', textBlock = """
-                    nodes: {fra: {address: a:1}} | nodes: {dub: {address: a:1}} | the names of nodes never change
-                    nodes: {fra: {address: a:1}} | nodes: {fra: {address: a:1}, g: {address: b:1}, h: {address: c:1}} | the names of nodes never change
+                    nodes: {fra: {address: a:1}} | nodes: {dub: {address: a:1}} | the names of Redis nodes never change
+                    nodes: {fra: {address: a:1}} | nodes: {fra: {address: a:1}, g: {address: b:1}, h: {address: c:1}} | the names of Redis nodes never change
                     nodes: {fra: {address: a:1}} | nodes: {fra: {address: b:1}} | an address never changes
                     nodes: {fra: {address: a:1}} | nodes: {fra: {address: a:1, run: true}} | run never changes
                     nodes: {fra: {address: a:1, run: true}} | nodes: {fra: {address: a:1}} | run never changes

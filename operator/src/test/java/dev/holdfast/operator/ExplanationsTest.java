@@ -103,8 +103,8 @@ class ExplanationsTest {
         namespace.awaitLock("payments", "Ready", "NodesUnreachable");
         assertThat(namespace.lockCondition("payments", "Ready").getMessage())
                 .isEqualTo(
-                        "the nodes vote, but no sidecar of this lock reaches a quorum of them; a NetworkPolicy may block"
-                                + " egress from its pods to the cluster's DNS or to port 6379 of the Services holdfast-default-0,"
+                        "the Redis nodes vote, but no sidecar of this lock reaches a quorum of them; a NetworkPolicy may block"
+                                + " egress from the lock's pods to the cluster's DNS or to port 6379 of the Services holdfast-default-0,"
                                 + " holdfast-default-1, holdfast-default-2 in namespace " + namespace.name());
         assertThat(namespace.lockCondition("payments", "NodeSetReady").getStatus())
                 .isEqualTo("True");

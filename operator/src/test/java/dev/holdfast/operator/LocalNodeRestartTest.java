@@ -132,11 +132,11 @@ class LocalNodeRestartTest {
         RestartTurn ofFra = new RestartTurn(set(), "fra");
         servers.get(1).end();
         runOutdatedPod();
-        awaitWaiting("until node dub votes again");
+        awaitWaiting("until Redis node dub votes again");
 
         assertThat(ofFra.take()).isTrue();
         servers.get(1).restart();
-        awaitWaiting("until another cluster has replaced its node");
+        awaitWaiting("until another cluster has replaced its Redis node");
         // The witness has withdrawn from the node that was away.
         await().atMost(SOON).until(() -> turnOn(ports.get(1)) == null);
 
@@ -156,7 +156,7 @@ class LocalNodeRestartTest {
         holdALock();
         servers.getFirst().end();
         runOutdatedPod();
-        awaitWaiting("until node ams votes again");
+        awaitWaiting("until Redis node ams votes again");
 
         login.write(authority, Map.of("password", "another"));
         awaitNewTemplate(2);

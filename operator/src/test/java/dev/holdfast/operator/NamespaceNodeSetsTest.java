@@ -168,7 +168,7 @@ class NamespaceNodeSetsTest {
     void allNamespacesLockOnSharedNodes() throws Exception {
         Ready answer = provide(shop);
         assertThat(answer.quorum()).isTrue();
-        assertThat(answer.summary()).isEqualTo("3 of 3 nodes vote");
+        assertThat(answer.summary()).isEqualTo("3 of 3 Redis nodes vote");
         assertThat(provide(shop)).isEqualTo(answer);
         assertThat(provide(bank).nodes().uid()).isNotEqualTo(answer.nodes().uid());
 
@@ -408,7 +408,7 @@ class NamespaceNodeSetsTest {
 
         operator.awaitNodeSet("cluster", "AllNodesVoting", "SomeDoNotVote");
         operator.awaitNodeSet("cluster", "AllNodesVoting", "AllVote");
-        assertThat(provide(shop).summary()).isEqualTo("3 of 3 nodes vote");
+        assertThat(provide(shop).summary()).isEqualTo("3 of 3 Redis nodes vote");
     }
 
     /** The disruption budget counts pods that are Ready, so it keeps the other nodes while one has no vote. */
@@ -449,7 +449,8 @@ class NamespaceNodeSetsTest {
         assertThat(new SharedNodes(nodes).delete(uid)).hasSize(3).allMatch(Outcome.Done.class::isInstance);
         reconcile();
 
-        await().atMost(SOON).until(() -> provide(shop).summary(), summary -> summary.startsWith("0 of 3 nodes vote"));
+        await().atMost(SOON)
+                .until(() -> provide(shop).summary(), summary -> summary.startsWith("0 of 3 Redis nodes vote"));
         Callable<Boolean> allVote = () -> operator.nodeSetCondition("cluster", "AllNodesVoting")
                 .getReason()
                 .equals("AllVote");
@@ -466,7 +467,7 @@ class NamespaceNodeSetsTest {
         Ready answer = provide(shop);
 
         assertThat(answer.quorum()).isTrue();
-        assertThat(answer.summary()).isEqualTo("2 of 3 nodes vote");
+        assertThat(answer.summary()).isEqualTo("2 of 3 Redis nodes vote");
         redis.stop(NODES.getLast());
         assertThat(loops.namespaces.provide(bank.name()))
                 .isInstanceOfSatisfying(
@@ -654,7 +655,7 @@ class NamespaceNodeSetsTest {
         await().atMost(SOON).until(() -> !users().contains(shop.name()));
 
         assertThat(users()).contains(bank.name());
-        assertThat(provide(bank).summary()).isEqualTo("3 of 3 nodes vote");
+        assertThat(provide(bank).summary()).isEqualTo("3 of 3 Redis nodes vote");
     }
 
     /** A pod that the operator cannot reach may still renew its lock there. */

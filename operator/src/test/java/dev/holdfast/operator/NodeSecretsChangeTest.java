@@ -235,7 +235,7 @@ class NodeSecretsChangeTest {
                 .until(() -> namespace
                         .nodeSetCondition("default", "UpToDate")
                         .getMessage()
-                        .contains("all sidecars have the nodes' new secrets"));
+                        .contains("all sidecars have the new secrets of the Redis nodes"));
         // There are no pods to replace, but the message names the next node.
         await().atMost(SOON)
                 .until(() -> namespace

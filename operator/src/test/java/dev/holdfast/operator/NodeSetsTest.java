@@ -223,7 +223,7 @@ class NodeSetsTest {
         namespace.awaitLock("payments", "Ready", "NodeSetReplaced");
         assertThat(namespace.configuration("payments")).isNull();
         assertThat(namespace.lockCondition("payments", "Ready").getMessage())
-                .startsWith("pods still use the old nodes")
+                .startsWith("pods still use the old Redis nodes")
                 .contains("to move it to RedisNodeSet \"archive\"; Service refused: ");
     }
 

@@ -58,8 +58,9 @@ class NodeSpreadTest {
     void aNodeMovesWhenAMachineIsFreeAndTheSetCanSpareItsVote() {
         crowd("{}");
         assertThat(message())
-                .isEqualTo("machine a runs holdfast-data-0, holdfast-data-1; the loss of one machine stops all locks;"
-                        + " no other machine can take a node; add or uncordon one");
+                .isEqualTo(
+                        "Kubernetes node a runs holdfast-data-0, holdfast-data-1; the loss of one Kubernetes node stops all locks;"
+                                + " no other Kubernetes node can take a Redis node; add or uncordon a Kubernetes node");
 
         machines.allowEvictions("data", 0);
         reconcile();
@@ -81,8 +82,9 @@ class NodeSpreadTest {
         assertThat(namespace.list(Event.class))
                 .filteredOn(event -> event.getReason().equals("MovingNode"))
                 .extracting(Event::getMessage)
-                .containsExactly("machine a runs holdfast-data-0, holdfast-data-1; the operator evicts the pod of"
-                        + " holdfast-data-1, because another machine can take it");
+                .containsExactly(
+                        "Kubernetes node a runs holdfast-data-0, holdfast-data-1; the operator evicts the pod of"
+                                + " holdfast-data-1, because another Kubernetes node can take it");
         namespace.awaitNodeSet("data", "NodesSpread", "NotScheduled");
 
         machines.place(SECOND, "c");
@@ -117,7 +119,7 @@ class NodeSpreadTest {
         reconcile();
         assertThat(message())
                 .endsWith(
-                        "given up after 5 moves; make room on another machine, then delete the pod holdfast-data-1-0");
+                        "given up after 5 moves; make room on another Kubernetes node, then delete the pod holdfast-data-1-0");
         assertThat(evictions()).isEmpty();
 
         machines.place(SECOND, "c");
@@ -134,7 +136,7 @@ class NodeSpreadTest {
                         + "[{key: kubernetes.io/hostname, operator: In, values: [a, d]}]}]}}");
         machines.change("c", "{}");
         reconcile();
-        assertThat(message()).contains("their volumes cannot follow them");
+        assertThat(message()).contains("the volumes of these Redis nodes cannot follow them");
         assertThat(evictions()).isEmpty();
 
         machines.add("d");
@@ -164,8 +166,8 @@ class NodeSpreadTest {
         List.of(FIRST, SECOND).forEach(node -> machines.place(node, "b"));
         machines.place(THIRD, "c");
         namespace.awaitNodeSet("data", "NodesSpread", "SharedMachine");
-        awaitMessage("machine a runs holdfast-data-3, holdfast-data-4; machine b runs holdfast-data-0,"
-                + " holdfast-data-1; no other machine can take a node");
+        awaitMessage("Kubernetes node a runs holdfast-data-3, holdfast-data-4; Kubernetes node b runs holdfast-data-0,"
+                + " holdfast-data-1; no other Kubernetes node can take a Redis node");
     }
 
     /** With the hard rule, a node that restarts would find no machine. */
@@ -174,7 +176,7 @@ class NodeSpreadTest {
         crowd("{}");
 
         namespace.createNodeSet("data", "{scheduling: {spread: Required}}");
-        awaitMessage("spread: Required takes effect when each node has a machine of its own");
+        awaitMessage("spread: Required takes effect when each Redis node has a Kubernetes node of its own");
         assertThat(List.of(FIRST, SECOND, THIRD))
                 .allMatch(node -> machines.statefulSet(node).getMetadata().getGeneration() == 1);
 
@@ -226,7 +228,7 @@ class NodeSpreadTest {
         namespace.createNodeSet("data", spec);
         machines.run("data", "a", "a", "b");
         namespace.awaitNodeSet("data", "UpToDate", "AllReplaced");
-        awaitMessage("no other machine can take a node");
+        awaitMessage("no other Kubernetes node can take a Redis node");
         namespace.awaitNodeSet("data", "NodesSpread", "MajorityOnOneMachine");
     }
 

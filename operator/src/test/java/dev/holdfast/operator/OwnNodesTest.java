@@ -297,7 +297,7 @@ class OwnNodesTest {
 
             await().atMost(SOON)
                     .untilAsserted(() -> assertThatThrownBy(() -> nodesOfANewLock(team))
-                            .hasMessageContaining("apply it again when the upgrade of Holdfast is complete"));
+                            .hasMessageContaining("apply the lock again when the upgrade of Holdfast is complete"));
         } finally {
             editWebhooks(webhook -> webhook.getRules().getFirst().setScope("Namespaced"));
             awaitNewLocksOn(team, "own");

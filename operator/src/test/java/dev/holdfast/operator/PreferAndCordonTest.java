@@ -107,7 +107,7 @@ class PreferAndCordonTest {
 
         await().atMost(SOON).until(() -> pods.request("c").equals("100 d"));
         pods.handOver("c", "c", 200);
-        assertThat(pods.firstEnd()).isEqualTo("HandedOver: its machine was cordoned");
+        assertThat(pods.firstEnd()).isEqualTo("HandedOver: its Kubernetes node was cordoned");
         assertThat(pods.events("BetterPodDidNotAcquire"))
                 .singleElement()
                 .asString()

@@ -51,7 +51,7 @@ class SchedulerTest {
                             () -> namespace
                                     .nodeSetCondition("required", "NodesSpread")
                                     .getMessage(),
-                            "holdfast-required-2 has no machine yet; spread: Required needs a machine for each node"
+                            "holdfast-required-2 has no Kubernetes node yet; spread: Required needs a Kubernetes node for each Redis node"
                                     ::equals);
         }
     }

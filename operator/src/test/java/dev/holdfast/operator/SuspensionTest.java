@@ -205,7 +205,7 @@ class SuspensionTest {
         team.own.createLockOnCluster("late", "{nodeSet: own, leaseDuration: 3s, suspend: true}");
 
         team.own.awaitLock("late", "Suspended", "NoQuorum");
-        assertThat(suspended("late").getMessage()).contains("repair the nodes");
+        assertThat(suspended("late").getMessage()).contains("repair the Redis nodes");
     }
 
     private void loseAMajority(Redlock sidecar) throws Exception {

@@ -88,7 +88,7 @@ class TwoClustersTest {
         fra.shop.createLock("payments", PAYMENTS.formatted(""));
 
         awaitSet(fra, "eu", "ClustersAgree", "NotReached", "cluster dub has not reached " + addresses.getFirst());
-        awaitSet(fra, "eu", "Ready", "NoQuorum", "a new set starts when every cluster reaches every node");
+        awaitSet(fra, "eu", "Ready", "NoQuorum", "a new set starts when every cluster reaches every Redis node");
         awaitLock(fra, "payments", "Ready", "NodeSetStarting", "starts when cluster dub reaches it too");
         assertThat(fra.shop.configuration("payments")).isNull();
 
@@ -130,7 +130,12 @@ class TwoClustersTest {
         dub.pods.noteNodeSets("billing-0", "billing=old");
         fra.shop.createLock("billing", "{nodeSet: eu}");
 
-        awaitLock(fra, "billing", "Ready", "OtherNodesElsewhere", "cluster dub has a lock of this name on other nodes");
+        awaitLock(
+                fra,
+                "billing",
+                "Ready",
+                "OtherNodesElsewhere",
+                "cluster dub has a lock of this name on other Redis nodes");
 
         dub.deleteLock("billing");
         await().during(Duration.ofSeconds(5)).atMost(SOON).until(() -> fra.shop.configuration("billing") == null);

@@ -26,7 +26,7 @@ public sealed interface Acquisition {
     record NoQuorum(int votes, int needed, List<NodeFault> faults) implements Acquisition {
         @Override
         public String toString() {
-            return "no quorum: " + votes + " of " + needed + " needed nodes voted; " + faults;
+            return "no quorum: " + votes + " of " + needed + " needed Redis nodes voted; " + faults;
         }
     }
 

@@ -219,8 +219,8 @@ final class Quarantine {
         node.state(
                 State.QUARANTINED,
                 over
-                        ? "the quarantine is over; reading the tokens of the other nodes"
-                        : "in quarantine, as it may have lost its memory");
+                        ? "the quarantine is over; reading the tokens of the other Redis nodes"
+                        : "in quarantine, as it may have lost its data");
         if (rules.mayReadFloor(over) && !watch.floorRead) {
             readFloor(node, watch);
         }

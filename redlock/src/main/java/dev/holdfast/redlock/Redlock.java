@@ -98,7 +98,7 @@ public final class Redlock implements AutoCloseable {
             SafetyRules rules,
             List<String> clusters) {
         if (nodes.size() % 2 == 0 || nodes.size() > 9) {
-            throw new IllegalArgumentException(nodes.size() + " nodes; use 1, 3, 5, 7 or 9");
+            throw new IllegalArgumentException(nodes.size() + " Redis nodes; use 1, 3, 5, 7 or 9");
         }
         if (!HOLDER.matcher(holder).matches()) {
             throw new IllegalArgumentException(

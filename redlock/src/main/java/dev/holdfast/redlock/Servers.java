@@ -15,7 +15,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class Servers {
 
-    private static final String NOT_CONFIRMED = "no new connection has confirmed that its address still leads to it";
+    private static final String NOT_CONFIRMED =
+            "no new connection has confirmed that its address still leads to the same server";
 
     private final SafetyRules rules;
     private final long longestLease;

@@ -28,7 +28,7 @@ public final class Sights {
     static final String REPLACED =
             "another server has taken its place; stop this one, or let its address lead to the other one";
 
-    private static final String UNCONFIRMED = "another node does not record it as a member yet";
+    private static final String UNCONFIRMED = "another Redis node does not record this server as a member yet";
 
     static final String IN_USE = "another server has this place and was in use a moment ago; if this lasts, stop that"
             + " server, and check that the address leads to the same server everywhere";
@@ -59,10 +59,10 @@ public final class Sights {
             case Reply.Admitted _ when counted(place).isPresent() -> "";
             case Reply.Admitted _ -> voter(place).filter(this::isReplaced).isPresent() ? REPLACED : UNCONFIRMED;
             case Reply.Forgotten _ when isTaken(place) -> IN_USE;
-            case Reply.Forgotten _ when haveEnoughVoters() -> "in quarantine, as it may have lost its memory";
+            case Reply.Forgotten _ when haveEnoughVoters() -> "in quarantine, as it may have lost its data";
             case Reply.Forgotten _
-            when signature().isEmpty() -> "too few other nodes vote, so it waits until all nodes answer";
-            case Reply.Forgotten _ -> "in quarantine for twice maxLeaseDuration, as too few other nodes vote";
+            when signature().isEmpty() -> "too few other Redis nodes vote, so this one waits until all of them answer";
+            case Reply.Forgotten _ -> "in quarantine for twice maxLeaseDuration, as too few other Redis nodes vote";
             case Reply.NoVote(var reason) -> reason;
             case Reply.Unreachable(var reason) -> reason;
             default -> throw new IllegalStateException("not a status: " + at(place));

@@ -42,7 +42,7 @@ final class PreferenceRank {
             log.atWarn()
                     .addKeyValue("lock", lock)
                     .log(
-                            "this pod has no file with its labels, so it comes last for prefer; restart the workload's pods to mount it");
+                            "this pod has no file with its labels, so it comes last for spec.prefer; restart the workload's pods to mount it");
         }
         int before = rank;
         rank = Preference.rank(prefer, labels.orElse(Map.of()));
@@ -52,7 +52,7 @@ final class PreferenceRank {
                 log.atInfo()
                         .addKeyValue("lock", lock)
                         .addKeyValue("rank", rank)
-                        .log("this pod has a new rank for prefer; 0 is the best");
+                        .log("this pod has a new rank for spec.prefer; 0 is the best");
             }
         }
     }

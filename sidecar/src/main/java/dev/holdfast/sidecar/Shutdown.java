@@ -175,7 +175,8 @@ record Shutdown(
      * releases the leases. So an early exit hands over sooner than a wait for the kill.
      */
     private void serveLastRequests(Tick signal) {
-        log.info("promises outlast this pod; its leases end with them, or when the kubelet reports its end");
+        log.info(
+                "the validity that the application was given outlasts this pod; the leases end when that validity ends, or when the kubelet reports the end of the pod");
         pause(end.lastRequests().minusNanos(environment.now().leastSince(signal)));
     }
 

@@ -475,7 +475,7 @@ public final class Lease implements AutoCloseable {
         // A sidecar that works answers once in each period. One renewal may be on its way.
         boolean isAnswered = System.nanoTime() - answeredAt < promise.toNanos() / 2;
         return isAnswered
-                ? "the sidecar was slow, too few Redis nodes answered in time, or its maxHold is over"
+                ? "the sidecar was slow, too few Redis nodes answered in time, or the lock's maxHold is over"
                 : "the sidecar did not answer in time";
     }
 

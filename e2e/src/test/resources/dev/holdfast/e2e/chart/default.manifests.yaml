@@ -1515,7 +1515,7 @@ spec:
   validations:
     - expression: object.?spec.?nodeSet.hasValue() || object.metadata.?labels[?'holdfast.dev/nodes'].orValue('') == 'cluster'
       message: >-
-        this namespace has the label holdfast.dev/nodes=own, but the operator gave the lock no nodes; apply it again when
+        this namespace has the label holdfast.dev/nodes=own, but the operator gave the lock no Redis nodes; apply the lock again when
         the upgrade of Holdfast is complete (kubectl -n holdfast-system rollout status deployment/holdfast-operator)
       reason: Forbidden
 ---
@@ -1594,8 +1594,8 @@ spec:
         (oldObject == null && object.metadata.?labels[?'holdfast.dev/nodes'].orValue('') != 'cluster')
       messageExpression: >-
         'lock ' + object.metadata.name + " stays on the cluster's Redis, because " +
-        (oldObject == null ? 'its pods run there' : 'a lock never changes its nodes') +
-        "; to move it to this namespace's own nodes, scale its pods to zero, delete it and apply it again"
+        (oldObject == null ? 'its pods run there' : 'a lock never changes its Redis nodes') +
+        "; to move it to this namespace's own Redis nodes, scale its pods to zero, delete it and apply it again"
 ---
 # Source: holdfast/templates/policies/own-nodes.yaml
 apiVersion: admissionregistration.k8s.io/v1
@@ -1673,7 +1673,7 @@ spec:
         authorizer.group('').resource('secrets').namespace(request.namespace)
           .name(object.spec.external.credentialsSecret).check('get').allowed()
       messageExpression: >-
-        'the operator would log in to these nodes with Secret ' + object.spec.external.credentialsSecret +
+        'the operator would log in to these Redis nodes with Secret ' + object.spec.external.credentialsSecret +
         ', which you may not read; you need the right to get that Secret'
       reason: Forbidden
     # The operator opens such a node to other clusters, and the author chooses the annotations of its Service.
@@ -1685,7 +1685,7 @@ spec:
     - expression: >-
         !has(object.spec.external.nodes) || object.spec.external.nodes.all(name, !object.spec.external.nodes[name].run) ||
         authorizer.group('networking.k8s.io').resource('networkpolicies').namespace(request.namespace).check('create').allowed()
-      message: the operator would open a node to all networks; you need the right to create NetworkPolicies
+      message: the operator would open a Redis node to all networks; you need the right to create NetworkPolicies
       reason: Forbidden
 ---
 # Source: holdfast/templates/policies/rollback.yaml

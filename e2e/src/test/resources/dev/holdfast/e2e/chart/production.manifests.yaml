@@ -850,10 +850,10 @@ spec:
         - alert: HoldfastLockWithoutHolder
           annotations:
             description: Pods campaign for lock {{ $labels.lock }} in namespace {{ $labels.namespace
-              }}, and a quorum of its nodes votes, but no pod has held the lock for two minutes.
-              The work of the holder has stopped. The conditions holdfast.dev/{{ $labels.lock
-              }} of the pods say why they do not hold the lock, for example because the application
-              is not healthy.
+              }}, and a quorum of its Redis nodes votes, but no pod has held the lock for
+              two minutes. The work of the holder has stopped. The conditions holdfast.dev/{{
+              $labels.lock }} of the pods say why they do not hold the lock, for example because
+              the application is not healthy.
             runbook_url: https://wiki.example/holdfast/alerts#holdfastlockwithoutholder
             summary: No pod holds lock {{ $labels.namespace }}/{{ $labels.lock }}
           expr: |-
@@ -899,9 +899,9 @@ spec:
         - alert: HoldfastPodWithoutSidecar
           annotations:
             description: '{{ $value }} pods name locks, but their sidecar is missing or does
-              not run. They can hold no lock, and an application that does not ask works without
-              one. kubectl holdfast check names them. Read the log of the sidecar, or recreate
-              the pod.'
+              not run. They can hold no lock, and an application that does not ask its sidecar
+              works without a lock. kubectl holdfast check names the pods. Read the log of
+              the sidecar, or recreate the pod.'
             runbook_url: https://wiki.example/holdfast/alerts#holdfastpodwithoutsidecar
             summary: '{{ $value }} pods run without their sidecar'
           expr: max(holdfast_pods_without_sidecar) > 0
@@ -913,8 +913,9 @@ spec:
           annotations:
             description: '{{ $value }} pods report at every scrape that they hold lock {{
               $labels.lock }} in namespace {{ $labels.namespace }}, which is more than the
-              lock allows. The pods use different nodes, or nodes have lost data. Scale the
-              workload of the lock to one pod. Then compare the nodes that its pods use.'
+              lock allows. The pods use different Redis nodes, or Redis nodes have lost data.
+              Scale the workload of the lock to one pod. Then compare the Redis nodes that
+              its pods use.'
             runbook_url: https://wiki.example/holdfast/alerts#holdfasttoomanyholders
             summary: '{{ $value }} pods report that they hold lock {{ $labels.namespace }}/{{
               $labels.lock }}'
@@ -930,8 +931,8 @@ spec:
           annotations:
             description: Holders of lock {{ $labels.lock }} in namespace {{ $labels.namespace
               }} have lost it {{ $value | printf "%.0f" }} times in 15 minutes, because it
-              was not renewed in time. Check the round trips of its nodes and the CPU of its
-              pods. A longer leaseDuration tolerates longer delays.
+              was not renewed in time. Check the round trips of its Redis nodes and the CPU
+              of its pods. A longer leaseDuration tolerates longer delays.
             runbook_url: https://wiki.example/holdfast/alerts#holdfastleadershipflaps
             summary: Lock {{ $labels.namespace }}/{{ $labels.lock }} is lost repeatedly
           expr: |-
@@ -944,9 +945,9 @@ spec:
           annotations:
             description: Pod {{ $labels.pod }} in namespace {{ $labels.namespace }} held lock
               {{ $labels.lock }} and could not renew it in time. The pod was frozen or had
-              too little CPU, or too few nodes answered. Its last work may overlap with that
-              of the next holder, unless the resource checks fencing tokens. Check the pod's
-              log and its machine at that time.
+              too little CPU, or too few Redis nodes answered. Its last work may overlap with
+              that of the next holder, unless the resource checks fencing tokens. Check the
+              pod's log and its Kubernetes node at that time.
             runbook_url: https://wiki.example/holdfast/alerts#holdfastleaselost
             summary: Pod {{ $labels.namespace }}/{{ $labels.pod }}{{ with $labels.cluster
               }} in cluster {{ . }}{{ end }} lost lock {{ $labels.lock }} without releasing
@@ -960,9 +961,9 @@ spec:
           annotations:
             description: '{{ $value | printf "%.0f" }} leases on keys of lock {{ $labels.lock
               }} in namespace {{ $labels.namespace }} have ended in 10 minutes with the reason
-              {{ $labels.reason }}. The reason is lost if too few nodes renewed a key in time,
-              and max-hold if it was held longer than maxHold. The callers may have continued
-              their work without the lock. The logs of the sidecars name the keys.'
+              {{ $labels.reason }}. The reason is lost if too few Redis nodes renewed a key
+              in time, and max-hold if it was held longer than maxHold. The callers may have
+              continued their work without the lock. The logs of the sidecars name the keys.'
             runbook_url: https://wiki.example/holdfast/alerts#holdfastmutexleaselost
             summary: Keys of lock {{ $labels.namespace }}/{{ $labels.lock }} were lost or
               held too long
@@ -978,8 +979,8 @@ spec:
             description: '{{ $value | humanizePercentage }} of the renewals of lock {{ $labels.lock
               }} in namespace {{ $labels.namespace }} had no quorum. A lease is at risk when
               a renewal has failed and less than half of the lease is left. It is lost if
-              no renewal succeeds before it ends. Compare the round trips of the nodes with
-              the time-out, which is a tenth of leaseDuration and at most 0.5 s.'
+              no renewal succeeds before it ends. Compare the round trips of the Redis nodes
+              with the time-out, which is a tenth of leaseDuration and at most 0.5 s.'
             runbook_url: https://wiki.example/holdfast/alerts#holdfastrenewalsmissed
             summary: '{{ $value | humanizePercentage }} of the renewals of lock {{ $labels.namespace
               }}/{{ $labels.lock }} miss a quorum'
@@ -1051,8 +1052,9 @@ spec:
           annotations:
             description: '{{ $value }} pods report at every scrape that they own shard {{
               $labels.shard }} of lock {{ $labels.lock }} in namespace {{ $labels.namespace
-              }}. The pods use different nodes, or nodes have lost data. Scale the workload
-              of the lock to one pod. Then compare the nodes that its pods use.'
+              }}. The pods use different Redis nodes, or Redis nodes have lost data. Scale
+              the workload of the lock to one pod. Then compare the Redis nodes that its pods
+              use.'
             runbook_url: https://wiki.example/holdfast/alerts#holdfastshardhastwoowners
             summary: '{{ $value }} pods report that they own shard {{ $labels.shard }} of
               lock {{ $labels.namespace }}/{{ $labels.lock }}'
@@ -1097,12 +1099,13 @@ spec:
       rules:
         - alert: HoldfastNoQuorum
           annotations:
-            description: No pod reaches more than {{ $value }} voting nodes of node set {{
-              $labels.node_set }} in namespace {{ $labels.namespace }}, which is less than
-              a quorum. No lock on this node set can be acquired or renewed. status.nodes
-              of the RedisNodeSet has the reason for each node. Do not restart nodes that
-              still vote.{{ with $labels.cluster }} This is the view of cluster {{ . }}. Other
-              clusters that share the node set may still have a quorum.{{ end }}
+            description: No pod reaches more than {{ $value }} voting Redis nodes of node
+              set {{ $labels.node_set }} in namespace {{ $labels.namespace }}, which is less
+              than a quorum. No lock on this node set can be acquired or renewed. status.nodes
+              of the RedisNodeSet has the reason for each Redis node. Do not restart Redis
+              nodes that still vote.{{ with $labels.cluster }} This is the view of cluster
+              {{ . }}. Other clusters that share the node set may still have a quorum.{{ end
+              }}
             runbook_url: https://wiki.example/holdfast/alerts#holdfastnoquorum
             summary: Node set {{ $labels.namespace }}/{{ $labels.node_set }} has no quorum{{
               with $labels.cluster }} in cluster {{ . }}{{ end }}
@@ -1116,9 +1119,10 @@ spec:
         - alert: HoldfastPodWithoutQuorum
           annotations:
             description: Pod {{ $labels.pod }} in namespace {{ $labels.namespace }} reaches
-              only {{ $value }} voting nodes of node set {{ $labels.node_set }}, while another
-              pod reaches a quorum. This pod cannot hold locks on the node set. Check the
-              network of its machine, and the NetworkPolicies between the pod and the nodes.
+              only {{ $value }} voting Redis nodes of node set {{ $labels.node_set }}, while
+              another pod reaches a quorum. This pod cannot hold locks on the node set. Check
+              the network of its Kubernetes node, and the NetworkPolicies between the pod
+              and the Redis nodes.
             runbook_url: https://wiki.example/holdfast/alerts#holdfastpodwithoutquorum
             summary: Pod {{ $labels.namespace }}/{{ $labels.pod }}{{ with $labels.cluster
               }} in cluster {{ . }}{{ end }} reaches no quorum of node set {{ $labels.node_set
@@ -1139,12 +1143,13 @@ spec:
             team: platform
         - alert: HoldfastNoSpareNode
           annotations:
-            description: Node {{ $labels.node }} of node set {{ $labels.node_set }} in namespace
-              {{ $labels.namespace }} does not vote, and the other nodes are exactly a quorum.
-              Locks keep working, but they stop if another node fails. Repair this node before
-              you drain machines or change the node set.
+            description: Redis node {{ $labels.node }} of node set {{ $labels.node_set }}
+              in namespace {{ $labels.namespace }} does not vote, and the other Redis nodes
+              are exactly a quorum. Locks keep working, but they stop if another Redis node
+              fails. Repair this Redis node before you drain Kubernetes nodes or change the
+              node set.
             runbook_url: https://wiki.example/holdfast/alerts#holdfastnosparenode
-            summary: Node {{ $labels.node }} of {{ $labels.namespace }}/{{ $labels.node_set
+            summary: Redis node {{ $labels.node }} of {{ $labels.namespace }}/{{ $labels.node_set
               }} does not vote{{ with $labels.cluster }} in cluster {{ . }}{{ end }}, and
               no other may fail
           expr: |-
@@ -1160,12 +1165,12 @@ spec:
             team: platform
         - alert: HoldfastNodeNotVoting
           annotations:
-            description: Node {{ $labels.node }} of node set {{ $labels.node_set }} in namespace
-              {{ $labels.namespace }} has not voted for 15 minutes. Another node may still
-              fail without harm. status.nodes of the RedisNodeSet says whether the node is
-              unreachable or repeatedly loses its data.
+            description: Redis node {{ $labels.node }} of node set {{ $labels.node_set }}
+              in namespace {{ $labels.namespace }} has not voted for 15 minutes. Another Redis
+              node may still fail without harm. status.nodes of the RedisNodeSet says whether
+              this Redis node is unreachable or repeatedly loses its data.
             runbook_url: https://wiki.example/holdfast/alerts#holdfastnodenotvoting
-            summary: Node {{ $labels.node }} of {{ $labels.namespace }}/{{ $labels.node_set
+            summary: Redis node {{ $labels.node }} of {{ $labels.namespace }}/{{ $labels.node_set
               }} does not vote{{ with $labels.cluster }} in cluster {{ . }}{{ end }}
           expr: |-
             max by (cluster, namespace, node_set, node) (holdfast_node_state{state="Voting"}) == 0
@@ -1180,12 +1185,13 @@ spec:
             team: platform
         - alert: HoldfastMajorityOnOneMachine
           annotations:
-            description: For 30 minutes, one machine has run a majority of the nodes of a
-              node set, and the operator could not move them apart. If this machine fails,
-              all holders of the set lose their locks. The condition NodesSpread of the RedisNodeSet
-              names the machine and the nodes, and says why they stay.
+            description: For 30 minutes, one Kubernetes node has run a majority of the Redis
+              nodes of a node set, and the operator could not move them apart. If this Kubernetes
+              node fails, all holders of the set lose their locks. The condition NodesSpread
+              of the RedisNodeSet names the Kubernetes node and the Redis nodes, and says
+              why they stay.
             runbook_url: https://wiki.example/holdfast/alerts#holdfastmajorityononemachine
-            summary: The quorum of {{ $value }} node sets depends on one machine
+            summary: The quorum of {{ $value }} node sets depends on one Kubernetes node
           expr: max(holdfast_crowded_node_sets) > 0
           for: 30m
           labels:
@@ -1195,7 +1201,7 @@ spec:
           annotations:
             description: The namespace at fault may acquire no lock, and others depend on
               a small reserve. The condition CapacitySufficient of the RedisNodeSet cluster
-              names that namespace. Stop its application, or make the nodes larger.
+              names that namespace. Stop its application, or make the Redis nodes larger.
             runbook_url: https://wiki.example/holdfast/alerts#holdfastnodesexhausted
             summary: The memory or the connections of the cluster's Redis are used up
           expr: max(holdfast_exhausted_node_sets) > 0
@@ -1204,13 +1210,13 @@ spec:
             team: platform
         - alert: HoldfastClockRecovery
           annotations:
-            description: Node {{ $labels.node }} of node set {{ $labels.node_set }} in namespace
-              {{ $labels.namespace }} votes again after a majority of nodes had lost their
-              data or were unreachable. Locks stayed exclusive, but fencing tokens rise only
-              if the wall clocks were right. Find out why a majority failed at once, and compare
-              the tokens if a clock was wrong.
+            description: Redis node {{ $labels.node }} of node set {{ $labels.node_set }}
+              in namespace {{ $labels.namespace }} votes again after a majority of Redis nodes
+              had lost their data or were unreachable. Locks stayed exclusive, but fencing
+              tokens rise only if the wall clocks were right. Find out why a majority failed
+              at once, and compare the tokens if a clock was wrong.
             runbook_url: https://wiki.example/holdfast/alerts#holdfastclockrecovery
-            summary: Node {{ $labels.node }} of {{ $labels.namespace }}/{{ $labels.node_set
+            summary: Redis node {{ $labels.node }} of {{ $labels.namespace }}/{{ $labels.node_set
               }} votes again after the loss of a majority
           expr: sum by (namespace, node_set, node) (increase(holdfast_node_clock_recoveries_total[1h]))
             > 0
@@ -2205,7 +2211,7 @@ spec:
   validations:
     - expression: object.?spec.?nodeSet.hasValue() || object.metadata.?labels[?'holdfast.dev/nodes'].orValue('') == 'cluster'
       message: >-
-        this namespace has the label holdfast.dev/nodes=own, but the operator gave the lock no nodes; apply it again when
+        this namespace has the label holdfast.dev/nodes=own, but the operator gave the lock no Redis nodes; apply the lock again when
         the upgrade of Holdfast is complete (kubectl -n holdfast-system rollout status deployment/holdfast-operator)
       reason: Forbidden
 ---
@@ -2289,8 +2295,8 @@ spec:
         (oldObject == null && object.metadata.?labels[?'holdfast.dev/nodes'].orValue('') != 'cluster')
       messageExpression: >-
         'lock ' + object.metadata.name + " stays on the cluster's Redis, because " +
-        (oldObject == null ? 'its pods run there' : 'a lock never changes its nodes') +
-        "; to move it to this namespace's own nodes, scale its pods to zero, delete it and apply it again"
+        (oldObject == null ? 'its pods run there' : 'a lock never changes its Redis nodes') +
+        "; to move it to this namespace's own Redis nodes, scale its pods to zero, delete it and apply it again"
 ---
 # Source: holdfast/templates/policies/own-nodes.yaml
 apiVersion: admissionregistration.k8s.io/v1
@@ -2368,7 +2374,7 @@ spec:
         authorizer.group('').resource('secrets').namespace(request.namespace)
           .name(object.spec.external.credentialsSecret).check('get').allowed()
       messageExpression: >-
-        'the operator would log in to these nodes with Secret ' + object.spec.external.credentialsSecret +
+        'the operator would log in to these Redis nodes with Secret ' + object.spec.external.credentialsSecret +
         ', which you may not read; you need the right to get that Secret'
       reason: Forbidden
     # The operator opens such a node to other clusters, and the author chooses the annotations of its Service.
@@ -2380,7 +2386,7 @@ spec:
     - expression: >-
         !has(object.spec.external.nodes) || object.spec.external.nodes.all(name, !object.spec.external.nodes[name].run) ||
         authorizer.group('networking.k8s.io').resource('networkpolicies').namespace(request.namespace).check('create').allowed()
-      message: the operator would open a node to all networks; you need the right to create NetworkPolicies
+      message: the operator would open a Redis node to all networks; you need the right to create NetworkPolicies
       reason: Forbidden
 ---
 # Source: holdfast/templates/policies/rollback.yaml

@@ -60,7 +60,7 @@ public final class NamespaceNodeSets {
 
     private static final String NO_ROOM =
             "the cluster's Redis has no room for another namespace, because one Secret has"
-                    + " the users of all; give this namespace nodes of its own, then delete the lock and apply it again";
+                    + " the users of all namespaces; give this namespace Redis nodes of its own, then delete the lock and apply it again";
 
     private final NodeClient nodes;
     private final Yielding patience;

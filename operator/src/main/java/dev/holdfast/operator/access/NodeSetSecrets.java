@@ -235,7 +235,7 @@ final class NodeSetSecrets {
                         .addKeyValue("namespace", set.getMetadata().getNamespace())
                         .addKeyValue("node", NodeSetNames.of(set).node(slot))
                         .addKeyValue("reason", reason)
-                        .log("the node did not accept its users; the operator tries again");
+                        .log("the Redis node did not accept its users; the operator tries again");
             }
         }
         return failures <= outcomes.size() / 2;
@@ -361,14 +361,14 @@ final class NodeSetSecrets {
                     set,
                     "PasswordChanging",
                     occasion,
-                    "nodes accept new passwords, and sidecars get them in their Secret");
+                    "the Redis nodes accept new passwords, and sidecars get them in their Secret");
         }
         boolean isOver =
                 after.stream().allMatch(login -> login.user().passwordHashes().size() == 1);
         if (isOver
                 && before.stream()
                         .anyMatch(login -> login.user().passwordHashes().size() > 1)) {
-            events.normal(set, "PasswordChanged", occasion, "nodes accept the new passwords only");
+            events.normal(set, "PasswordChanged", occasion, "the Redis nodes accept the new passwords only");
         }
     }
 }

@@ -68,7 +68,7 @@ final class NodeSetMigration {
             moving.postpone(uid);
             return waiting(
                     found,
-                    "pods still use the old nodes, of another set, of a deleted set of the same name or from a backup: "
+                    "pods still use the old Redis nodes, which belong to another node set or to a deleted node set of the same name, or come from a backup: "
                             + ShardMigration.names(lockHolders.living()) + "; scale all pods of the lock ("
                             + lockHolders.living().size() + ") to zero to move it to "
                             + NodeSetNames.inMessages(set));

@@ -29,7 +29,7 @@ final class OutdatedSidecars {
         return outdated.isEmpty()
                 ? ""
                 : "; restart these pods, which reach no quorum and started with an earlier Secret that may have named"
-                        + " other nodes: " + ShardMigration.names(outdated);
+                        + " other Redis nodes: " + ShardMigration.names(outdated);
     }
 
     private static boolean runsSinceBefore(ContainerStatus sidecar, Instant time) {

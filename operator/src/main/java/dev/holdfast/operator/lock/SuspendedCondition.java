@@ -54,7 +54,7 @@ record SuspendedCondition(boolean isProven, String reason, String message) {
                 .toList();
         String held = holders.isEmpty() ? "" : "; still held by " + names(holders);
         if (nodes instanceof LockNodes.Waiting(var reason, var message)) {
-            return unproven(reason, "the operator cannot pause the lock on its nodes: " + message + held);
+            return unproven(reason, "the operator cannot pause the lock on its Redis nodes: " + message + held);
         }
         if (finding.isEmpty()) {
             return unproven("Suspending", "the operator begins to pause the lock" + held);
@@ -68,20 +68,21 @@ record SuspendedCondition(boolean isProven, String reason, String message) {
         if (!found.hasQuorum()) {
             return unproven(
                     "NoQuorum",
-                    "too few nodes refuse the lock (" + String.join("; ", found.faults()) + ')' + held
-                            + "; repair the nodes and let the operator reach them, or scale the lock's pods to zero");
+                    "too few Redis nodes refuse the lock (" + String.join("; ", found.faults()) + ')' + held
+                            + "; repair the Redis nodes and let the operator reach them, or scale the lock's pods to zero");
         }
         return whileHeld(holders, leases, pods);
     }
 
     private static SuspendedCondition whileHeld(List<String> holders, List<RunningLease> leases, LockHolders pods) {
         if (holders.isEmpty()) {
-            return unproven("Suspending", "the operator waits until the nodes refuse all slots");
+            return unproven("Suspending", "the operator waits until the Redis nodes refuse all slots");
         }
         if (!leases.isEmpty() && leases.stream().allMatch(RunningLease::isDisplaced)) {
             return unproven(
                     "LeaseExpiring",
-                    "still held by " + names(holders) + ", without a hand-over; the nodes no longer renew the lease,"
+                    "still held by " + names(holders)
+                            + ", without a hand-over; the Redis nodes no longer renew the lease,"
                             + " and the operator waits for leaseDuration until it has expired");
         }
         List<String> keeping = holders.stream()

@@ -40,7 +40,7 @@ record TurnEnds(DistributedLockSpec spec, LockHolders pods, Instant now) {
     private static final Ending CRASHED = new Ending("Vanished", "its sidecar ended without a release");
 
     private static final Ending UNSEEN =
-            new Ending("Unknown", "the operator saw the end late; later turns may be missing");
+            new Ending("Unknown", "the operator saw the end late; later terms may be missing");
     private static final Ending MOVED = new Ending("Released", "the pod kept other shards");
 
     /** Later leaders of the operator look for this message, so that the claim does not come back. */
@@ -175,7 +175,7 @@ record TurnEnds(DistributedLockSpec spec, LockHolders pods, Instant now) {
             return new Ending("Unhealthy", "its application was not healthy or did not run");
         }
         if (cause == Cause.LACKS_EARLIER_LOCK) {
-            return new Ending("Released", "it no longer held an earlier lock");
+            return new Ending("Released", "the pod no longer held an earlier lock of its list in holdfast.dev/locks");
         }
         if (!isSharded() && LockHistory.slot(turn.slot()) >= spec.holders()) {
             return new Ending("Released", "the lock has fewer holders now");

@@ -22,9 +22,10 @@ final class UnreachableNodes {
                 .flatMap(pod -> LockHolders.message(pods.lock(), pod).connectionFailure().stream())
                 .toList());
         String nodes = describe(addresses);
-        return "the nodes vote, but no sidecar of this lock reaches a quorum of them; "
+        return "the Redis nodes vote, but no sidecar of this lock reaches a quorum of them; "
                 + seen.map(failure -> advice(failure, nodes))
-                        .orElse("a NetworkPolicy may block egress from its pods to the cluster's DNS or to " + nodes);
+                        .orElse("a NetworkPolicy may block egress from the lock's pods to the cluster's DNS or to "
+                                + nodes);
     }
 
     private static String advice(ConnectionFailure failure, String nodes) {
@@ -38,8 +39,10 @@ final class UnreachableNodes {
                 "the Redis nodes refuse the sidecars' password; if the kubelet brings no new one within two minutes, restart the pods";
             case TLS_FAILED -> "TLS fails between the sidecars and the Redis nodes; the log of a sidecar says why";
             case CONNECTION_REFUSED ->
-                "their connections are refused; a NetworkPolicy or a service mesh may reject those to " + nodes;
-            case TIMEOUT -> "their connections time out; a NetworkPolicy may block egress from its pods to " + nodes;
+                "the sidecars' connections are refused; a NetworkPolicy or a service mesh may reject connections to "
+                        + nodes;
+            case TIMEOUT ->
+                "the sidecars' connections time out; a NetworkPolicy may block egress from the lock's pods to " + nodes;
         };
     }
 

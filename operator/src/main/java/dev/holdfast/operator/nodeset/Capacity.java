@@ -15,7 +15,7 @@ public record Capacity(String reason, String message) {
 
     public static Capacity ofPods(int connected, int planned) {
         return connected <= planned
-                ? new Capacity(SUFFICIENT, "the nodes support up to " + planned + " pods")
+                ? new Capacity(SUFFICIENT, "the Redis nodes support up to " + planned + " pods")
                 : new Capacity(
                         "TooManyPods",
                         "more than " + planned + " pods take part in locks; raise clusterNodeSet.pods of the chart");

@@ -48,7 +48,7 @@ public sealed interface LockNodes {
             return new Waiting(refusal.reason(), refusal.message());
         }
         if (!NodeBootstrap.isAdmitted(set)) {
-            return new Waiting("NodeSetStarting", "the nodes of RedisNodeSet \"" + name + "\" are starting");
+            return new Waiting("NodeSetStarting", "the Redis nodes of RedisNodeSet \"" + name + "\" are starting");
         }
         Optional<Sharing> sharing = clusters.isEmpty() ? Optional.empty() : Optional.of(new Sharing(cluster, clusters));
         String expectedAt = set.getStatus().quorumExpectedAt();
@@ -79,6 +79,6 @@ public sealed interface LockNodes {
                 set.getSpec().external() != null,
                 sharing);
         int size = nodes.addresses().size();
-        return new Ready(nodes, voting > size / 2, voting + " of " + size + " nodes vote");
+        return new Ready(nodes, voting > size / 2, voting + " of " + size + " Redis nodes vote");
     }
 }

@@ -38,8 +38,8 @@ record MissingVotes(List<Node> nodes) {
     /** The end of a message; empty if all nodes vote. It changes only when {@code status.nodes} does. */
     String text() {
         return nodes.stream()
-                .map(node ->
-                        "; node " + node.name() + " at " + cut(node.address()) + " does not vote: " + cut(why(node)))
+                .map(node -> "; Redis node " + node.name() + " at " + cut(node.address()) + " does not vote: "
+                        + cut(why(node)))
                 .collect(Collectors.joining());
     }
 

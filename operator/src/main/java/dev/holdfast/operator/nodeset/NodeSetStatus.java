@@ -96,7 +96,7 @@ final class NodeSetStatus {
         boolean isQuorate = hasQuorum();
         Instant expectedAt = quorumExpectedAt.filter(_ -> !isQuorate).orElse(null);
         MissingVotes missing = MissingVotes.among(nodes);
-        String votes = voting() + " of " + size() + " nodes vote, " + quorum + " needed" + missing.text()
+        String votes = voting() + " of " + size() + " Redis nodes vote, " + quorum + " needed" + missing.text()
                 + expectation(expectedAt);
         String strength = allVote() ? "AllVote" : "SomeDoNotVote";
         List<Condition> before =
@@ -147,7 +147,7 @@ final class NodeSetStatus {
     private String whyNot(String votes) {
         String cause = agreement
                 .filter(it -> !it.isAgreed())
-                .map(it -> "a new set starts when every cluster reaches every node; " + it.message() + "; ")
+                .map(it -> "a new set starts when every cluster reaches every Redis node; " + it.message() + "; ")
                 .orElse("");
         return bootstrap.isOver() ? cause + votes : bootstrap.message();
     }
@@ -169,7 +169,7 @@ final class NodeSetStatus {
                 isOver ? "AllReplaced" : reason,
                 progress.message()
                         + (isPasswordChanging
-                                ? "; nodes accept an old password until all sidecars have the new one"
+                                ? "; the Redis nodes accept an old password until all sidecars have the new one"
                                 : ""));
     }
 }

@@ -98,7 +98,8 @@ public final class ApiLookup implements AdmissionHandler.Lookup {
             }
             log.atWarn()
                     .addKeyValue("right", right)
-                    .log("the operator lacks a right, and injects the pod without it; upgrade the chart's roles");
+                    .log(
+                            "the operator lacks a right, and injects the pod without that right; upgrade the chart's roles");
             return otherwise;
         }
     }

@@ -144,7 +144,7 @@ final class Refusals {
         if (Boolean.TRUE.equals(pod.getHostNetwork())) {
             throw new Refusal(
                     Reason.HOST_NETWORK,
-                    "the pod has hostNetwork: true, so every process of the machine could use its locks, and the"
+                    "the pod has hostNetwork: true, so every process of the Kubernetes node could use its locks, and the"
                             + " sidecar of another pod could answer for it, whatever the ports are; remove hostNetwork"
                             + OR_OPT_OUT);
         }
@@ -224,7 +224,7 @@ final class Refusals {
     static Refusal withoutOwnNodes(Pod pod, String namespace, WantedLock lock) {
         return new Refusal(
                 Reason.UNKNOWN_NODE_SET,
-                "lock \"" + lock.name() + "\" uses the own nodes of namespace \"" + namespace
+                "lock \"" + lock.name() + "\" uses the own Redis nodes of namespace \"" + namespace
                         + "\", and the operator has not created their RedisNodeSet yet; if this lasts, kubectl describe dlock "
                         + lock.name() + " says why" + andAgain(pod));
     }

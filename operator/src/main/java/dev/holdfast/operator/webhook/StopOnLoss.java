@@ -104,7 +104,7 @@ final class StopOnLoss {
         }
         if (sidecarIndex().isPresent() && variableIndex().isEmpty()) {
             return Optional.of(
-                    "the pod is a copy of one without it; remove the init container \"holdfast\" from the copy");
+                    "the pod is a copy of one without that annotation; remove the init container \"holdfast\" from the copy");
         }
         return pod.getInitContainers().stream()
                 // Other webhooks may put theirs before the sidecar, where they do not run under the lock.

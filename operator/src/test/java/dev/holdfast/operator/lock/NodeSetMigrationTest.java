@@ -173,7 +173,7 @@ class NodeSetMigrationTest {
                 .isInstanceOfSatisfying(
                         Waiting.class,
                         waiting -> assertThat(waiting.message())
-                                .startsWith("pods still use the old nodes")
+                                .startsWith("pods still use the old Redis nodes")
                                 .contains("scale all pods of the lock (2) to zero"));
         assertThat(check(Optional.empty())).isInstanceOf(Waiting.class);
         nanos.addAndGet(Duration.ofMinutes(10).toNanos());

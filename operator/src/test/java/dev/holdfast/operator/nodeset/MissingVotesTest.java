@@ -44,12 +44,14 @@ class MissingVotesTest {
         Node second = new Node("1", "b:6379", State.Quarantined, "it has replicas; remove them");
         Node third = new Node("2", "c:6379", State.Unreachable, "no answer in time");
 
-        assertThat(condition(type, VOTES, VOTES, VOTES).getMessage()).isEqualTo("3 of 3 nodes vote, 2 needed");
+        assertThat(condition(type, VOTES, VOTES, VOTES).getMessage()).isEqualTo("3 of 3 Redis nodes vote, 2 needed");
         assertThat(condition(type, VOTES, VOTES, third).getMessage())
-                .isEqualTo("2 of 3 nodes vote, 2 needed; node 2 at c:6379 does not vote: no answer in time");
+                .isEqualTo(
+                        "2 of 3 Redis nodes vote, 2 needed; Redis node 2 at c:6379 does not vote: no answer in time");
         assertThat(condition(type, VOTES, second, third).getMessage())
-                .isEqualTo("1 of 3 nodes vote, 2 needed; node 1 at b:6379 does not vote: it has replicas; remove them;"
-                        + " node 2 at c:6379 does not vote: no answer in time");
+                .isEqualTo(
+                        "1 of 3 Redis nodes vote, 2 needed; Redis node 1 at b:6379 does not vote: it has replicas; remove them;"
+                                + " Redis node 2 at c:6379 does not vote: no answer in time");
     }
 
     @ParameterizedTest

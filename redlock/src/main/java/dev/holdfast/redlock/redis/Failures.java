@@ -23,7 +23,7 @@ final class Failures {
     private static final List<Map.Entry<String, String>> ERRORS = List.of(
             Map.entry("NOAUTH", "it needs a password"),
             Map.entry("WRONGPASS", "check the user and the password"),
-            Map.entry("NOPERM", "the user lacks a right; see ACL LOG on the node"),
+            Map.entry("NOPERM", "the user lacks a right; see ACL LOG on the Redis node"),
             Map.entry("DENIED", "it runs in protected mode"),
             Map.entry("LOADING", "it is loading its data"),
             Map.entry("BUSY", "it is busy with a script"),
@@ -44,7 +44,7 @@ final class Failures {
             Map.entry("ERR AUTH", "it has no password"),
             Map.entry("ERR these are not the keys of a node set", "the functions refuse the call"),
             Map.entry("ERR the texts are too long", "the functions refuse the call"),
-            Map.entry("ERR", "it refused a command; see INFO errorstats on the node"));
+            Map.entry("ERR", "it refused a command; see INFO errorstats on the Redis node"));
 
     private static final int LONGEST = 200;
 

@@ -11,7 +11,7 @@ import java.util.stream.Stream;
 /** Checks a server before its connection is used. Not thread-safe, except for {@link #objection} and {@link #runId}. */
 final class Handshake {
 
-    static final String UNADMITTED = "it may have lost its memory and cannot vote until its quarantine is over";
+    static final String UNADMITTED = "it may have lost its data and cannot vote until its quarantine is over";
 
     private final NodeSet set;
     private final int node;

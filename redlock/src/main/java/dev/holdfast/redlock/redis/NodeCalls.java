@@ -73,7 +73,7 @@ final class NodeCalls {
                     .toList();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new IllegalStateException("interrupted while nodes are at work", e);
+            throw new IllegalStateException("interrupted while Redis nodes are at work", e);
         }
     }
 

@@ -225,7 +225,8 @@ final class NodeConnection extends Connection {
                 store.setCertificateEntry("ca" + index++, certificate);
             }
             if (index == 0) {
-                throw new IllegalStateException("ca.crt contains no certificate; put the nodes' CA there, as PEM");
+                throw new IllegalStateException(
+                        "ca.crt contains no certificate; put the CA of the Redis nodes there, as PEM");
             }
             ByteArrayOutputStream out = new ByteArrayOutputStream();
             store.store(out, password);

@@ -64,10 +64,10 @@ public record NodeSet(
                     "node set uid" + quoted(uid) + ": use letters, digits, '.', '_' and '-'");
         }
         if (external && functions) {
-            throw new IllegalArgumentException("external nodes run scripts, not functions");
+            throw new IllegalArgumentException("external Redis nodes run scripts, not functions");
         }
         if (!external && !clusters.isEmpty()) {
-            throw new IllegalArgumentException("clusters can share only external nodes");
+            throw new IllegalArgumentException("clusters can share only external Redis nodes");
         }
     }
 

@@ -57,7 +57,7 @@ public final class NodeSetAdmin {
             }
         } catch (RuntimeException e) {
             // A server may answer anything. So any exception means that it cannot be a node.
-            throw new UnusableNodeException("node " + node + " of the new set " + set.name() + " at "
+            throw new UnusableNodeException("Redis node " + node + " of the new set " + set.name() + " at "
                     + set.nodes().get(node) + ": " + Failures.describe(e));
         } finally {
             connections.forEach(NodeConnection::abort);
@@ -67,7 +67,8 @@ public final class NodeSetAdmin {
     static Request.Admit admitRequest(NodeSet set, List<?> status, long floor) {
         if (!Replies.text(status, 0).equals("FORGOTTEN")
                 || !Replies.text(status, 3).isEmpty()) {
-            throw new IllegalStateException("it has been a node before, so this set is not fresh");
+            throw new IllegalStateException(
+                    "the server has been a Redis node of a set before, so this set is not fresh");
         }
         long longest = set.maxLease().toMillis();
         return new Request.Admit(Replies.text(status, 1), Replies.text(status, 2), floor, longest, set.durable());
@@ -86,7 +87,7 @@ public final class NodeSetAdmin {
                     Functions.load(connection, List.of(Functions.CURRENT));
                     return "";
                 },
-                (node, reason) -> "node " + set.nodes().get(node) + " of set " + set.name() + ": " + reason);
+                (node, reason) -> "Redis node " + set.nodes().get(node) + " of set " + set.name() + ": " + reason);
         for (String fault : faults) {
             if (!fault.isEmpty()) {
                 throw new UnusableNodeException(fault);

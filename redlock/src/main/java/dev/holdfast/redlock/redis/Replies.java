@@ -161,8 +161,8 @@ final class Replies {
                         .map(parts -> new Member(number(parts[0]), parts[1]))
                         .toList();
         if (members.size() != nodes) {
-            throw new IllegalStateException(
-                    "its node set has " + members.size() + " nodes, not " + nodes + "; use the same list everywhere");
+            throw new IllegalStateException("its node set has " + members.size() + " Redis nodes, not " + nodes
+                    + "; use the same list everywhere");
         }
         return new Members(members);
     }

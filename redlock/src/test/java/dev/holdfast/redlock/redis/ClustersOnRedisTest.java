@@ -107,7 +107,7 @@ class ClustersOnRedisTest {
         Redlock wrong = servers.client(servers.on(List.of(0), "dub", "fra"), "payments-0");
         awaitReason(wrong, "it waits until cluster fra");
         Redlock right = servers.client(fra, "payments-0");
-        awaitReason(right, "its node set has 1 nodes, not 3");
+        awaitReason(right, "its node set has 1 Redis nodes, not 3");
         wrong.close();
         awaitReason(right, "it waits until cluster dub");
 

@@ -73,7 +73,10 @@ class ExternalNodesTest {
             Redlock client = servers.client("a");
 
             assertThat(client.acquire(LOCK, LEASE.multipliedBy(3))).isInstanceOf(Acquisition.NoQuorum.class);
-            awaitReason(client::nodeStatus, 0, "too few other nodes vote, so it waits until all nodes answer");
+            awaitReason(
+                    client::nodeStatus,
+                    0,
+                    "too few other Redis nodes vote, so this one waits until all of them answer");
 
             servers.server(2).start();
             assertThat(acquire(client).isHeld()).isTrue();
@@ -222,7 +225,7 @@ class ExternalNodesTest {
             assertThat(shorter.acquire(LOCK, Duration.ZERO)).isInstanceOf(Acquisition.NoQuorum.class);
             assertThat(longer.acquire(LOCK, Duration.ZERO)).isInstanceOf(Acquisition.NoQuorum.class);
 
-            awaitReason(shorter::nodeStatus, 0, "its node set has 3 nodes, not 1");
+            awaitReason(shorter::nodeStatus, 0, "its node set has 3 Redis nodes, not 1");
             awaitReason(longer::nodeStatus, 0, "the node set has maxLeaseDuration 2000ms, not 4000ms");
         }
     }

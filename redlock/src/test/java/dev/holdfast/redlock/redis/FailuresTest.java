@@ -27,7 +27,7 @@ class FailuresTest {
     /** Users choose the addresses, and must not read what other services answer. */
     @ParameterizedTest
     @CsvSource(delimiter = '|', textBlock = """
-                    ERR secret                         | ERR: it refused a command; see INFO errorstats on the node
+                    ERR secret                         | ERR: it refused a command; see INFO errorstats on the Redis node
                     ERR max number of clients reached  | ERR max number of clients reached: raise maxclients
                     LOADING secret                     | LOADING: it is loading its data
                     LOADINGsecret                      | its answer is not from Redis; check the address and the TLS setting

@@ -130,7 +130,7 @@ class InvalidAnswersTest {
         assertThat(seen.getLast().reason()).isEqualTo(reason);
         assertThatThrownBy(() -> NodeSetAdmin.create(fresh))
                 .isInstanceOf(UnusableNodeException.class)
-                .hasMessage("node 0 of the new set new at " + faulty.endpoint() + ": " + reason);
+                .hasMessage("Redis node 0 of the new set new at " + faulty.endpoint() + ": " + reason);
     }
 
     /** Such an answer could take days, and would block the operator's work on the set. */

@@ -126,7 +126,7 @@ public final class ConfigWatch implements AutoCloseable {
             if (before == null) {
                 mistakes.add("lock " + now.lock().name() + " is new; restart the workload's pods to use it");
             } else if (now.mode() != before.mode() || !now.hasTheNodesOf(before)) {
-                mistakes.add("the mode or nodes of lock " + now.lock().name()
+                mistakes.add("the mode or the Redis nodes of lock " + now.lock().name()
                         + " changed; restart the workload's pods to apply the change");
             } else if (!now.cluster().equals(before.cluster())) {
                 mistakes.add("the name of this cluster in lock " + now.lock().name()

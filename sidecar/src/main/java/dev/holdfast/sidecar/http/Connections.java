@@ -67,7 +67,7 @@ final class Connections extends ConnectionLimiter<Connection> {
     }
 
     private static Problem shortOf(String reason) {
-        return Problem.unavailable(reason + ", and this request gave way; send it again, all at once");
+        return Problem.unavailable(reason + ", and this request was dropped to make room; send it again, all at once");
     }
 
     /**

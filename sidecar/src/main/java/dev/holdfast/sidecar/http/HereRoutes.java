@@ -56,7 +56,9 @@ final class HereRoutes {
     private boolean mayWaitInPublic(Call call) {
         if (waitingInPublic >= MOST_PUBLIC) {
             call.refuse(new Problem(
-                    429, "Too Many Requests", "at most " + MOST_PUBLIC + " calls wait for the nodes; ask less often"));
+                    429,
+                    "Too Many Requests",
+                    "at most " + MOST_PUBLIC + " calls wait for the Redis nodes; ask less often"));
             return false;
         }
         waitingInPublic++;

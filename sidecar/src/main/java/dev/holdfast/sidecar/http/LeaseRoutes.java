@@ -159,7 +159,7 @@ final class LeaseRoutes {
                     case RELEASED -> "it was released";
                     case EXPIRED ->
                         "it was not renewed by its holder in time; renew earlier, or take a longer leaseDuration";
-                    case LOST -> "it could not be renewed by a quorum of nodes in time";
+                    case LOST -> "it could not be renewed by a quorum of Redis nodes in time";
                     case MAX_HOLD -> "the lock's maxHold was over";
                     case FEWER_HOLDERS -> "the lock allows fewer holders now";
                     case ABANDONED -> "no container of its application runs";

@@ -194,7 +194,8 @@ final class MutexRoutes {
             Call call, Mutex mutex, Acquirer acquirer, Terms terms, Digest id, Remembered earlier, Tick asked) {
         CompletableFuture<Outcome> outcome = earlier.outcome();
         if (!earlier.terms().equals(terms)) {
-            call.refuse(new Problem(409, "Conflict", "this requestId was sent with other terms; use another one"));
+            call.refuse(new Problem(
+                    409, "Conflict", "this requestId was sent before with other parameters; use another requestId"));
         } else if (outcome == null) {
             call.refuse(new Problem(409, "Conflict", "the lease of this requestId has ended; use another requestId"));
         } else {

@@ -64,7 +64,7 @@ final class LeaseMetrics {
         renewals = registry.counter("holdfast_lock_renewals_total", "Rounds of renewal, by outcome", "lock", "outcome");
         renewalLatencies = registry.histogram(
                 "holdfast_lock_renewal_duration_seconds",
-                "How long a quorum of nodes took to renew a lease",
+                "How long a quorum of Redis nodes took to renew a lease",
                 ROUND_TRIPS,
                 "lock");
         endings = registry.counter("holdfast_lock_leases_ended_total", "Ended leases, by reason", "lock", "reason");
@@ -74,13 +74,13 @@ final class LeaseMetrics {
                 "holdfast_lock_hold_duration_seconds", "How long ended leases were held", HOLDS, "lock");
         answers = registry.counter(
                 "holdfast_node_answers_total",
-                "Answers of nodes to this pod's requests; unreachable: an error, or no answer in time",
+                "Answers of Redis nodes to this pod's requests; unreachable: an error, or no answer in time",
                 "node_set",
                 "node",
                 "answer");
         roundTrips = registry.histogram(
                 "holdfast_node_round_trip_seconds",
-                "How long nodes took to renew leases and to report their status",
+                "How long Redis nodes took to renew leases and to report their status",
                 ROUND_TRIPS,
                 "node_set",
                 "node");

@@ -55,7 +55,7 @@ public final class SidecarMetrics {
                         callback -> callback.call(start.toEpochMilli() / 1e3)));
         registry.gauge(
                 "holdfast_node_state",
-                "The state of a node: 1 for the current one, 0 for the others",
+                "The state of a Redis node: 1 for the current one, 0 for the others",
                 callback -> eachNode((set, slot, node) -> NODE_STATES.forEach(
                         (state, name) -> callback.call(node.state() == state ? 1 : 0, set, slot, name))),
                 "node_set",
@@ -63,21 +63,21 @@ public final class SidecarMetrics {
                 "state");
         registry.gauge(
                 "holdfast_nodes",
-                "Nodes as this pod sees them",
+                "Redis nodes as this pod sees them",
                 callback -> nodeSets.forEach((set, redlock) -> NODE_STATES.forEach(
                         (state, name) -> callback.call(count(redlock.nodeStatus(), state), set, name))),
                 "node_set",
                 "state");
         registry.gauge(
                 "holdfast_nodes_needed",
-                "Nodes that must vote to acquire or keep a lock",
+                "Redis nodes that must vote to acquire or keep a lock",
                 callback -> nodeSets.forEach((set, redlock) -> callback.call(redlock.quorum(), set)),
                 "node_set");
         // The second name is that of format 0.
         for (String name : List.of("holdfast_node_clock_recoveries_total", "holdfast_node_clock_admissions_total")) {
             registry.counter(
                     name,
-                    "Nodes that this pod let vote while too few other nodes were readable",
+                    "Redis nodes that this pod let vote while too few other Redis nodes were readable",
                     callback -> eachNode((set, slot, node) -> callback.call(node.recoveredByClock(), set, slot)),
                     "node_set",
                     "node");

@@ -129,7 +129,7 @@ final class Candidacy implements PodWatch {
             priority = now;
             log.atInfo()
                     .addKeyValue("standing", now.name().toLowerCase(Locale.ROOT))
-                    .log("this pod's standing among the candidates has changed");
+                    .log("this pod's priority among the candidates has changed");
             onPriority.accept(now);
         }
     }

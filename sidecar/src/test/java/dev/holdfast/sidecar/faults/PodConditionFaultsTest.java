@@ -135,7 +135,7 @@ class PodConditionFaultsTest {
             delays.add(elapsed(() -> await().atMost(PATIENCE)
                     .pollInterval(Duration.ofMillis(5))
                     .until(() -> pod.condition("payments").startsWith("False/"))));
-            awaitCondition("False/NoQuorum/no quorum: 1 of 3 nodes, 2 needed (connection refused)");
+            awaitCondition("False/NoQuorum/no quorum: 1 of 3 Redis nodes vote, 2 needed (connection refused)");
             cluster.server(0).start();
             cluster.server(1).start();
             long next = awaitHeld();

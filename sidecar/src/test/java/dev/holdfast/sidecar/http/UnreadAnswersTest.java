@@ -185,7 +185,9 @@ class UnreadAnswersTest extends TwoPods {
         assertThat(new JsonObject(second.body()).getString("leaseId"))
                 .isEqualTo(new JsonObject(first.body()).getString("leaseId"));
         assertProblem(
-                pods.post(pods.portOfA, ACQUIRE.formatted("again"), "{\"requestId\":\"job-7\"}"), 409, "other terms");
+                pods.post(pods.portOfA, ACQUIRE.formatted("again"), "{\"requestId\":\"job-7\"}"),
+                409,
+                "other parameters");
         assertProblem(pods.post(pods.portOfA, ACQUIRE.formatted("again"), "{\"requestId\":\"job 7\"}"), 400, "1 to 64");
         // The sidecar forgets the request id one lease duration after the key is released.
         await().until(() ->

@@ -79,7 +79,7 @@ class ConnectionFailuresTest {
             Awaitility.await()
                     .untilAsserted(
                             () -> assertThat(PodCondition.of(election, Set.of()).message())
-                                    .isEqualTo("no quorum: 0 of 1 nodes, 1 needed (" + failure + ")"));
+                                    .isEqualTo("no quorum: 0 of 1 Redis nodes vote, 1 needed (" + failure + ")"));
         }
     }
 

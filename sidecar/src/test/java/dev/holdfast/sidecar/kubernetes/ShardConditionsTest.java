@@ -65,7 +65,7 @@ class ShardConditionsTest {
             a.shows("False Campaigning takes part, and has none of 4 shards");
 
             cluster.server(0).kill();
-            a.shows("False NoQuorum no quorum: 0 of 1 nodes, 1 needed");
+            a.shows("False NoQuorum no quorum: 0 of 1 Redis nodes vote, 1 needed");
         }
     }
 

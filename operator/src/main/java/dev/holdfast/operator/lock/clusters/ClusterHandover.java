@@ -72,7 +72,8 @@ public record ClusterHandover(HandOverRequest request, String reason, String mes
         Optional<Long> token = before.map(it -> it.request.fencingToken());
         return seen.flatMap(it -> step(asked, token, it))
                 .or(() -> before.filter(_ -> token.isPresent()))
-                .or(() -> Optional.of(of(asked, null, "NotHeld", "the request waits until the nodes show a holder")));
+                .or(() -> Optional.of(
+                        of(asked, null, "NotHeld", "the request waits until the Redis nodes show a holder")));
     }
 
     private static Optional<ClusterHandover> step(String asked, Optional<Long> token, SharedLock seen) {

@@ -154,7 +154,7 @@ public final class SharingRules {
         return lock.getSpec().exposure().readinessGate() == ReadinessGate.Holder
                 ? Optional.of(new Waiting(
                         "NotAcrossClusters",
-                        "with a readiness gate, no rollout would end in a cluster without the holder; remove"
+                        "with a readiness gate, a rollout would never finish in a cluster that does not have the holder; remove"
                                 + " exposure.readinessGate, and use exposure.service"))
                 : Optional.empty();
     }
@@ -186,7 +186,7 @@ public final class SharingRules {
     /** Says that a cluster reports {@link LockNote.Outside}, and what to do. */
     static String outside(String cluster, String set) {
         return "cluster " + cluster
-                + " has a lock of this name on other nodes; there, scale its pods to zero, delete it,"
+                + " has a lock of this name on other Redis nodes; there, scale its pods to zero, delete it,"
                 + " and apply it with nodeSet: " + set;
     }
 }

@@ -21,7 +21,7 @@ public record Standby(List<ClusterShare> clusters, String reason, String message
     static final String MISSING = "NoStandby";
 
     static final Standby UNKNOWN =
-            new Standby(List.of(), "NoQuorum", "the operator has not read a quorum of the nodes");
+            new Standby(List.of(), "NoQuorum", "the operator has not read a quorum of the Redis nodes");
 
     boolean isReady() {
         return reason.equals(TYPE);
@@ -77,7 +77,7 @@ public record Standby(List<ClusterShare> clusters, String reason, String message
             return none;
         }
         if (seen.silent().contains(cluster)) {
-            return none + ", and its operator does not reach the nodes";
+            return none + ", and its operator does not reach the Redis nodes";
         }
         return switch (note(seen, cluster)) {
             case LockNote.Inside _ -> none;

@@ -124,8 +124,8 @@ public final class CordonedMachines extends SimpleInboundEventSource<Distributed
         watching = null;
         latest = null;
         if (failure != null && isRunning()) {
-            log.warn("the operator has no right to list and watch nodes, so locks stay on cordoned machines; to"
-                    + " change that, give it the chart's ClusterRole holdfast-operator-machines; it asks again in "
+            log.warn("the operator has no right to list and watch Kubernetes nodes, so locks stay on cordoned nodes; to"
+                    + " change that, give the operator the chart's ClusterRole holdfast-operator-machines; the operator tries again in "
                     + ASK_AGAIN.toMinutes() + " minutes");
         }
     }

@@ -11,7 +11,7 @@ import java.util.stream.Stream;
  * PodContract#rolloutAnnotation}, which tells the lock's history that no person has asked.
  */
 public enum HandoverCause {
-    CORDON(" cordon", "is on a cordoned machine", "its machine was cordoned"),
+    CORDON(" cordon", "is on a cordoned Kubernetes node", "its Kubernetes node was cordoned"),
     ROLLOUT("", "has an older revision", "in a rollout"),
     PREFERENCE(" prefer", "has a worse rank in spec.prefer", "to a preferred pod");
 

@@ -84,7 +84,7 @@ public record PreferredCondition(String reason, String message, Optional<Instant
         if (succession.spec().suspends()) {
             why = "the lock has spec.suspend";
         } else if (pod.isCordoned()) {
-            why = "its machine " + pod.pod().getSpec().getNodeName() + " is cordoned";
+            why = "its Kubernetes node " + pod.pod().getSpec().getNodeName() + " is cordoned";
         } else {
             why = pod.obstacle(succession.pods()).orElse("it has an older revision");
         }
@@ -131,8 +131,10 @@ public record PreferredCondition(String reason, String message, Optional<Instant
                 .flatMap(entry -> entry.keySet().stream())
                 .anyMatch(key -> key.startsWith("topology.kubernetes.io/"));
         return "no pod has " + labels(entries)
-                + "; prefer reads the labels of pods, not of machines, so set them in the pod template"
-                + (isTopology ? "; pods get the zone and region of their machine only from Kubernetes 1.35 on" : "");
+                + "; prefer reads the labels of pods, not of Kubernetes nodes, so set them in the pod template"
+                + (isTopology
+                        ? "; pods get the zone and region of their Kubernetes node only from Kubernetes 1.35 on"
+                        : "");
     }
 
     private static String labels(List<Map<String, String>> entries) {

@@ -45,7 +45,7 @@ record RankedPod(Pod pod, Cordon cordon, boolean isOutdated, String workload, in
             return Optional.of("its containers are not ready");
         }
         if (isOnLostMachine()) {
-            return Optional.of("its machine does not answer");
+            return Optional.of("its Kubernetes node does not answer");
         }
         if (LockHolders.lacksWorker(pods.lock(), pod)) {
             return Optional.of("all its workers have ended or are silent");

@@ -86,8 +86,9 @@ public record ClusterAgreement(String reason, String message) {
         NodeSetNames names = NodeSetNames.of(set);
         return new ClusterAgreement(
                 NAME_TAKEN,
-                "another cluster uses these nodes under the name " + cluster + "; if this one is a copy, give it other"
-                        + " nodes; if it replaces one that is gone for good, run kubectl annotate --overwrite -n "
+                "another cluster uses these Redis nodes under the name " + cluster
+                        + "; if this cluster is a copy, give it other"
+                        + " Redis nodes; if it replaces a cluster that is gone for good, run kubectl annotate --overwrite -n "
                         + names.namespace() + " redisnodeset " + names.set() + ' ' + REPLACES_ANNOTATION + '='
                         + identity);
     }
@@ -100,7 +101,7 @@ public record ClusterAgreement(String reason, String message) {
                     + "; apply this set there, with the same namespace and name, and read its status there"));
         }
         if (report.age().compareTo(RECENT) > 0) {
-            return Stream.of(unread("cluster " + cluster + " has not reached the nodes for over a minute;"
+            return Stream.of(unread("cluster " + cluster + " has not reached the Redis nodes for over a minute;"
                     + " if it is gone for good, remove it from external.clusters"));
         }
         long longest = set.getSpec().maxLeaseDuration().toMillis();
@@ -113,7 +114,8 @@ public record ClusterAgreement(String reason, String message) {
         if (report.servers().size() != addresses.size()) {
             return Stream.of(new ClusterAgreement(
                     OTHER_SERVER,
-                    "cluster " + cluster + " has " + report.servers().size() + " nodes, not " + addresses.size()));
+                    "cluster " + cluster + " has " + report.servers().size() + " Redis nodes, not "
+                            + addresses.size()));
         }
         return IntStream.range(0, addresses.size())
                 .mapToObj(place -> compare(

@@ -16,7 +16,7 @@ public record LocalNodeCondition(String reason, String message) {
         if (applied.defect().isPresent()) {
             return new LocalNodeCondition(
                     "CredentialsUnusable",
-                    "the operator cannot start or change node " + node.name() + ": "
+                    "the operator cannot start or change Redis node " + node.name() + ": "
                             + applied.defect().get());
         }
         String pod = NodeSetNames.pod(node.objectName());
@@ -24,11 +24,11 @@ public record LocalNodeCondition(String reason, String message) {
         return seen.get(node.place()).state() == State.Unreachable
                 ? new LocalNodeCondition(
                         "NodeSilent",
-                        "node " + node.name() + " does not answer at " + address
+                        "Redis node " + node.name() + " does not answer at " + address
                                 + "; see whether its pod runs, and whether that address leads to its Service: kubectl get -n "
                                 + node.names().namespace() + " pod/" + pod + " service/" + node.objectName())
                 : new LocalNodeCondition(
-                        ANSWERS, "node " + node.name() + " runs as pod " + pod + ", and answers at " + address);
+                        ANSWERS, "Redis node " + node.name() + " runs as pod " + pod + ", and answers at " + address);
     }
 
     public void addTo(Conditions conditions) {

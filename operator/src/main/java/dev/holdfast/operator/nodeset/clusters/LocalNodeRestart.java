@@ -45,7 +45,7 @@ final class LocalNodeRestart {
     ReplacementPlan advance(Applied applied, Credentials credentials, List<Node> seen, ApplyErrors errors) {
         LocalNode node = applied.node();
         if (applied.statefulSet().isEmpty()) {
-            return waiting("node " + node.name() + " has a StatefulSet");
+            return waiting("Redis node " + node.name() + " has a StatefulSet");
         }
         StatefulSet statefulSet = applied.statefulSet().get();
         Node own = seen.get(node.place());
@@ -65,7 +65,7 @@ final class LocalNodeRestart {
             return new ReplacementPlan(1, 1, Optional.empty(), Optional.empty());
         }
         if (isEnding || !member.isOutdated()) {
-            return waiting("node " + node.name() + " has a new pod");
+            return waiting("Redis node " + node.name() + " has a new pod");
         }
         if (applied.defect().isPresent()) {
             return waiting("the credentials are corrected");
@@ -104,18 +104,18 @@ final class LocalNodeRestart {
         return seen.stream()
                 .filter(node -> node.state() != State.Voting)
                 .findFirst()
-                .map(node -> "node " + node.name() + " votes again");
+                .map(node -> "Redis node " + node.name() + " votes again");
     }
 
     /** @return what must happen first; empty if the node may stop now */
     private Optional<String> takeTurn(LocalNode node, Credentials credentials) {
         long began = System.nanoTime();
         if (!onTurn(node, credentials, RestartTurn::take)) {
-            return Optional.of("another cluster has replaced its node");
+            return Optional.of("another cluster has replaced its Redis node");
         }
         // The cluster that had the turn before may have stopped its node since the last look.
         return missingVote(nodes.inspect(node.set(), credentials))
-                .or(() -> Optional.of("the nodes answer faster")
+                .or(() -> Optional.of("the Redis nodes answer faster")
                         .filter(_ -> System.nanoTime() - began > LATEST_EVICTION.toNanos()));
     }
 

@@ -42,7 +42,8 @@ final class SharedSetWatch implements AutoCloseable {
     private final Thread thread = Thread.ofVirtual().name("shared-set").unstarted(this::run);
 
     private volatile NodeClient.Credentials credentials;
-    private volatile ClusterAgreement agreement = ClusterAgreement.unread("the operator has not read the nodes yet");
+    private volatile ClusterAgreement agreement =
+            ClusterAgreement.unread("the operator has not read the Redis nodes yet");
     private volatile Map<String, SharedLock> locks = Map.of();
     private volatile Map<String, ClusterReport> reports = Map.of();
     private volatile boolean over;
@@ -136,7 +137,8 @@ final class SharedSetWatch implements AutoCloseable {
             show(ClusterAgreement.unread("the operator cannot read the namespace kube-system, which identifies this"
                     + " cluster (status " + e.getCode() + "); upgrade the chart's release with clusterName"));
         } catch (RuntimeException e) {
-            ClusterAgreement failed = ClusterAgreement.unread("the operator cannot read the nodes; its log says why");
+            ClusterAgreement failed =
+                    ClusterAgreement.unread("the operator cannot read the Redis nodes; its log says why");
             if (!over && !failed.equals(agreement)) {
                 log.atError()
                         .setCause(e)

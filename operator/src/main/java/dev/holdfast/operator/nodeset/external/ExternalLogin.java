@@ -74,7 +74,7 @@ public final class ExternalLogin {
                 : Optional.of("Secret " + name + " has no key " + String.join(" and no key ", missing)
                         + "; pods need both username and password"
                         + (missing.contains(USERNAME)
-                                ? ", and the username is default if the nodes have no users"
+                                ? ", and the username is default if the Redis nodes have no users"
                                 : ""));
     }
 
@@ -98,12 +98,12 @@ public final class ExternalLogin {
         if (password.isBlank()) {
             return "the password in Secret " + name + " is empty";
         }
-        String refused = "the node does not accept the username and the password in Secret " + name;
+        String refused = "the Redis node does not accept the username and the password in Secret " + name;
         if (password.equals(password.strip())) {
             return refused;
         }
         return refused + "; that password "
                 + (password.endsWith("\n") ? "ends with a line break" : "begins or ends with white space")
-                + ", which Holdfast leaves out, so the node must too";
+                + ", which Holdfast leaves out, so the password on the Redis node must not have it either";
     }
 }

@@ -64,7 +64,7 @@ public final class NodeBootstrap {
                         .findFirst();
         if (unreachable.isPresent()) {
             return errors.isEmpty()
-                    ? Progress.starting("node " + unreachable.get().name() + " cannot be reached yet: "
+                    ? Progress.starting("Redis node " + unreachable.get().name() + " cannot be reached yet: "
                             + unreachable.get().reason())
                     : Progress.refused(errors.text());
         }
@@ -75,7 +75,7 @@ public final class NodeBootstrap {
     public static Progress external(RedisNodeSet set) {
         return Progress.recorded(set)
                 .filter(Progress::isOver)
-                .orElseGet(() -> Progress.leftToSidecars("external nodes vote after their quarantine"));
+                .orElseGet(() -> Progress.leftToSidecars("external Redis nodes vote after their quarantine"));
     }
 
     private Progress admitOnce(RedisNodeSet cached, NodeClient.Credentials credentials) {
@@ -91,14 +91,14 @@ public final class NodeBootstrap {
         }
         if (record.filter(Progress::isBegun).isPresent()) {
             return Progress.leftToSidecars(
-                    "the operator restarted during the bootstrap; each node votes after its quarantine");
+                    "the operator restarted during the bootstrap; each Redis node votes after its quarantine");
         }
         recordBeginning(set);
         Optional<String> failure = nodes.admitFresh(set, credentials);
         failure.ifPresentOrElse(
                 reason -> events.warning(
-                        set, "BootstrapLeftToSidecars", "", reason + "; each node votes after its quarantine"),
-                () -> events.normal(set, "Bootstrapped", "", "all nodes are new and vote"));
+                        set, "BootstrapLeftToSidecars", "", reason + "; each Redis node votes after its quarantine"),
+                () -> events.normal(set, "Bootstrapped", "", "all Redis nodes are new and vote"));
         return failure.map(Progress::leftToSidecars).orElseGet(Progress::fresh);
     }
 
@@ -136,11 +136,11 @@ public final class NodeBootstrap {
 
         /** Recorded before the first node votes. After that, no other process may treat the nodes as new. */
         public static Progress begun() {
-            return new Progress(false, BOOTSTRAPPING, "all nodes are ready and will vote soon");
+            return new Progress(false, BOOTSTRAPPING, "all Redis nodes are ready and will vote soon");
         }
 
         public static Progress fresh() {
-            return new Progress(true, "Fresh", "all nodes were new");
+            return new Progress(true, "Fresh", "all Redis nodes were new");
         }
 
         /** Each node votes after its quarantine. */
@@ -166,7 +166,7 @@ public final class NodeBootstrap {
                     .flatMap(stage -> records.stream().filter(stage))
                     .findFirst()
                     .or(() -> Optional.of(leftToSidecars(
-                            "there is no record of the first start; each node votes after its quarantine")));
+                            "there is no record of the first start; each Redis node votes after its quarantine")));
         }
 
         private static Progress read(Condition condition) {

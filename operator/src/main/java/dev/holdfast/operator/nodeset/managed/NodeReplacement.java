@@ -65,7 +65,7 @@ public final class NodeReplacement implements NodeSpread.Evictor {
         int size = set.getSpec().nodes();
         ReplacementPlan plan = ReplacementPlan.of(size, before, seen);
         if (heldUntil.isPresent()) {
-            return plan.heldUntil("all sidecars have the nodes' new secrets, at " + heldUntil.get());
+            return plan.heldUntil("all sidecars have the new secrets of the Redis nodes, at " + heldUntil.get());
         }
         plan.next()
                 .filter(node -> !isUnderWay(before)
@@ -210,7 +210,7 @@ public final class NodeReplacement implements NodeSpread.Evictor {
          */
         static ReplacementPlan of(int size, List<Member> members) {
             if (members.size() < size) {
-                return new ReplacementPlan(size, 0, Optional.empty(), Optional.of("each node has a StatefulSet"));
+                return new ReplacementPlan(size, 0, Optional.empty(), Optional.of("each Redis node has a StatefulSet"));
             }
             int upToDate = (int) members.stream().filter(Member::isUpToDate).count();
             Optional<String> without = named(members, member -> member.isOutdated() && member.vote() == Vote.NONE);
@@ -239,7 +239,7 @@ public final class NodeReplacement implements NodeSpread.Evictor {
         }
 
         public String message() {
-            String progress = upToDate + " of " + size + " nodes run the current template";
+            String progress = upToDate + " of " + size + " Redis nodes run the current template";
             return isOver()
                     ? progress
                     : progress

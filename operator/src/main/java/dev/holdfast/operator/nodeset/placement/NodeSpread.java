@@ -139,7 +139,7 @@ public final class NodeSpread {
                     "MovingNode",
                     pod.getMetadata().getUid(),
                     SpreadCondition.neighbours(survey.placement(), machine) + "; the operator evicts the pod of " + node
-                            + ", because another machine can take it");
+                            + ", because another Kubernetes node can take it");
         }
     }
 

@@ -24,7 +24,7 @@ public record SpreadCondition(String reason, String message, boolean awaitsMachi
     static SpreadCondition of(Survey survey, Moves moves, Instant now) {
         Placement placement = survey.placement();
         if (placement.isSpread()) {
-            return new SpreadCondition(SPREAD, "each node has a machine of its own", false);
+            return new SpreadCondition(SPREAD, "each Redis node has a Kubernetes node of its own", false);
         }
         boolean isRequired = survey.set().getSpec().scheduling().spread() == Spread.Required;
         boolean isEnforced = survey.ruleOf(placement.nodes().getFirst()) == SpreadRule.APART_REQUIRED;
@@ -32,8 +32,8 @@ public record SpreadCondition(String reason, String message, boolean awaitsMachi
             List<String> waiting = placement.unscheduled();
             return new SpreadCondition(
                     "NotScheduled",
-                    String.join(", ", waiting) + (waiting.size() == 1 ? " has" : " have") + " no machine yet"
-                            + (isEnforced ? "; spread: Required needs a machine for each node" : ""),
+                    String.join(", ", waiting) + (waiting.size() == 1 ? " has" : " have") + " no Kubernetes node yet"
+                            + (isEnforced ? "; spread: Required needs a Kubernetes node for each Redis node" : ""),
                     false);
         }
         String reason = survey.remedy() == Remedy.Stay.ONLY_MACHINE
@@ -44,37 +44,42 @@ public record SpreadCondition(String reason, String message, boolean awaitsMachi
                 placement.shared().stream()
                                 .map(machine -> neighbours(placement, machine))
                                 .collect(Collectors.joining("; "))
-                        + (placement.hasMajorityOnOneMachine() ? "; the loss of one machine stops all locks; " : "; ")
+                        + (placement.hasMajorityOnOneMachine()
+                                ? "; the loss of one Kubernetes node stops all locks; "
+                                : "; ")
                         + outlook(survey, moves, now)
                         + (isRequired && !isEnforced
-                                ? "; spread: Required takes effect when each node has a machine of its own"
+                                ? "; spread: Required takes effect when each Redis node has a Kubernetes node of its own"
                                 : ""),
                 reason.equals(MAJORITY) && survey.remedy() == Remedy.Stay.NO_MACHINE);
     }
 
     /** Names a machine and its nodes. */
     static String neighbours(Placement placement, String machine) {
-        return "machine " + machine + " runs " + String.join(", ", placement.on(machine));
+        return "Kubernetes node " + machine + " runs " + String.join(", ", placement.on(machine));
     }
 
     private static String outlook(Survey survey, Moves moves, Instant now) {
         return switch (survey.remedy()) {
             case Remedy.Move(String node)
             when moves.areUsedUp(survey.set().getSpec().nodes()) ->
-                "the operator has given up after " + moves.count() + " moves; make room on another machine, then delete"
-                        + " the pod " + NodeSetNames.pod(node);
+                "the operator has given up after " + moves.count()
+                        + " moves; make room on another Kubernetes node, then delete" + " the pod "
+                        + NodeSetNames.pod(node);
             case Remedy.Move(String node)
             when now.isBefore(moves.pauseEnds()) -> "the operator moves " + node + " after " + moves.pauseEnds();
             case Remedy.Move(String node) -> "the operator moves " + node + " as soon as the set can spare its vote";
             case Remedy.Unknown(int status) ->
-                "the operator cannot read the machines or the volumes (status " + status + "), so it moves no node";
+                "the operator cannot read the Kubernetes nodes or the volumes (status " + status
+                        + "), so it moves no Redis node";
             case Remedy.Stay stay ->
                 switch (stay) {
-                    case ONLY_MACHINE -> "the cluster has no other machine";
-                    case NOT_SHARED, NOT_READY -> "no node moves until all vote";
-                    case NO_MACHINE -> "no other machine can take a node; add or uncordon one";
+                    case ONLY_MACHINE -> "the cluster has no other Kubernetes node";
+                    case NOT_SHARED, NOT_READY -> "no Redis node moves until all of them vote";
+                    case NO_MACHINE ->
+                        "no other Kubernetes node can take a Redis node; add or uncordon a Kubernetes node";
                     case VOLUMES_BOUND ->
-                        "their volumes cannot follow them to a free machine; delete the volume claim and the pod of one";
+                        "the volumes of these Redis nodes cannot follow them to a free Kubernetes node; delete the volume claim and the pod of one Redis node";
                 };
         };
     }

@@ -85,7 +85,8 @@ public final class RedisNodeClient implements NodeClient, AutoCloseable {
                 + credentials.password().length()
                 + credentials.certificateAuthority().length();
         if (length > LONGEST_CREDENTIALS) {
-            return Optional.of("the credentials are larger than 256 KiB; put only the nodes' CA into ca.crt");
+            return Optional.of(
+                    "the credentials are larger than 256 KiB; put only the CA of the Redis nodes into ca.crt");
         }
         try {
             NodeSetNames.addresses(set).forEach(Endpoint::parse);

@@ -37,7 +37,7 @@ class PreferredConditionTest {
     void labelsThatNoPodHasAreNamed() {
         assertThat(said(lock))
                 .isEqualTo("False/NoPodHasLabel: no pod has zone=a or zone=b; prefer reads the labels of pods, not of"
-                        + " machines, so set them in the pod template");
+                        + " Kubernetes nodes, so set them in the pod template");
         assertThat(said(lock.add("b", "b").acquire("b")))
                 .startsWith("True/BestPodHolds: b holds the lock and has zone=b; no pod has zone=a;");
         assertThat(said(new ContestedLock("prefer: [{topology.kubernetes.io/zone: a}]")
@@ -69,7 +69,7 @@ class PreferredConditionTest {
         assertThat(said(lock.add("a", "a").ready("a", false))).isEqualTo(but + "its containers are not ready");
         assertThat(said(lock.add("a", "a", 0))).isEqualTo(but + "it has an older revision");
         lock.add("a", "a").cordoned.add("a");
-        assertThat(said(lock)).isEqualTo(but + "its machine a is cordoned");
+        assertThat(said(lock)).isEqualTo(but + "its Kubernetes node a is cordoned");
         lock.cordoned.clear();
         assertThat(said(lock.annotate("c", PodContract.START_ANNOTATION, "WhenHeld")))
                 .startsWith("False/HolderCannotMove: a is better, but c keeps the lock: its containers would run on");

@@ -71,7 +71,7 @@ class ExternalLoginTest {
     }
 
     static Stream<Arguments> mistakes() {
-        String refused = "the node does not accept the username and the password in Secret login";
+        String refused = "the Redis node does not accept the username and the password in Secret login";
         return Stream.of(
                 Arguments.of(new ExternalLogin("", Optional.empty()), "the node set has no external.credentialsSecret"),
                 Arguments.of(new ExternalLogin("login", Optional.empty()), "Secret login does not exist"),

@@ -69,11 +69,11 @@ class ReplacementPlanTest {
 
     @Test
     void theMessageShowsTheProgress() {
-        assertThat(of("Vn Vn Vn").message()).isEqualTo("3 of 3 nodes run the current template");
+        assertThat(of("Vn Vn Vn").message()).isEqualTo("3 of 3 Redis nodes run the current template");
         assertThat(of("Vn Vo Vo").message())
-                .isEqualTo("1 of 3 nodes run the current template; node-1 is being replaced");
+                .isEqualTo("1 of 3 Redis nodes run the current template; node-1 is being replaced");
         assertThat(of("-n Vo Vo").message())
-                .isEqualTo("1 of 3 nodes run the current template; waits until node-0 votes again");
+                .isEqualTo("1 of 3 Redis nodes run the current template; waits until node-0 votes again");
         assertThat(of("Vn Vn Vn").isOver()).isTrue();
         assertThat(of("Vn Vn -0").isOver()).isFalse();
     }

@@ -165,7 +165,8 @@ class RedisNodeClientTest {
                 Node refused = inspect(nodes, set, sidecar(secrets, "wrong"));
                 assertThat(refused.state()).isEqualTo(State.Unreachable);
                 assertThat(refused.reason()).doesNotContain("wrong");
-                assertThat(nodes.admitFresh(set, operator).orElse("")).contains("it has been a node before");
+                assertThat(nodes.admitFresh(set, operator).orElse(""))
+                        .contains("the server has been a Redis node of a set before");
             }
         }
     }
