@@ -30,9 +30,10 @@ jobs:
           cache: false
       # MariaDB's package would remove the runner's MySQL later. Without that one, .ci/programs takes MySQL from conda-forge.
       - run: sudo apt-get purge --yes 'mysql-server*'
-      # The cluster needs root. A release runs all slices, and any other commit chooses one.
-      - run: sudo --preserve-env=CI,HOLDFAST_CI_SLICE,JAVA_HOME env "PATH=$PATH:$CONDA/condabin" .ci/run
+      # The cluster needs root. A release runs all slices, and any other change chooses some by its paths.
+      - run: sudo --preserve-env=CI,HOLDFAST_CI_BASE,HOLDFAST_CI_SLICE,JAVA_HOME env "PATH=$PATH:$CONDA/condabin" .ci/run
         env:
+          HOLDFAST_CI_BASE: ${{ github.event.pull_request.base.sha || github.event.before }}
           HOLDFAST_CI_SLICE: ${{ github.event_name == 'schedule' && 'everything' || github.ref_type == 'tag' && 'all' || '' }}
 
   # Without root, the gate starts K3s with Testcontainers. These classes need only one machine.

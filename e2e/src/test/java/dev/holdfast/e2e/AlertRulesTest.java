@@ -93,7 +93,7 @@ class AlertRulesTest {
     /** Removes one part of a rule after another. At least one case must fail each time. */
     @ParameterizedTest
     @MethodSource("alerts")
-    @Tag("slice-4")
+    @Tag("slice-monitoring")
     void eachPartOfTheRuleHasAnEffect(Alert alert) throws Exception {
         var lesser = new ArrayList<ObjectNode>();
         lesser.add(with(alert, NEVER));

@@ -16,7 +16,7 @@ import org.junit.jupiter.api.TestInstance.Lifecycle;
 
 /** The holder's application crashes again and again, or ignores SIGTERM, while its sidecar keeps running. */
 @OnCluster
-@Tag("slice-12")
+@Tag("slice-failovers")
 @TestInstance(Lifecycle.PER_CLASS)
 class ApplicationEndsE2eTest {
 

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 
 /** Runs the application examples, each in its own namespace, and checks that they do what their READMEs say. */
 @OnCluster
-@Tag("slice-4")
+@Tag("slice-examples")
 class ApplicationExamplesE2eTest extends EachInItsNamespace {
 
     private static final Duration PATIENCE = Duration.ofMinutes(3);

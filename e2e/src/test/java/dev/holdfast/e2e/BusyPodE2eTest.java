@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 
 /** The application of a pod with twenty locks uses all the CPU that it can get. */
 @OnCluster
-@Tag("slice-8")
+@Tag("slice-failovers")
 class BusyPodE2eTest extends EachInItsNamespace {
     private static final Duration LEASE = Duration.ofSeconds(10);
     private static final List<String> LOCKS =

@@ -22,7 +22,7 @@ import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
         named = StopOnLossE2eTest.MACHINE,
         matches = ".+",
         disabledReason = "needs three machines; run e2e/gate as root")
-@Tag("slice-9")
+@Tag("slice-controllers")
 class ControllerE2eTest extends EachInItsNamespace {
 
     private static final Duration PATIENCE = Duration.ofMinutes(3);

@@ -25,7 +25,7 @@ import org.junit.jupiter.params.provider.CsvSource;
         named = StopOnLossE2eTest.MACHINE,
         matches = ".+",
         disabledReason = "needs root on Linux; run e2e/gate as root")
-@Tag("slice-7")
+@Tag("slice-images")
 class DockerE2eTest {
 
     private static final String SCRIPT = Project.ROOT.resolve("e2e/docker").toString();

@@ -3,7 +3,6 @@ package dev.holdfast.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.kit.CommandLine;
-import dev.holdfast.kit.CommandResult;
 import java.nio.file.Path;
 import java.util.Collections;
 import java.util.List;
@@ -53,11 +52,10 @@ class EveryTestRunsTest {
             .toList();
 
     /** The tags that each slice leaves out. */
-    private final List<Set<String>> slices = Stream.iterate(1, number -> number + 1)
-            .map(number -> CommandLine.of(Project.ROOT.resolve(".ci/slice").toString(), number.toString())
-                    .run())
-            .takeWhile(CommandResult::succeeded)
-            .map(run -> Set.of(run.output().strip().split("\\|")))
+    private final List<Set<String>> slices = Slice.all().stream()
+            .map(slice -> CommandLine.of(Project.ROOT.resolve(".ci/slice").toString(), slice.name())
+                    .output())
+            .map(tags -> Set.of(tags.strip().split("\\|")))
             .toList();
 
     @Test

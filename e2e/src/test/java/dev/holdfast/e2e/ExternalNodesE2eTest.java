@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 
 /** Makes mistakes with the endpoints of external nodes, while pods work under a lock on them. */
 @OnCluster
-@Tag("slice-11")
+@Tag("slice-external-nodes")
 class ExternalNodesE2eTest extends EachInItsNamespace {
 
     ExternalNodesE2eTest(Installation installation) {

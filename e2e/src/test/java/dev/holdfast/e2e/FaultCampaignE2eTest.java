@@ -24,7 +24,7 @@ import org.junit.jupiter.api.TestInstance.Lifecycle;
  * wrong payment. {@link InvoiceWorkerE2eTest} breaks the holder itself.
  */
 @OnCluster
-@Tag("slice-11")
+@Tag("slice-engine")
 @TestInstance(Lifecycle.PER_CLASS)
 class FaultCampaignE2eTest {
 

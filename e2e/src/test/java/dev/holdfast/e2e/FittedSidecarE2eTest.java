@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Test;
 
 /** Pods without any annotation for the sidecar work with its usual port, a LimitRange and a proxy. */
 @OnCluster
-@Tag("slice-2")
+@Tag("slice-webhook")
 class FittedSidecarE2eTest extends EachInItsNamespace {
 
     FittedSidecarE2eTest(Installation installation) {

@@ -13,7 +13,7 @@ import org.junit.jupiter.api.TestInstance.Lifecycle;
 /** Four events of the campaign, once each. Slow cores keep these bounds, and a lease that runs out does not. */
 @OnCluster
 @TestInstance(Lifecycle.PER_CLASS)
-@Tag("slice-10")
+@Tag("slice-failovers")
 class GapsE2eTest {
 
     private static final double HALF_A_LEASE = Workers.LEASE.toSeconds() / 2.0;

@@ -29,7 +29,7 @@ import org.junit.jupiter.api.io.TempDir;
  * what Helm and kubectl say.
  */
 @OnCluster
-@Tag("slice-2")
+@Tag("slice-rollouts")
 @TestInstance(Lifecycle.PER_CLASS)
 @TestMethodOrder(OrderAnnotation.class)
 class GateRolloutsE2eTest {

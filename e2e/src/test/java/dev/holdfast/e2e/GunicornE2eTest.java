@@ -24,7 +24,7 @@ import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
         named = StopOnLossE2eTest.MACHINE,
         matches = ".+",
         disabledReason = "needs three machines; run e2e/gate as root")
-@Tag("slice-9")
+@Tag("slice-workers")
 class GunicornE2eTest extends EachInItsNamespace {
 
     private static final Duration PATIENCE = Duration.ofMinutes(3);

@@ -30,7 +30,7 @@ import org.junit.jupiter.api.io.TempDir;
 @EnabledIf(value = "dev.holdfast.e2e.Plugin#canBeBuilt", disabledReason = "needs Go 1.26 or later on the PATH")
 @TestInstance(Lifecycle.PER_CLASS)
 @TestMethodOrder(OrderAnnotation.class)
-@Tag("slice-7")
+@Tag("slice-plugin")
 class InPlaceUpgradeE2eTest {
 
     /** No image can have capitals in its name, so the kubelet gives up without asking a registry. */

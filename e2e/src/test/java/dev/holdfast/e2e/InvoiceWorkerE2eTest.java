@@ -22,7 +22,7 @@ import org.junit.jupiter.api.TestInstance.Lifecycle;
 
 /** Breaks the holder in the example invoice-worker. Each invoice must be paid once, and by the holder. */
 @OnCluster
-@Tag("slice-6")
+@Tag("slice-examples")
 @TestInstance(Lifecycle.PER_CLASS)
 class InvoiceWorkerE2eTest {
 

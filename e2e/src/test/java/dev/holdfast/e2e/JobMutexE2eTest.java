@@ -22,7 +22,7 @@ import org.junit.jupiter.api.TestInstance.Lifecycle;
 
 /** Checks that Jobs never overlap, although their containers do not know about the lock. */
 @OnCluster
-@Tag("slice-12")
+@Tag("slice-jobs")
 @TestInstance(Lifecycle.PER_CLASS)
 class JobMutexE2eTest {
 

@@ -35,7 +35,7 @@ import org.junit.jupiter.api.TestMethodOrder;
 @Order(Order.DEFAULT + 1)
 @TestInstance(Lifecycle.PER_CLASS)
 @TestMethodOrder(OrderAnnotation.class)
-@Tag("slice-12")
+@Tag("slice-sidecar")
 class LeaderElectionE2eTest {
 
     /**

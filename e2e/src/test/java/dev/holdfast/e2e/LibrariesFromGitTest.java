@@ -8,7 +8,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-@Tag("slice-7")
+@Tag("slice-java-libraries")
 class LibrariesFromGitTest {
 
     /** The version is spelled out, because released pages tell users to write it. */

@@ -36,7 +36,7 @@ import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
 @Order(Order.DEFAULT + 2)
 @TestInstance(Lifecycle.PER_CLASS)
 @TestMethodOrder(OrderAnnotation.class)
-@Tag("slice-4")
+@Tag("slice-failovers")
 class MachinesE2eTest {
 
     /** Names a command with the arguments of e2e/cluster/machine. */

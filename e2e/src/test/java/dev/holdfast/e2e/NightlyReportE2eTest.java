@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
  * writes it dies.
  */
 @OnCluster
-@Tag("slice-9")
+@Tag("slice-java-libraries")
 class NightlyReportE2eTest extends EachInItsNamespace {
 
     private static final Duration PATIENCE = Duration.ofMinutes(4);

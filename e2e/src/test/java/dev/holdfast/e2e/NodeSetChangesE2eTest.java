@@ -27,7 +27,7 @@ import org.junit.jupiter.api.TestMethodOrder;
 
 /** Changes the password and the CA of a node set with TLS while a pod holds the lock. The holder must not change. */
 @OnCluster
-@Tag("slice-11")
+@Tag("slice-redis-nodes")
 @TestInstance(Lifecycle.PER_CLASS)
 @TestMethodOrder(OrderAnnotation.class)
 class NodeSetChangesE2eTest {

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
  * say.
  */
 @OnCluster
-@Tag("slice-11")
+@Tag("slice-redis-nodes")
 class NodeSetExamplesE2eTest extends EachInItsNamespace {
 
     private static final Duration PATIENCE = Duration.ofMinutes(3);

@@ -23,7 +23,7 @@ import org.junit.jupiter.api.TestMethodOrder;
 
 /** Deletes pods, a volume and other objects of a node set with storage, as if by accident. */
 @OnCluster
-@Tag("slice-2")
+@Tag("slice-redis-nodes")
 @TestInstance(Lifecycle.PER_CLASS)
 @TestMethodOrder(OrderAnnotation.class)
 class NodeSetLossesE2eTest {

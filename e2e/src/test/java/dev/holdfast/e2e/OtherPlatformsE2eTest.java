@@ -10,7 +10,7 @@ import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
 
 /** A leader, a key and a hand-over on clusters that differ from the one of all other tests. */
 @EnabledIfEnvironmentVariable(named = MachinesE2eTest.COMMAND, matches = ".+", disabledReason = "needs e2e/cluster")
-@Tag("slice-7")
+@Tag("slice-images")
 class OtherPlatformsE2eTest {
 
     private static final int MACHINE = 15;

@@ -99,7 +99,7 @@ class OutboxE2eTest {
     /** Unlike in a rollout, no pod starts meanwhile and takes the cores. */
     @Test
     @Order(3)
-    @Tag("slice-3")
+    @Tag("slice-shards")
     void onlyTheShardsOfAPodThatEndsMove() {
         try (ShardGaps followed = new ShardGaps(kube, outbox.names())) {
             longestWait("scaling from 3 to 2 pods", 2, () -> outbox.scale(2));
@@ -127,7 +127,7 @@ class OutboxE2eTest {
 
     @Test
     @Order(5)
-    @Tag("slice-3")
+    @Tag("slice-shards")
     void frozenPodLosesItsShardsWithoutOperatorAndApiServer() throws InterruptedException {
         Pod frozen = outbox.senders().getFirst();
         String processes = shell.processes(frozen, SENDER) + ' ' + shell.processes(frozen, "holdfast");
@@ -149,7 +149,7 @@ class OutboxE2eTest {
 
     @Test
     @Order(6)
-    @Tag("slice-3")
+    @Tag("slice-shards")
     void podThatIsCutOffLosesItsShardsWithinTheLease() {
         Pod cut = outbox.senders().getFirst();
 
@@ -164,7 +164,7 @@ class OutboxE2eTest {
     /** Its sidecar runs, and could renew the leases for ever. */
     @Test
     @Order(7)
-    @Tag("slice-3")
+    @Tag("slice-shards")
     void applicationThatHangsLosesItsShardsAfterTenSeconds() {
         Pod hanging = outbox.senders().getFirst();
 
@@ -178,7 +178,7 @@ class OutboxE2eTest {
 
     @Test
     @Order(8)
-    @Tag("slice-3")
+    @Tag("slice-shards")
     void eightPodsGetTwoShardsEach() {
         longestWait("scaling from 3 to 8 pods", 8, () -> outbox.scale(8));
         long before = outbox.newestMessage();
@@ -190,7 +190,7 @@ class OutboxE2eTest {
 
     @Test
     @Order(9)
-    @Tag("slice-3")
+    @Tag("slice-shards")
     void podGetsNoShardWhileItsContainerStarts() {
         longestWait("scaling from 8 to 2 pods", 2, () -> outbox.scale(2));
         Map<String, Long> loads = outbox.loads();
@@ -212,7 +212,7 @@ class OutboxE2eTest {
 
     @Test
     @Order(10)
-    @Tag("slice-3")
+    @Tag("slice-shards")
     void anotherNumberOfShardsIsOneApplyAndRestartsNothing() {
         outbox.scale(2);
         outbox.awaitEven(2, SHARDS);
@@ -242,7 +242,7 @@ class OutboxE2eTest {
     /** Each pod ends before its replacement starts, so its shards stay with the others for a while. */
     @Test
     @Order(11)
-    @Tag("slice-3")
+    @Tag("slice-shards")
     void rolloutOfAStatefulSetMovesEachShardTwiceAtMost() {
         int shards = outbox.status().path("shards").asInt();
         String statefulSet = Images.into(Project.read(Project.ROOT.resolve("examples/outbox/sender.yaml")))

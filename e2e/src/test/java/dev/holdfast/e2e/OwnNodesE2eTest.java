@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 
 /** Runs an unchanged example in a namespace that asks for its own Redis nodes. */
 @OnCluster
-@Tag("slice-5")
+@Tag("slice-tenants")
 class OwnNodesE2eTest {
 
     private static final Duration PATIENCE = Duration.ofMinutes(3);

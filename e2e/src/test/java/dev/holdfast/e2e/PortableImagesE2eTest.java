@@ -24,7 +24,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** Both images start with only the libraries of their real base, and on another processor than the one that built them. */
 @EnabledOnOs(value = OS.LINUX, architectures = "amd64")
 @EnabledIf(value = "hasPrograms", disabledReason = "needs bubblewrap, qemu-user-static, curl and redis-server")
-@Tag("slice-7")
+@Tag("slice-images")
 class PortableImagesE2eTest {
 
     @TempDir

@@ -28,7 +28,7 @@ import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
 
 /** Three pods on three machines share a lock with a readiness gate. Labels and cordons decide which one holds it. */
 @OnCluster
-@Tag("slice-8")
+@Tag("slice-rollouts")
 @EnabledIfEnvironmentVariable(
         named = MachinesE2eTest.COMMAND,
         matches = ".+",

@@ -38,7 +38,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Order(Order.DEFAULT + 4)
 @TestInstance(Lifecycle.PER_CLASS)
 @TestMethodOrder(OrderAnnotation.class)
-@Tag("slice-10")
+@Tag("slice-examples")
 class ReadmesE2eTest {
 
     private static final int PODS = 12;

@@ -23,7 +23,7 @@ import org.yaml.snakeyaml.Yaml;
 /** Builds the last commit as a release, and uses only that folder, on a cluster that has never seen Holdfast. */
 @EnabledIfEnvironmentVariable(named = MachinesE2eTest.COMMAND, matches = ".+", disabledReason = "needs e2e/cluster")
 @TestInstance(Lifecycle.PER_CLASS)
-@Tag("slice-7")
+@Tag("slice-images")
 class ReleaseE2eTest {
 
     private static final String VERSION = "1.2.3";

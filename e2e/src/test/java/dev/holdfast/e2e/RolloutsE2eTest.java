@@ -25,7 +25,7 @@ import org.junit.jupiter.api.TestMethodOrder;
  * work.
  */
 @OnCluster
-@Tag("slice-5")
+@Tag("slice-rollouts")
 @TestInstance(Lifecycle.PER_CLASS)
 @TestMethodOrder(OrderAnnotation.class)
 class RolloutsE2eTest {

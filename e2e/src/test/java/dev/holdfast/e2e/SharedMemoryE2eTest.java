@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 
 /** Sidecars resume from {@code /dev/shm}, whatever the application does with that directory. Each pod has its own lock. */
 @OnCluster
-@Tag("slice-1")
+@Tag("slice-sidecar")
 class SharedMemoryE2eTest extends EachInItsNamespace {
 
     SharedMemoryE2eTest(Installation installation) {

@@ -13,7 +13,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** The sidecar of 6b8e1d52 can run in today's pods, but does not know shards. */
 @OnCluster
-@Tag("slice-10")
+@Tag("slice-older-formats")
 class SidecarOfFormat1E2eTest extends EachInItsNamespace {
 
     SidecarOfFormat1E2eTest(Installation installation) {

@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Test;
  * be doubled, and no update may be lost. ShedLock's JDBC provider runs beside ours, and meets the same faults.
  */
 @OnCluster
-@Tag("slice-9")
+@Tag("slice-java-libraries")
 class SpringOrdersE2eTest extends EachInItsNamespace {
 
     private static final Duration PATIENCE = Duration.ofMinutes(4);

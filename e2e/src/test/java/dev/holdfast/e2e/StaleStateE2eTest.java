@@ -22,7 +22,7 @@ import org.junit.jupiter.api.TestInstance.Lifecycle;
  * and hides the next one.
  */
 @OnCluster
-@Tag("slice-3")
+@Tag("slice-sidecar")
 @TestInstance(Lifecycle.PER_CLASS)
 class StaleStateE2eTest {
 

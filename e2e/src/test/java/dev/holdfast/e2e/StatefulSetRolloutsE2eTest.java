@@ -20,7 +20,7 @@ import org.junit.jupiter.api.TestMethodOrder;
  * strategy OnDelete completes.
  */
 @OnCluster
-@Tag("slice-12")
+@Tag("slice-rollouts")
 @TestInstance(Lifecycle.PER_CLASS)
 @TestMethodOrder(OrderAnnotation.class)
 class StatefulSetRolloutsE2eTest {

@@ -25,7 +25,7 @@ import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
         named = StopOnLossE2eTest.MACHINE,
         matches = ".+",
         disabledReason = "needs three machines; run e2e/gate as root")
-@Tag("slice-6")
+@Tag("slice-jobs")
 class StopOnLossE2eTest extends EachInItsNamespace {
 
     static final String MACHINE = "HOLDFAST_E2E_MACHINE";

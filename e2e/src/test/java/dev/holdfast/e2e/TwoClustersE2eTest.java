@@ -39,7 +39,7 @@ import org.junit.jupiter.api.io.TempDir;
         disabledReason = "needs three clusters; run e2e/gate as root")
 @TestInstance(Lifecycle.PER_CLASS)
 @TestMethodOrder(OrderAnnotation.class)
-@Tag("slice-5")
+@Tag("slice-clusters")
 class TwoClustersE2eTest {
 
     private static final List<String> NAMES = List.of("fra", "dub", "ams");

@@ -236,7 +236,7 @@ class UpgradesE2eTest {
 
     @Test
     @Order(4)
-    @Tag("slice-1")
+    @Tag("slice-older-formats")
     void redisNodesRestartOneByOne() {
         assertHoldersStay("each Redis node restarts, and an external one is replaced", () -> {
             external.lead(0, 3);
@@ -295,7 +295,7 @@ class UpgradesE2eTest {
 
     @Test
     @Order(6)
-    @Tag("slice-1")
+    @Tag("slice-older-formats")
     void olderOperatorShowsTheHoldersOfBothVersions() {
         assertWorkGoesOn("hand-overs in both directions", () -> {
             handOverTo(older);
@@ -305,7 +305,7 @@ class UpgradesE2eTest {
 
     @Test
     @Order(7)
-    @Tag("slice-1")
+    @Tag("slice-older-formats")
     void secondUpgradeKeepsTheHolders() {
         assertHoldersStay("helm upgrade again", this::upgrade);
     }
@@ -313,7 +313,7 @@ class UpgradesE2eTest {
     /** If the operator took the empty nodes for new ones, they would vote while their old leases are still valid. */
     @Test
     @Order(8)
-    @Tag("slice-1")
+    @Tag("slice-older-formats")
     void nodesThatAllLoseTheirMemoryWaitForTheOldLeases() {
         Instant began = Instant.now();
 
@@ -337,7 +337,7 @@ class UpgradesE2eTest {
 
     @Test
     @Order(9)
-    @Tag("slice-1")
+    @Tag("slice-older-formats")
     @EnabledIf(value = "dev.holdfast.e2e.Plugin#canBeBuilt", disabledReason = "needs Go 1.26 or later on the PATH")
     void pluginUpgradesTheReleasedSidecarsAndRollsAllBack(@TempDir Path scratch) {
         assumeFalse(isFormat0, "its pods cannot run a later sidecar");

@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 @OnCluster
-@Tag("slice-6")
+@Tag("slice-jobs")
 class WhenHeldRolloutE2eTest {
     /** As the first process, sleep ignores SIGTERM. */
     private static final String WORKLOAD = """

@@ -13,7 +13,7 @@ import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
 
 /** The application of a {@code WhenHeld} pod starts only while the pod holds its lock, whatever the kubelet does. */
 @OnCluster
-@Tag("slice-12")
+@Tag("slice-jobs")
 class WhenHeldStartE2eTest extends EachInItsNamespace {
 
     /** Longer than a kubelet needs to start a container that it may start. */

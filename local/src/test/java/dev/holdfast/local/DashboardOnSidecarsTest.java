@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs the chart's dashboard and alerts on a real Prometheus that scrapes real sidecars. */
-@Tag("slice-5")
+@Tag("slice-monitoring")
 @Timeout(180)
 class DashboardOnSidecarsTest {
     private static final Path FILES = Path.of("..", "helm", "holdfast", "files");

@@ -26,7 +26,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Kills and freezes parts of the example invoice-worker. Each invoice must be paid once, and by the holder. */
-@Tag("slice-6")
+@Tag("slice-examples")
 @PostgresServer.Required
 @Timeout(180)
 class InvoiceWorkerExampleTest {

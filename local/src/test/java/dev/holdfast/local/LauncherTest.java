@@ -36,7 +36,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Runs the launcher as its users do, as a process with real Redis nodes and sidecars. */
-@Tag("slice-6")
+@Tag("slice-examples")
 class LauncherTest {
     private static final Duration START = Duration.ofSeconds(60);
 

@@ -28,7 +28,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs clients of other projects against real sidecars, and requests from the manuals of other sidecars. */
-@Tag("slice-1")
+@Tag("slice-keys")
 @Timeout(120)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class RealClientsTest {

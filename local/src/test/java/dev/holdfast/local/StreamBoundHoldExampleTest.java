@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs the replicas of examples/stream-bound-hold without a cluster, with the script of their Deployment. */
-@Tag("slice-1")
+@Tag("slice-keys")
 @Timeout(120)
 class StreamBoundHoldExampleTest {
     private static final Path FOLDER = Path.of("..", "examples", "stream-bound-hold");

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 
 /** An upgrade that changes the default image restarts no Redis node, because the API server has stored the old default. */
 @ExtendWith(RealApiServer.class)
-@Tag("slice-7")
+@Tag("slice-redis-nodes")
 class DefaultImageTest {
 
     private static final String RELEASED = "valkey/valkey:8.1-alpine";

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Resources that are deleted while they are in use. */
 @ExtendWith(RealApiServer.class)
-@Tag("slice-2")
+@Tag("slice-operator")
 class DeletionsTest {
 
     private static List<String> holders(TestNamespace namespace) {

@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** The operator releases a lease on real nodes when the kubelet, which this test plays, reports the end of its pod. */
-@Tag("slice-2")
+@Tag("slice-failovers")
 @Timeout(120)
 @ExtendWith(RealApiServer.class)
 class EndedPodLeaseTest {

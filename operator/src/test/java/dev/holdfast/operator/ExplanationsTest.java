@@ -21,7 +21,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /** Conditions say what is wrong and what to change. One bad resource stops no other. */
 @ExtendWith(RealApiServer.class)
-@Tag("slice-1")
+@Tag("slice-operator")
 class ExplanationsTest {
 
     private ApiServer server;

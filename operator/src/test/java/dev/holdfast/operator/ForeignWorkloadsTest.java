@@ -29,7 +29,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
  * The chart changes nothing for workloads that do not use Holdfast. Here its policies refuse everything that they
  * match, and its webhook always fails. So a workload that any of them matches is refused.
  */
-@Tag("slice-6")
+@Tag("slice-webhook")
 @ExtendWith(RealApiServer.class)
 @TestInstance(Lifecycle.PER_CLASS)
 class ForeignWorkloadsTest {

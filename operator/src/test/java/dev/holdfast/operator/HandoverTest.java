@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** In a rollout, the operator requests that the holder of an exposed lock hands over to a new pod. */
-@Tag("slice-3")
+@Tag("slice-rollouts")
 @ExtendWith(RealApiServer.class)
 class HandoverTest {
 

@@ -25,7 +25,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** The operator's own objects still work after a user has made them larger than what the operator keeps. */
 @ExtendWith(RealApiServer.class)
-@Tag("slice-5")
+@Tag("slice-tenants")
 class InflatedObjectsTest {
 
     private static final String LONG = "x".repeat(200_000);

@@ -49,7 +49,7 @@ import org.junit.jupiter.api.io.TempDir;
 import redis.clients.jedis.Jedis;
 
 /** The operator of the witness ams, and three real servers with TLS that run with the files of its node. */
-@Tag("slice-2")
+@Tag("slice-clusters")
 @ExtendWith(RealApiServer.class)
 class LocalNodeRestartTest {
 

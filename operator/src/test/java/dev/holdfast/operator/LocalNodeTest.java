@@ -24,7 +24,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The objects of the node that a cluster runs for a shared set, on a real API server. Nothing connects to the nodes. */
-@Tag("slice-4")
+@Tag("slice-clusters")
 @ExtendWith(RealApiServer.class)
 class LocalNodeTest {
 

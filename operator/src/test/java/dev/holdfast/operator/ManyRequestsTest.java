@@ -15,7 +15,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 
 /** The operator fills more than a dozen caches for each namespace of {@code watchNamespaces}, all at once. */
 @ExtendWith(RealApiServer.class)
-@Tag("slice-1")
+@Tag("slice-operator")
 class ManyRequestsTest {
 
     /** The API server allows a hundred requests at once on a connection of HTTP/2. */

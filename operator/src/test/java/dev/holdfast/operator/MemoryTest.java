@@ -28,7 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
  * A tenant cannot crash the operator, which has the chart's heap size here. The locks, the Secrets, the Services and the
  * pods would each take about 80 MB of it if the operator kept them whole.
  */
-@Tag("slice-8")
+@Tag("slice-tenants")
 @ExtendWith(RealApiServer.class)
 class MemoryTest {
 

@@ -35,7 +35,7 @@ import org.junit.jupiter.api.io.TempDir;
  * A replica process with a certificate from cert-manager, and only the rights that it needs then. The test replaces the
  * files like the kubelet, and writes the CA into the webhook's configuration like cert-manager.
  */
-@Tag("slice-6")
+@Tag("slice-webhook")
 @ExtendWith(RealApiServer.class)
 class MountedWebhookCertificateTest {
 

@@ -66,7 +66,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Node sets of namespaces on the cluster's Redis, with a real API server and real Redis servers. */
-@Tag("slice-2")
+@Tag("slice-tenants")
 @Timeout(120)
 @ExtendWith(RealApiServer.class)
 class NamespaceNodeSetsTest {

@@ -22,7 +22,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * If nothing changes, the operator sends no write, neither while it runs nor after a restart. The audit log also shows
  * writes that change nothing.
  */
-@Tag("slice-1")
+@Tag("slice-operator")
 @ExtendWith(RealApiServer.class)
 class NoWritesTest {
 

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 
 /** A node's pod still answers while it terminates, but its vote does not count. */
 @ExtendWith(RealApiServer.class)
-@Tag("slice-1")
+@Tag("slice-redis-nodes")
 class NodeReplacementTest {
 
     private static final String FINALIZER = "holdfast.dev/test";

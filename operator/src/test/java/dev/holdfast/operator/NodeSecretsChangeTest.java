@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Passwords and certificates of a node set on a real API server. The test reports the pods' status. */
-@Tag("slice-1")
+@Tag("slice-redis-nodes")
 @ExtendWith(RealApiServer.class)
 class NodeSecretsChangeTest {
 

@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** The operator shows nodes that share a machine, and moves them when that is safe and can help. */
-@Tag("slice-1")
+@Tag("slice-redis-nodes")
 @ExtendWith(RealApiServer.class)
 class NodeSpreadTest {
 

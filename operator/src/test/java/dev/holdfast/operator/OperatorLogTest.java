@@ -27,7 +27,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** The log of a real operator process, with the messages of its libraries. */
 @Timeout(60)
-@Tag("slice-6")
+@Tag("slice-operator")
 class OperatorLogTest {
 
     /** Nothing listens on port 1. */

@@ -27,7 +27,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** After an outage of the operator or the API server, the operator handles everything that has changed. */
-@Tag("slice-1")
+@Tag("slice-operator")
 @ExtendWith(RealApiServer.class)
 class OutagesTest {
 

@@ -36,7 +36,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** A namespace gets its own nodes by a label, with the chart's webhook and policies, and the operator's real rights. */
-@Tag("slice-3")
+@Tag("slice-tenants")
 @ExtendWith(RealApiServer.class)
 @TestInstance(Lifecycle.PER_CLASS)
 class OwnNodesTest {

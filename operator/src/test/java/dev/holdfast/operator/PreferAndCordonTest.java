@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** The operator moves locks for labels and cordons on a real API server. {@code SuccessionTest} has the rules. */
-@Tag("slice-5")
+@Tag("slice-rollouts")
 @ExtendWith(RealApiServer.class)
 class PreferAndCordonTest {
 

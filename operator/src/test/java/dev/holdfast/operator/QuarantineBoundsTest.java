@@ -46,7 +46,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** How long the operator keeps a node of the cluster's Redis in quarantine, with a real API server and real Redis servers. */
-@Tag("slice-8")
+@Tag("slice-engine")
 @Timeout(120)
 @ExtendWith(RealApiServer.class)
 class QuarantineBoundsTest {

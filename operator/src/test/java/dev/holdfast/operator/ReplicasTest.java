@@ -18,7 +18,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Of two replica processes, both answer and one reconciles. The other one can take over. */
-@Tag("slice-5")
+@Tag("slice-operator")
 @ExtendWith(RealApiServer.class)
 class ReplicasTest {
 

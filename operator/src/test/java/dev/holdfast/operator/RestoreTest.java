@@ -35,7 +35,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Objects that come back from a backup, without their owners. */
 @ExtendWith(RealApiServer.class)
-@Tag("slice-2")
+@Tag("slice-operator")
 class RestoreTest {
 
     private static final List<Class<? extends HasMetadata>> OWNED = List.of(

@@ -29,7 +29,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** The operator with exactly the rights that the chart gives it, on an API server that enforces them. */
-@Tag("slice-6")
+@Tag("slice-operator")
 @ExtendWith(RealApiServer.class)
 class RightsTest {
 

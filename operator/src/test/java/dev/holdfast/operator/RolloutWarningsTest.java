@@ -20,7 +20,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 /** The chart's policy warns about a workload whose rollout cannot complete while only the holder is Ready, or runs two holders' containers. */
 @ExtendWith(RealApiServer.class)
 @TestInstance(Lifecycle.PER_CLASS)
-@Tag("slice-1")
+@Tag("slice-rollouts")
 class RolloutWarningsTest {
 
     private final ApiServer server;

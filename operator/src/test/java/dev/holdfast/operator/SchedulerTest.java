@@ -20,7 +20,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.opentest4j.TestAbortedException;
 
 /** Where the real scheduler puts the pods of Redis nodes. */
-@Tag("slice-5")
+@Tag("slice-redis-nodes")
 @ExtendWith(RealApiServer.class)
 class SchedulerTest {
 

@@ -38,7 +38,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** What teams can still do without the operator, and without the cluster's Redis, as {@code docs/guarantees.md} says. */
-@Tag("slice-2")
+@Tag("slice-tenants")
 @Timeout(120)
 @ExtendWith(RealApiServer.class)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)

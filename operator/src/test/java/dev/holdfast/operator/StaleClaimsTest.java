@@ -33,7 +33,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Engines hold locks on real nodes, and this test writes the reports of their pods, or fails to, like a sidecar without a token. */
-@Tag("slice-2")
+@Tag("slice-failovers")
 @Timeout(180)
 @ExtendWith(RealApiServer.class)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)

@@ -38,7 +38,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
  * Pauses locks on real nodes, with the operator's own rights. The clients of the engine know nothing of {@code suspend},
  * like released sidecars.
  */
-@Tag("slice-2")
+@Tag("slice-operator")
 @Timeout(120)
 @ExtendWith(RealApiServer.class)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)

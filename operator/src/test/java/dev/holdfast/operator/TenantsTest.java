@@ -71,7 +71,7 @@ import redis.clients.jedis.exceptions.JedisConnectionException;
  * What team A can do with ordinary rights, while team B holds a lock and goes on with its work. Both have a lock
  * {@code payments} on the cluster's Redis, which uses TLS.
  */
-@Tag("slice-4")
+@Tag("slice-tenants")
 @Timeout(120)
 @ExtendWith(RealApiServer.class)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)

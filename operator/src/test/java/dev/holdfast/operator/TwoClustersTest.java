@@ -34,7 +34,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
  * Two operators on two API servers share real nodes. The set {@code eu} takes half a minute to start, so the mistakes come
  * first, and the tests run in order.
  */
-@Tag("slice-5")
+@Tag("slice-clusters")
 @Timeout(180)
 @ExtendWith(RealApiServer.class)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)

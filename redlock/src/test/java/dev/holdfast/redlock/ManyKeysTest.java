@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Many keys and waiters must not overload a node or this process. */
-@Tag("slice-3")
+@Tag("slice-keys")
 class ManyKeysTest {
 
     private static final Duration LEASE = Duration.ofSeconds(30);

@@ -12,7 +12,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** What no caller learns is in the client's log, with its cause and with advice. */
-@Tag("slice-8")
+@Tag("slice-clients")
 class ClientLogsTest extends Scenarios {
     private static final String STALL = "this process was blocked or paused for at least";
 

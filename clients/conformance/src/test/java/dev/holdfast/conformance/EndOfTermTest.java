@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A term ends when its pod does no work, and not before. Each scenario also fails if any work has overlapped. */
-@Tag("slice-4")
+@Tag("slice-workers")
 class EndOfTermTest extends Scenarios {
     private static final List<String> KINDS = List.of("leader", "shards", "key");
 

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Gives two real sidecars to the tests in the folder frameworks, which install theirs from PyPI and npm. */
-@Tag("slice-8")
+@Tag("slice-clients")
 class FrameworksTest {
     @Test
     @Timeout(900)

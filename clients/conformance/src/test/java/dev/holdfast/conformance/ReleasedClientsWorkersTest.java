@@ -6,7 +6,7 @@ import java.util.Map;
 import org.junit.jupiter.api.Tag;
 
 /** The workers of both pods are clients of eaf571bc, with the current sidecar. */
-@Tag("slice-14")
+@Tag("slice-last-release")
 class ReleasedClientsWorkersTest extends WorkersContract {
     @Override
     Map<String, List<String>> drivers(Path scratch) throws Exception {

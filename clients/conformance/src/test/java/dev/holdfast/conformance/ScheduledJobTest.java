@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Three pods have the same schedule. Pod a crashes with its sidecar while it runs the job of one tick. */
-@Tag("slice-8")
+@Tag("slice-clients")
 class ScheduledJobTest extends Scenarios {
     private static final int TICKS = 20;
     private static final int CRASH = 10;

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** An overload must end with its cause. The scenario also fails if any work has overlapped. */
-@Tag("slice-7")
+@Tag("slice-failovers")
 class StarvedSidecarsTest extends Scenarios {
     private static final int ELECTIONS = 50;
     private static final Duration TWO_LEASES = Duration.ofSeconds(20);

@@ -5,7 +5,7 @@ import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
 
 /** Pod a's sidecar is killed and starts again in the middle of each scenario. */
-@Tag("slice-4")
+@Tag("slice-workers")
 class WorkersThroughARestartTest extends WorkersContract {
     @Override
     Duration lease() {

@@ -30,7 +30,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** Breaks the sidecar while its application works. The work must end before the next holder starts. */
-@Tag("slice-1")
+@Tag("slice-clients")
 @Timeout(60)
 class FaultsTest {
 

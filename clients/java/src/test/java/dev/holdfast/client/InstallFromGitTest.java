@@ -23,7 +23,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs the README's commands on a clone of this repository, and uses what they install. */
-@Tag("slice-6")
+@Tag("slice-java-libraries")
 @Timeout(180)
 class InstallFromGitTest {
 

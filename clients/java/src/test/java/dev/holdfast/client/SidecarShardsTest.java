@@ -75,7 +75,7 @@ class SidecarShardsTest extends ShardsContract {
     }
 
     @Test
-    @Tag("slice-4")
+    @Tag("slice-shards")
     void workGoesOnWhileTheSidecarRestarts() throws Exception {
         try (Holdfast one = connect("a")) {
             work("a", one);
@@ -93,7 +93,7 @@ class SidecarShardsTest extends ShardsContract {
     }
 
     @Test
-    @Tag("slice-4")
+    @Tag("slice-shards")
     void workOfAFrozenSidecarEndsBeforeTheNextOwnerStarts() throws Exception {
         try (Holdfast one = connect("a");
                 Holdfast other = connect("b")) {

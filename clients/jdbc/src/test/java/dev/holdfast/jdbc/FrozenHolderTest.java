@@ -28,7 +28,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.postgresql.ds.PGSimpleDataSource;
 
 /** Freezes a holder in the middle of a transaction, and thaws it when the next holder has done the same work. */
-@Tag("slice-6")
+@Tag("slice-java-libraries")
 @PostgresServer.Required
 @Timeout(120)
 class FrozenHolderTest {

@@ -31,7 +31,7 @@ import org.postgresql.xa.PGXADataSource;
 
 /** Tests the fence with Narayana and Agroal, as in Quarkus. They commit the pool's own connection, beneath the fence. */
 @PostgresServer.Required
-@Tag("slice-3")
+@Tag("slice-java-libraries")
 class JtaTest extends TwoHolders {
 
     private final TransactionManager jta = com.arjuna.ats.jta.TransactionManager.transactionManager();

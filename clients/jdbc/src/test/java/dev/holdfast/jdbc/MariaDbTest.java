@@ -6,7 +6,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.condition.EnabledIf;
 
-@Tag("slice-5")
+@Tag("slice-java-libraries")
 @EnabledIf(value = "isInstalled", disabledReason = "install MariaDB, or put its mariadbd on the PATH")
 class MariaDbTest extends InnoDbContract {
 

@@ -6,7 +6,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.condition.EnabledIf;
 
-@Tag("slice-3")
+@Tag("slice-java-libraries")
 @EnabledIf(value = "isInstalled", disabledReason = "install MySQL, or put its mysqld on the PATH")
 class MySqlTest extends InnoDbContract {
 

@@ -25,7 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Runs the five lines of docs/shards.md as they stand, beside real sidecars, through a rollout. */
 @PostgresServer.Required
-@Tag("slice-5")
+@Tag("slice-shards")
 class ShardsPageTest {
 
     private static final Duration LEASE = Duration.ofSeconds(10);

@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Runs the tests that ShedLock publishes for its providers. They alternate between two pods. */
-@Tag("slice-5")
+@Tag("slice-java-libraries")
 class ShedLockKitTest {
 
     private static Pods pods;

@@ -21,7 +21,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.springframework.boot.SpringApplicationAotProcessor;
 
 /** Builds an application with Spring AOT, as the goal {@code process-aot} does, and starts it. */
-@Tag("slice-2")
+@Tag("slice-java-libraries")
 class AotTest {
 
     private static final String APPLICATION = AotApplication.class.getName();

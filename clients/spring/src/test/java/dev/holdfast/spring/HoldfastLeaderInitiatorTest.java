@@ -99,7 +99,7 @@ class HoldfastLeaderInitiatorTest {
                 Arguments.of("sidecar", "TERM"));
     }
 
-    @Tag("slice-1")
+    @Tag("slice-java-libraries")
     @ParameterizedTest
     @MethodSource("faults")
     void oldLeaderIsRevokedBeforeTheNewOneIsGranted(String victim, String signal) throws Exception {
@@ -122,7 +122,7 @@ class HoldfastLeaderInitiatorTest {
     }
 
     /** It must be back within its validity, so its lease is longer than the start of a JVM. */
-    @Tag("slice-1")
+    @Tag("slice-java-libraries")
     @Test
     void restartedApplicationStillLeads() throws Exception {
         try (RedisCluster cluster = new RedisCluster(3, Duration.ofSeconds(15));
@@ -137,7 +137,7 @@ class HoldfastLeaderInitiatorTest {
         }
     }
 
-    @Tag("slice-1")
+    @Tag("slice-java-libraries")
     @Test
     void frozenApplicationLosesTheLockToItsStandby() throws Exception {
         try (RedisCluster cluster = new RedisCluster(3, LEASE);

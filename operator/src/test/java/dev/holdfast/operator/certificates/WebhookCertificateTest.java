@@ -37,7 +37,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Replicas share a certificate in a Secret, on a real API server. */
 @ExtendWith(RealApiServer.class)
-@Tag("slice-3")
+@Tag("slice-webhook")
 class WebhookCertificateTest {
     private static final Instant NOW = Instant.parse("2026-11-23T12:00:00Z");
 

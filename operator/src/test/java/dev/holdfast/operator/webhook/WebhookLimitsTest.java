@@ -37,7 +37,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Who gives way at the webhook. Unless a test is about deadlines, none passes while it runs. */
 @Timeout(60)
 @SuppressWarnings("NullAway.Init") // Each test starts the server with its own limits.
-@Tag("slice-6")
+@Tag("slice-webhook")
 class WebhookLimitsTest {
     private static final Scenario PLAIN = new Scenario(Scenario.FOLDERS.resolve(Path.of("deployment-pod")));
     private static final Duration NEVER = Duration.ofMinutes(10);

@@ -23,7 +23,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.EnumSource.Mode;
 
 /** No hand-over breaks a promise, whatever its reason. Uses two pods on real nodes. */
-@Tag("slice-4")
+@Tag("slice-engine")
 @Timeout(60)
 class PromisesTest {
 

@@ -30,7 +30,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Engines and bars of two clusters on real servers. */
-@Tag("slice-2")
+@Tag("slice-clusters")
 @Timeout(120)
 class ClustersOnRedisTest {
 

@@ -35,7 +35,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Mistakes with external nodes, on real servers. None gives two holders, and each has a reason that names it. */
-@Tag("slice-3")
+@Tag("slice-external-nodes")
 @Timeout(120)
 class ExternalNodesTest {
 

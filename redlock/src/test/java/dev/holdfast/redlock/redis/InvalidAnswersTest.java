@@ -41,7 +41,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.EnumSource.Mode;
 
 /** Three nodes. The third one sends answers that no Redis sends. */
-@Tag("slice-4")
+@Tag("slice-engine")
 @Timeout(120)
 class InvalidAnswersTest {
 

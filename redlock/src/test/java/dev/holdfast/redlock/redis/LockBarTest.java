@@ -96,7 +96,7 @@ class LockBarTest {
         }
     }
 
-    @Tag("slice-4")
+    @Tag("slice-engine")
     @Test
     void crashedHolderIsDisplacedWithoutPermissionAlsoOnExternalNodes() throws Exception {
         try (ExternalServers servers = new ExternalServers(3, LEASE);

@@ -39,7 +39,7 @@ import redis.clients.jedis.exceptions.JedisDataException;
 @EnabledIf(
         value = "dev.holdfast.redlock.redis.InstalledServersTest#hasFunctions",
         disabledReason = "needs valkey-server, or redis-server 7.0 or later, on the PATH")
-@Tag("slice-5")
+@Tag("slice-engine")
 class NamespacesTest {
 
     private static final Duration PATIENCE = Duration.ofSeconds(20);

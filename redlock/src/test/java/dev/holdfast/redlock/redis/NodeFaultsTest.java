@@ -27,7 +27,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Nodes that hang, lose their memory and return. */
-@Tag("slice-4")
+@Tag("slice-engine")
 @Timeout(60)
 class NodeFaultsTest {
 

@@ -37,7 +37,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 @EnabledIf(
         value = "dev.holdfast.redlock.redis.InstalledServersTest#hasFunctions",
         disabledReason = "needs valkey-server, or redis-server 7.0 or later, on the PATH")
-@Tag("slice-5")
+@Tag("slice-engine")
 class SharedNodesTest {
 
     private static final Duration PATIENCE = Duration.ofSeconds(20);

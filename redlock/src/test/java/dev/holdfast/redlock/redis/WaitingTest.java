@@ -40,7 +40,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Many waiters, {@code lockDelay} and {@code maxHold}. */
-@Tag("slice-4")
+@Tag("slice-keys")
 @Timeout(60)
 class WaitingTest {
 

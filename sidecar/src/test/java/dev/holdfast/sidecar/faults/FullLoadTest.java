@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** All limits of a sidecar at once, within the memory that the image's options allow. Beyond it, the process ends. */
-@Tag("slice-6")
+@Tag("slice-keys")
 @Timeout(180)
 class FullLoadTest {
 

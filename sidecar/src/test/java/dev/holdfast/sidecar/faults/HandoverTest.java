@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** A pod's annotation requests a hand-over to one of the waiting pods. */
-@Tag("slice-4")
+@Tag("slice-rollouts")
 @Timeout(120)
 class HandoverTest {
 

@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Keys of sidecars that are killed, frozen or terminated. */
-@Tag("slice-6")
+@Tag("slice-keys")
 @Timeout(120)
 class KeyFaultsTest extends TwoSidecars {
 

@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** A real sidecar with real nodes and a real API server, and faults on both sides. */
-@Tag("slice-4")
+@Tag("slice-sidecar")
 @NeedsApiServer
 @Timeout(120)
 class PodConditionFaultsTest {

@@ -22,7 +22,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Real sidecars order themselves by a lock's {@code prefer}, without an operator. */
-@Tag("slice-1")
+@Tag("slice-rollouts")
 @Timeout(180)
 class PreferredHolderTest {
 

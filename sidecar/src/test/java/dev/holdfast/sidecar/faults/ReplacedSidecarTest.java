@@ -33,7 +33,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** A real sidecar receives SIGTERM, and a real API server tells it whether only its container ends. */
-@Tag("slice-1")
+@Tag("slice-sidecar")
 @NeedsApiServer
 @Timeout(120)
 class ReplacedSidecarTest {

@@ -38,7 +38,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** A real sidecar is killed, and the next process finds its state. */
-@Tag("slice-3")
+@Tag("slice-sidecar")
 @Timeout(120)
 class ResumeTest {
 

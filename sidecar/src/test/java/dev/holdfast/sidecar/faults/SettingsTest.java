@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Settings that change while sidecars run, and health checks of applications. */
-@Tag("slice-5")
+@Tag("slice-sidecar")
 @Timeout(120)
 class SettingsTest {
 

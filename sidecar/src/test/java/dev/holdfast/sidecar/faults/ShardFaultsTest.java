@@ -27,7 +27,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Real sidecars divide shards. After each test, no two promises for a shard have overlapped, and its tokens have risen. */
-@Tag("slice-3")
+@Tag("slice-shards")
 @Timeout(180)
 class ShardFaultsTest {
 

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Sidecars that are killed, frozen, cut off or terminated, and nodes that restart empty. */
-@Tag("slice-4")
+@Tag("slice-sidecar")
 @Timeout(120)
 class SidecarFaultsTest extends TwoSidecars {
 

@@ -29,7 +29,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Two sidecars with the same pod name share their locks, one in cluster fra and one in dub. */
-@Tag("slice-6")
+@Tag("slice-clusters")
 @Timeout(180)
 class TwoClustersTest {
 

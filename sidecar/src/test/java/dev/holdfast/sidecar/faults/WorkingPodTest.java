@@ -25,7 +25,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** The lock goes to a pod that can work. Uses real sidecars, nodes and an API server, and plays the kubelet. */
-@Tag("slice-2")
+@Tag("slice-rollouts")
 @NeedsApiServer
 @Timeout(120)
 class WorkingPodTest {

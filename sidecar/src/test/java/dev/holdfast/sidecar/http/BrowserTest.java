@@ -17,7 +17,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** A real browser beside a sidecar, as with {@code ./holdfast local} or {@code kubectl port-forward}. */
-@Tag("slice-3")
+@Tag("slice-keys")
 @Timeout(120)
 class BrowserTest {
 

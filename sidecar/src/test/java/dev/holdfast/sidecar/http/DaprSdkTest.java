@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs Dapr's unchanged JavaScript SDK on two sidecars. It needs the npm registry. */
-@Tag("slice-4")
+@Tag("slice-keys")
 @Timeout(300)
 class DaprSdkTest extends TwoPods {
 

@@ -31,7 +31,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Keys that are held for as long as a stream stays open, in two pods on real nodes. */
-@Tag("slice-6")
+@Tag("slice-keys")
 @Timeout(60)
 class HoldStreamTest extends TwoPods {
 

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** The event streams of real elections. */
-@Tag("slice-2")
+@Tag("slice-sidecar")
 @Timeout(90)
 class LockEventsTest {
 

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Timeout;
 
 /** Holds the maximum number of keys, each with its own stream. */
 @Timeout(120)
-@Tag("slice-2")
+@Tag("slice-keys")
 class ManyHoldersTest {
 
     private static final Duration LEASE = Duration.ofSeconds(6);

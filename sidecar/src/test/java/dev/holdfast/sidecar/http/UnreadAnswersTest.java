@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Timeout;
 
 /** Callers that hang up or repeat their request before they know whether they hold a key. */
 @Timeout(60)
-@Tag("slice-3")
+@Tag("slice-keys")
 class UnreadAnswersTest extends TwoPods {
 
     private static final String ACQUIRE = "/v1/locks/orders/keys/%s/acquire";

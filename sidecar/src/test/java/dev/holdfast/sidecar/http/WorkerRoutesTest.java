@@ -210,7 +210,7 @@ class WorkerRoutesTest {
 
     /** Otherwise nobody would work for as long as all pods lack CPU. */
     @Test
-    @Tag("slice-7")
+    @Tag("slice-workers")
     @Timeout(90)
     void starvedPodWithASilentWorkerHandsOverToAnotherStarvedPodInTheEnd() throws Exception {
         try (LeaderPod pod = new LeaderPod(Duration.ofSeconds(1));

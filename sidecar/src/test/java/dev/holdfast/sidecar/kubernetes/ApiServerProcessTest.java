@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 @NeedsApiServer
-@Tag("slice-4")
+@Tag("slice-sidecar")
 class ApiServerProcessTest {
 
     @Test

@@ -23,7 +23,7 @@ import org.junit.jupiter.api.Timeout;
  * The metrics of leases on real nodes, as Prometheus scrapes them. A metric may change shortly after the result that it
  * counts, so tests wait for it.
  */
-@Tag("slice-1")
+@Tag("slice-monitoring")
 @Timeout(60)
 class LeaseMetricsTest {
 
