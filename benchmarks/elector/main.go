@@ -1,5 +1,5 @@
-// Command elector is the application in the pods of the rows on a cluster. It takes part in elections with
-// Holdfast or with client-go. While it leads, it appends lines of "MILLISECONDS ELECTION POD" to a log that all pods share.
+// Command elector is the application of the measurements that compare Holdfast with client-go. While it leads, it appends
+// lines of "MICROSECONDS ELECTION TOKEN POD" to a log that all pods share, as the tests' worker.sh does.
 package main
 
 import (
@@ -23,7 +23,7 @@ import (
 )
 
 // An elector runs the work whenever this pod leads, until the context ends.
-type elector func(ctx context.Context, election string, work func(context.Context))
+type elector func(ctx context.Context, election string, work func(ctx context.Context, token int64))
 
 func must[T any](value T, err error) T {
 	if err != nil {
@@ -34,9 +34,9 @@ func must[T any](value T, err error) T {
 
 func withHoldfast() elector {
 	client := holdfast.New()
-	return func(ctx context.Context, election string, work func(context.Context)) {
-		err := client.Lead(ctx, election, func(ctx context.Context, _ holdfast.Lease) error {
-			work(ctx)
+	return func(ctx context.Context, election string, work func(ctx context.Context, token int64)) {
+		err := client.Lead(ctx, election, func(ctx context.Context, lease holdfast.Lease) error {
+			work(ctx, lease.FencingToken())
 			return nil
 		})
 		if ctx.Err() == nil {
@@ -45,7 +45,8 @@ func withHoldfast() elector {
 	}
 }
 
-func withClientGo(timings leaderelection.LeaderElectionConfig, namespace, pod string) elector {
+func withClientGo(timings leaderelection.LeaderElectionConfig, pod string) elector {
+	namespace := string(must(os.ReadFile("/var/run/secrets/kubernetes.io/serviceaccount/namespace")))
 	cluster := must(rest.InClusterConfig())
 	// One process stands for many applications, so they must not share a rate limit.
 	cluster.QPS = -1
@@ -53,10 +54,14 @@ func withClientGo(timings leaderelection.LeaderElectionConfig, namespace, pod st
 	cluster.Timeout = timings.RenewDeadline / 2
 	identity := pod + "_" + rand.Text()
 	client := must(coordination.NewForConfig(cluster))
-	return func(ctx context.Context, election string, work func(context.Context)) {
+	return func(ctx context.Context, election string, work func(ctx context.Context, token int64)) {
 		config := timings
 		config.ReleaseOnCancel = true
-		config.Callbacks = leaderelection.LeaderCallbacks{OnStartedLeading: work, OnStoppedLeading: func() {}}
+		config.Callbacks = leaderelection.LeaderCallbacks{
+			// client-go has no fencing token, so the start of a term tells the terms apart.
+			OnStartedLeading: func(ctx context.Context) { work(ctx, time.Now().UnixMicro()) },
+			OnStoppedLeading: func() {},
+		}
 		config.Lock = &resourcelock.LeaseLock{
 			LeaseMeta:  meta.ObjectMeta{Namespace: namespace, Name: election},
 			Client:     client,
@@ -69,30 +74,45 @@ func withClientGo(timings leaderelection.LeaderElectionConfig, namespace, pod st
 	}
 }
 
+func choose(name, pod string) elector {
+	switch name {
+	case "holdfast":
+		return withHoldfast()
+	case "client-go":
+		return withClientGo(leaderelection.LeaderElectionConfig{
+			LeaseDuration: 15 * time.Second, RenewDeadline: 10 * time.Second, RetryPeriod: 2 * time.Second,
+		}, pod)
+	case "client-go-equal":
+		// It has Holdfast's lease, and renews as often.
+		return withClientGo(leaderelection.LeaderElectionConfig{
+			LeaseDuration: 10 * time.Second, RenewDeadline: 5 * time.Second, RetryPeriod: 3333 * time.Millisecond,
+		}, pod)
+	}
+	log.Fatalf("there is no elector %q; write holdfast, client-go or client-go-equal", name)
+	return nil
+}
+
 func main() {
-	var timings leaderelection.LeaderElectionConfig
-	flag.DurationVar(&timings.LeaseDuration, "lease", 0, "client-go's LeaseDuration; without it, Holdfast elects")
-	flag.DurationVar(&timings.RenewDeadline, "renew-deadline", 0, "client-go's RenewDeadline")
-	flag.DurationVar(&timings.RetryPeriod, "retry-period", 0, "client-go's RetryPeriod")
-	namespace := flag.String("namespace", "", "the namespace of client-go's Leases")
+	name := flag.String("elector", "holdfast", "holdfast, client-go with its defaults, or client-go-equal")
+	sign := flag.Bool("sign", false, "also log the start of this process, as a sign of life of worker.sh")
 	path := flag.String("log", "", "the file of the log")
 	step := flag.Duration("step", time.Second, "the time between two lines of a leader")
 	pod := flag.String("pod", must(os.Hostname()), "the name of this pod")
 	flag.Parse()
 
-	steps := must(os.OpenFile(*path, os.O_WRONLY|os.O_APPEND, 0))
-	lead := withHoldfast()
-	if timings.LeaseDuration > 0 {
-		lead = withClientGo(timings, *namespace, *pod)
+	steps := must(os.OpenFile(*path, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o644))
+	if started := time.Now().UnixMicro(); *sign {
+		must(fmt.Fprintln(steps, started, "unanswered", started, *pod))
 	}
+	lead := choose(*name, *pod)
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
 	var all sync.WaitGroup
 	for _, election := range flag.Args() {
 		all.Go(func() {
-			lead(ctx, election, func(ctx context.Context) {
+			lead(ctx, election, func(ctx context.Context, token int64) {
 				for ctx.Err() == nil {
-					must(fmt.Fprintln(steps, time.Now().UnixMilli(), election, *pod))
+					must(fmt.Fprintln(steps, time.Now().UnixMicro(), election, token, *pod))
 					select {
 					case <-ctx.Done():
 					case <-time.After(*step):

@@ -29,12 +29,6 @@ final class BenchmarkCluster implements AutoCloseable {
         return new Kubectl(Path.of("kubectl"), Path.of(kubeconfig), namespace, CommandLine.NO_TIMEOUT);
     }
 
-    /** Runs {@code e2e/cluster/machine}. */
-    void machine(String command, String machine) {
-        CommandLine.bash(home, "../e2e/cluster/machine " + command + " " + machine)
-                .output();
-    }
-
     /** The processes of all machines and their pods. */
     List<ProcessHandle> processes() {
         return ProcessHandle.allProcesses()
@@ -49,13 +43,6 @@ final class BenchmarkCluster implements AutoCloseable {
         await(
                 "the end of earlier pods",
                 () -> !kubectl.output("get", "namespaces").contains("Terminating"));
-    }
-
-    /** Waits until all Redis nodes vote, each on its own Kubernetes node. */
-    void awaitRedis() {
-        var system = kubectl("holdfast-system");
-        system.output("wait", "redisnodesets", "--all", "--for=condition=NodesSpread", "--timeout=5m");
-        system.output("wait", "redisnodesets", "--all", "--for=jsonpath={.status.voting}=3", "--timeout=5m");
     }
 
     static String commandLine(ProcessHandle process) {

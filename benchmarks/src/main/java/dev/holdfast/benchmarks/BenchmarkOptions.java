@@ -16,23 +16,13 @@ record BenchmarkOptions(
         Optional<Path> report,
         Path home) {
     /** These rows look at one part in detail, and have reports of their own. */
-    private static final Set<String> ON_REQUEST = Set.of(
-            "releases",
-            "clients",
-            "busy",
-            "tuning",
-            "cpu",
-            "pod",
-            "failover",
-            "restarts",
-            "outages",
-            "contention",
-            "elections");
+    private static final Set<String> ON_REQUEST =
+            Set.of("releases", "clients", "busy", "tuning", "cpu", "pod", "elections");
 
     static final String USAGE = """
             usage: benchmarks/run [--quick] [--only ROW]... [--contestant NAME]... [--redis-server PATH] [--report FILE]
               ROW    pair, callers, http, releases, clients, busy, hand-over, waiters, renewals, take-over, application-dies, footprint,
-                     tuning, cpu, operator, pod, failover, restarts, outages, contention or elections
+                     tuning, cpu, operator, pod or elections
               NAME   as in the report, or the start of it""";
 
     static BenchmarkOptions parse(List<String> arguments) {

@@ -51,10 +51,6 @@ final class Contestants {
                 new Tuning(this, image),
                 new CpuLimits(this, home),
                 new PodCost(this),
-                Failover.ofLeaders(cluster),
-                Failover.ofBadDays(cluster),
-                Failover.ofOutages(cluster),
-                new CpuContention(cluster),
                 new ManyElections(cluster));
     }
 

@@ -4,12 +4,11 @@ import dev.holdfast.kit.Kubectl;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
 import java.util.stream.Collectors;
 
 /** The namespace of one contestant, with Deployments of two candidates each. These run on the machines 2 and 3. */
-record ElectorPods(Elector elector, Kubectl kubectl, BenchmarkCluster cluster, boolean hasMutex) {
+record ElectorPods(Elector elector, Kubectl kubectl, BenchmarkCluster cluster) {
     private static final String LOCK = """
             ---
             {apiVersion: holdfast.dev/v1alpha1, kind: DistributedLock, metadata: {name: NAME}, spec: {}}
@@ -42,31 +41,13 @@ record ElectorPods(Elector elector, Kubectl kubectl, BenchmarkCluster cluster, b
             kubectl.create(NODE_SET);
             kubectl.output("wait", "redisnodeset/sized", "--for=condition=Ready", "--timeout=5m");
         }
-        var pods = new ElectorPods(elector, kubectl, cluster, false);
+        var pods = new ElectorPods(elector, kubectl, cluster);
         Files.deleteIfExists(pods.logFile());
         return pods;
     }
 
-    /** Its pods also get the lock {@code orders} of the README. */
-    ElectorPods withMutex() {
-        if (elector.hasSidecar()) {
-            var spec =
-                    elector.equals(Elector.UNLIMITED_MUTEX) ? "{mode: Mutex}" : "{mode: Mutex, maxLeaseDuration: 10s}";
-            kubectl.create(LOCK.replace("NAME", "orders").replace("{}", spec));
-        }
-        return new ElectorPods(elector, kubectl, cluster, true);
-    }
-
-    /** @param step how often a leader logs */
-    void deploy(String name, List<String> elections, Duration step) {
-        deploy(name, elections, step, "0", "");
-    }
-
-    /**
-     * @param cpu the request of the application
-     * @param before shell commands that run before the program
-     */
-    void deploy(String name, List<String> elections, Duration step, String cpu, String before) {
+    /** A leader logs only once a day, so each line of the log is a new term. */
+    void deploy(String name, List<String> elections) {
         var hasSidecar = elector.hasSidecar();
         var request = elector.hasSmallRequest() ? ", holdfast.dev/sidecar-cpu-request: 10m" : "";
         if (hasSidecar) {
@@ -75,7 +56,7 @@ record ElectorPods(Elector elector, Kubectl kubectl, BenchmarkCluster cluster, b
                     .map(election -> lock.replace("NAME", election))
                     .collect(Collectors.joining()));
         }
-        var options = "-namespace=%s -step=%sms %s".formatted(kubectl.namespace(), step.toMillis(), elector.timings());
+        var options = "-step=24h -elector=" + elector.flag();
         kubectl.create("""
             apiVersion: apps/v1
             kind: Deployment
@@ -96,22 +77,16 @@ record ElectorPods(Elector elector, Kubectl kubectl, BenchmarkCluster cluster, b
                   containers:
                     - name: app
                       image: holdfast-e2e/debian:local
-                      command: [sh, -c, 'trap exit TERM; until [ -e %6$s ]; do sleep 1; done; %9$s exec /shared/elector %5$s -log=%6$s %7$s']
-                      resources: {requests: {cpu: '%8$s'}}
+                      command: [sh, -c, 'trap exit TERM; until [ -e %6$s ]; do sleep 1; done; exec /shared/elector %5$s -log=%6$s %7$s']
                       volumeMounts: [{name: shared, mountPath: /shared}]
             """.formatted(
                         name,
                         hasSidecar ? ", holdfast.dev/inject: 'true'" : "",
-                        hasSidecar
-                                ? "holdfast.dev/locks: '" + String.join(",", elections) + (hasMutex ? ",orders'" : "'")
-                                        + request
-                                : "",
+                        hasSidecar ? "holdfast.dev/locks: '" + String.join(",", elections) + "'" + request : "",
                         logFile().getParent(),
                         options,
                         "/shared/" + logFile().getFileName(),
-                        String.join(" ", elections),
-                        cpu,
-                        before));
+                        String.join(" ", elections)));
     }
 
     /** The programs wait for their log, because no more pods could start once they overload the API server. */
@@ -119,22 +94,15 @@ record ElectorPods(Elector elector, Kubectl kubectl, BenchmarkCluster cluster, b
         Files.writeString(logFile(), "");
     }
 
-    List<ProcessHandle> programs() {
+    private List<ProcessHandle> programs() {
         return cluster.processes().stream()
                 .filter(process -> BenchmarkCluster.commandLine(process)
-                        .matches("\\S*/elector -namespace=" + kubectl.namespace() + " .*"))
+                        .matches("\\S*/elector .* -log=/shared/" + logFile().getFileName() + " .*"))
                 .toList();
     }
 
     void awaitRollouts() {
         kubectl.output("rollout", "status", "deployments", "--timeout=5m");
-    }
-
-    /** The status of a pod is out of date just after a fault, so this also counts the processes. */
-    void awaitStandby() throws Exception {
-        BenchmarkCluster.await(
-                "two candidates of " + elector.name(), () -> programs().size() == 2);
-        awaitRollouts();
     }
 
     private Path logFile() {
@@ -150,24 +118,8 @@ record ElectorPods(Elector elector, Kubectl kubectl, BenchmarkCluster cluster, b
         return StepLog.parse(kubectl.output(
                         "get",
                         "distributedlocks",
-                        "--output=jsonpath={range .items[*]}{.status.holder.fencingToken} {.metadata.name} {.status.holder.pod}{\"\\n\"}{end}")
+                        "--output=jsonpath={range .items[*]}{.status.holder.fencingToken} {.metadata.name} 0 {.status.holder.pod}{\"\\n\"}{end}")
                 + "\n");
-    }
-
-    /** Waits until a pod has taken ten new steps, and returns its name. */
-    String awaitLeader() throws Exception {
-        var now = System.currentTimeMillis();
-        BenchmarkCluster.await("a leader of " + elector.name(), () -> log().countAfter(now) >= 10);
-        return log().steps().getLast().pod();
-    }
-
-    String machineOf(String pod) {
-        return kubectl.output("get", "pod", pod, "--output=jsonpath={.spec.nodeName}");
-    }
-
-    /** Returns the names of the pods, without waiting for their end. */
-    String deletePods(String which) {
-        return kubectl.output("delete", "pod", which, "--wait=false", "--output=name");
     }
 
     void delete() throws IOException {

@@ -119,13 +119,11 @@ record ManyElections(BenchmarkCluster cluster) implements Row {
         try {
             for (var i = 0; i < deployments; i++) {
                 var name = "worker-" + i;
-                // With such rare steps, each line of the log is a new term.
                 pods.deploy(
                         name,
                         IntStream.range(0, EACH)
                                 .mapToObj(each -> name + "-" + each)
-                                .toList(),
-                        Duration.ofDays(1));
+                                .toList());
                 if (i + 1 >= ROLLOUTS_AT_ONCE) {
                     var earlier = "deployment/worker-" + (i + 1 - ROLLOUTS_AT_ONCE);
                     pods.kubectl().output("rollout", "status", earlier, "--timeout=5m");

@@ -1,7 +1,6 @@
 package dev.holdfast.benchmarks;
 
 import java.util.Arrays;
-import java.util.Collections;
 import java.util.List;
 import java.util.Locale;
 import java.util.function.ToDoubleFunction;
@@ -76,14 +75,5 @@ final class Statistics {
 
     static String millis(long nanos) {
         return String.format(Locale.ROOT, "%.3f", nanos / 1e6);
-    }
-
-    static String medianAndRange(List<Double> values) {
-        return String.format(
-                Locale.ROOT,
-                "%.2f (%.2f–%.2f)",
-                median(values, Double::doubleValue),
-                Collections.min(values),
-                Collections.max(values));
     }
 }

@@ -5,11 +5,10 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.regex.Pattern;
-import java.util.stream.IntStream;
 
-/** What the leaders of one contestant have logged, in the order of time. All pods have this computer's clock. */
+/** What the leaders of many elections have logged, in the order of time. With rare steps, each step is a new term. */
 record StepLog(List<Step> steps) {
-    private static final Pattern LINE = Pattern.compile("(\\d+) (\\S+) (\\S+)\n");
+    private static final Pattern LINE = Pattern.compile("(\\d+) (\\S+) \\d+ (\\S+)\n");
 
     /** @param at in milliseconds */
     record Step(long at, String election, String pod) {}
@@ -17,7 +16,7 @@ record StepLog(List<Step> steps) {
     static StepLog parse(String text) {
         return new StepLog(LINE.matcher(text)
                 .results()
-                .map(line -> new Step(Long.parseLong(line.group(1)), line.group(2), line.group(3)))
+                .map(line -> new Step(Long.parseLong(line.group(1)) / 1000, line.group(2), line.group(3)))
                 .sorted(Comparator.comparingLong(Step::at))
                 .toList());
     }
@@ -35,15 +34,5 @@ record StepLog(List<Step> steps) {
         var leaders = new HashMap<String, String>();
         steps.forEach(step -> leaders.put(step.election, step.pod));
         return Collections.frequency(leaders.values(), pod);
-    }
-
-    /** In seconds. The longest time between two steps, of which the second is after this moment. */
-    double longestGapAfter(long millis) {
-        return IntStream.range(1, steps.size())
-                        .filter(i -> steps.get(i).at > millis)
-                        .mapToLong(i -> steps.get(i).at - steps.get(i - 1).at)
-                        .max()
-                        .orElseThrow()
-                / 1e3;
     }
 }

@@ -6,11 +6,11 @@ import org.junit.jupiter.api.Test;
 
 class StepLogTest {
     @Test
-    void gapCountsFromTheLastStepBeforeTheEvent() {
-        var log = StepLog.parse("0 x a\n9000 x a\n11520 x b\n11500 x b\n99000 y incomple");
+    void wholeLinesCountInTheOrderOfTheirTimes() {
+        var log = StepLog.parse("0 x 1 a\n11500000 x 2 b\n9000000 x 1 a\n11520000 z 3 b\n99000000 y 4 incomple");
 
-        assertThat(log.longestGapAfter(10_000)).isEqualTo(2.5);
         assertThat(log.countAfter(10_000)).isEqualTo(2);
-        assertThat(log.elections()).isEqualTo(1);
+        assertThat(log.elections()).isEqualTo(2);
+        assertThat(log.ledLastBy("b")).isEqualTo(2);
     }
 }

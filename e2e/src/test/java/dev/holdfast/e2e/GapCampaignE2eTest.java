@@ -6,13 +6,13 @@ import static org.junit.jupiter.api.DynamicTest.dynamicTest;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
-import java.time.LocalDate;
-import java.time.ZoneOffset;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.TestFactory;
@@ -20,7 +20,7 @@ import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestInstance.Lifecycle;
 import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
 
-/** Measures for how long nobody works after each of the {@link Incidents}. e2e/campaign explains the properties. */
+/** Measures for how long nobody works after each event. e2e/campaign explains the properties. */
 @OnCluster
 @Tag("campaign")
 @EnabledIfEnvironmentVariable(
@@ -30,48 +30,70 @@ import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
 @TestInstance(Lifecycle.PER_CLASS)
 class GapCampaignE2eTest {
 
-    private final List<List<Incident>> chosen = choose(System.getProperty("campaign.events", ""));
+    private final List<String> events = Stream.concat(ComparedIncidents.all().stream(), Incidents.all().stream())
+            .flatMap(List::stream)
+            .map(Incident::id)
+            .distinct()
+            .toList();
+    private final List<String> chosen = choose(System.getProperty("campaign.events", ""));
+    private final CampaignReport report = new CampaignReport();
     private final Installation installation;
-    private final Site site;
-    private final CampaignReport report;
+    private @Nullable Site site;
 
     GapCampaignE2eTest(Installation installation) {
         this.installation = installation;
-        installation.reinstall(Map.of("clusterNodeSet.maxLeaseDuration", Site.QUARANTINE.toSeconds() + "s"));
-        site = new Site(installation, "campaign");
-        report = new CampaignReport("Measured on " + LocalDate.now(ZoneOffset.UTC) + " with " + site.describe());
     }
 
     /** @param ids separated by commas; empty for all */
-    private static List<List<Incident>> choose(String ids) {
-        List<String> wanted = ids.isEmpty() ? List.of() : List.of(ids.split(",", -1));
-        assertThat(wanted)
-                .as("campaign.events")
-                .isSubsetOf(Incidents.all().stream()
-                        .flatMap(List::stream)
-                        .map(Incident::id)
-                        .toList());
-        return Incidents.all().stream()
-                .map(together -> together.stream()
-                        .filter(incident -> wanted.isEmpty() || wanted.contains(incident.id()))
-                        .toList())
-                .filter(together -> !together.isEmpty())
-                .toList();
+    private List<String> choose(String ids) {
+        List<String> wanted = ids.isEmpty() ? events : List.of(ids.split(",", -1));
+        assertThat(wanted).as("campaign.events").isSubsetOf(events);
+        return wanted;
     }
 
     @TestFactory
-    Stream<DynamicTest> somebodyWorksSoonAfterEachEventAndNeverTwo() {
-        return IntStream.rangeClosed(1, Integer.parseInt(System.getProperty("campaign.runs", "3")))
-                .boxed()
-                .flatMap(round -> chosen.stream()
-                        .map(incidents -> dynamicTest(incidents + " in round " + round, () -> run(incidents))));
+    Stream<DynamicTest> somebodyWorksSoonAfterEachEventBesideClientGo() {
+        ElectorApp.build();
+        return rounds(ComparedIncidents.all(), Map.of(), Site.DEFAULT_QUARANTINE);
     }
 
-    private void run(List<Incident> incidents) throws IOException {
+    /** These events need no short quarantine, and a lower limit shortens the time between them. */
+    @TestFactory
+    Stream<DynamicTest> somebodyWorksSoonAfterEachEventAndNeverTwo() {
+        return rounds(
+                Incidents.all(),
+                Map.of("clusterNodeSet.maxLeaseDuration", Workers.LEASE.toSeconds() + "s"),
+                Workers.LEASE);
+    }
+
+    private Stream<DynamicTest> rounds(List<List<Incident>> all, Map<String, String> values, Duration quarantine) {
+        List<List<Incident>> lists = all.stream()
+                .map(together -> together.stream()
+                        .filter(incident -> chosen.contains(incident.id()))
+                        .toList())
+                .filter(together -> !together.isEmpty())
+                .toList();
+        if (lists.isEmpty()) {
+            return Stream.of();
+        }
+        installation.reinstall(values);
+        Site fresh = new Site(installation, "campaign", quarantine);
+        site = fresh;
+        return IntStream.rangeClosed(1, Integer.parseInt(System.getProperty("campaign.runs", "3")))
+                .boxed()
+                .flatMap(round -> lists.stream()
+                        .map(incidents -> dynamicTest(incidents + " in round " + round, () -> run(fresh, incidents))));
+    }
+
+    private void run(Site where, List<Incident> incidents) throws IOException {
         Instant began = Instant.now();
-        List<Outcome> outcomes = new Campaign(site).run(incidents);
-        report.add(outcomes);
-        report.write(Project.ROOT.resolve(System.getProperty("campaign.reports", "e2e/target")));
+        List<Outcome> outcomes = new Campaign(where).run(incidents);
+        report.add(outcomes, where.describe());
+        report.write(
+                Project.ROOT
+                        .resolve(System.getProperty("campaign.reports", "e2e/target"))
+                        .resolve("gaps.tsv"),
+                events);
         List<String> complaints = outcomes.stream()
                 .flatMap(outcome -> outcome.complaints().stream())
                 .toList();
@@ -81,10 +103,17 @@ class GapCampaignE2eTest {
         assertThat(complaints).isEmpty();
     }
 
+    @AfterEach
+    void end() {
+        if (site != null) {
+            site.close();
+            site = null;
+            installation.uninstall();
+        }
+    }
+
     @AfterAll
     void printResults() {
-        System.out.println(report.table());
-        site.close();
-        installation.uninstall();
+        System.out.println(report);
     }
 }

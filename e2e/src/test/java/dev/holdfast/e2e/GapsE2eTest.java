@@ -9,8 +9,9 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestInstance.Lifecycle;
+import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
 
-/** Four events of the campaign, once each. Slow cores keep these bounds, and a lease that runs out does not. */
+/** Five events of the campaign, once each. Slow cores keep these bounds, and a lease that runs out does not. */
 @OnCluster
 @TestInstance(Lifecycle.PER_CLASS)
 @Tag("slice-failovers")
@@ -22,7 +23,7 @@ class GapsE2eTest {
 
     GapsE2eTest(Installation installation) {
         installation.install();
-        site = new Site(installation, "gaps");
+        site = new Site(installation, "gaps", Site.DEFAULT_QUARANTINE);
     }
 
     @AfterAll
@@ -42,9 +43,29 @@ class GapsE2eTest {
                 .flatMap(incident -> campaign.run(List.of(incident)).stream())
                 .toList();
 
-        CampaignReport report = new CampaignReport("Four events, with " + site.describe());
-        report.add(outcomes);
-        System.out.println(report.table());
+        assertBoundsAreKept(outcomes);
+    }
+
+    @Test
+    @EnabledIfEnvironmentVariable(
+            named = MachinesE2eTest.COMMAND,
+            matches = ".+",
+            disabledReason = "needs three machines; run e2e/gate as root")
+    void rolloutIsMeasuredForHoldfastAndClientGo() {
+        ElectorApp.build();
+
+        List<Outcome> outcomes =
+                new Campaign(site).run(List.of(ComparedIncidents.ROLLOUT.within(Figure.GAP.atMost(HALF_A_LEASE))));
+
+        assertBoundsAreKept(outcomes);
+        assertThat(outcomes).extracting(Outcome::competitor).isEqualTo(Competitor.COMPARED);
+        assertThat(outcomes).allMatch(outcome -> outcome.figures().containsKey(Figure.GAP));
+    }
+
+    private void assertBoundsAreKept(List<Outcome> outcomes) {
+        CampaignReport report = new CampaignReport();
+        report.add(outcomes, site.describe());
+        System.out.println(report);
         assertThat(outcomes).flatMap(Outcome::complaints).isEmpty();
     }
 }

@@ -1,10 +1,12 @@
 package dev.holdfast.e2e;
 
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Consumer;
 import java.util.stream.Gatherers;
 
@@ -46,23 +48,29 @@ record Campaign(Site site) {
     List<Outcome> run(List<Incident> incidents) {
         Optional<String> victim = incidents.getFirst().victim().apply(site);
         List<Run> runs = incidents.stream()
-                .map(incident -> new Run(incident, new Trial(site, incident.traits(), victim)))
+                .flatMap(incident -> incident.competitors().stream()
+                        .map(competitor -> new Run(incident, new Trial(site, competitor, incident.traits(), victim))))
                 .toList();
+        Instant began = Instant.now();
         try {
             together(runs, run -> {
                 run.trial.start();
                 run.incident.prepare().accept(run.trial);
             });
             awaitCalm(runs);
+            // A gap depends on the time since the last renewal.
+            Site.sleep(Duration.ofMillis(ThreadLocalRandom.current().nextLong(1000, 4333)));
             together(runs, run -> run.trial.begin());
             together(runs, run -> {
                 run.incident.inflict().accept(run.trial);
                 run.trial.end();
             });
             site.repair();
+            CampaignLogs.keep(site, incidents.getFirst().id(), began);
             return runs.stream()
                     .map(run -> run.attempt(Run::measure))
-                    .map(run -> new Outcome(run.incident, run.figures, List.copyOf(run.failures)))
+                    .map(run ->
+                            new Outcome(run.incident, run.trial.competitor(), run.figures, List.copyOf(run.failures)))
                     .toList();
         } finally {
             runs.forEach(run -> run.trial.close());
@@ -89,11 +97,9 @@ record Campaign(Site site) {
     /** Shortens the grace period of all other trials' pods. Returns whether they were gone already. */
     private boolean endPodsExcept(List<String> trials) {
         Kube kube = site.kube();
-        var others =
-                kube.client().pods().inNamespace(kube.namespace()).withLabel(TrialApp.LABEL).list().getItems().stream()
-                        .filter(pod ->
-                                !trials.contains(pod.getMetadata().getLabels().get(TrialApp.LABEL)))
-                        .toList();
+        var others = kube.client().pods().inAnyNamespace().withLabel(TrialApp.LABEL).list().getItems().stream()
+                .filter(pod -> !trials.contains(pod.getMetadata().getLabels().get(TrialApp.LABEL)))
+                .toList();
         others.stream()
                 .filter(pod -> !Long.valueOf(1).equals(pod.getMetadata().getDeletionGracePeriodSeconds()))
                 .forEach(pod -> kube.client().resource(pod).withGracePeriod(1).delete());

@@ -5,83 +5,70 @@ import static java.util.stream.Collectors.joining;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Locale;
+import java.util.Optional;
 import java.util.function.Function;
 import java.util.stream.Stream;
 
-/** The outcomes of a campaign, a line for each: {@code gaps.tsv} for benchmarks/month, and {@code gaps.md} to read. */
+/** The outcomes of a campaign as tab-separated values, a line for each. The benchmarks make the manual's table from them. */
 final class CampaignReport {
 
-    private final List<Outcome> outcomes = new ArrayList<>();
-    private final String setting;
+    private static final String HEADER =
+            String.join("\t", "event", "description", "contestant", "bound", "kept", each(Figure::column), "setting");
 
-    /** @param setting when, where and on what the campaign runs */
-    CampaignReport(String setting) {
-        this.setting = setting;
+    private final List<String> lines = new ArrayList<>();
+
+    /** @param setting when and on what they were measured */
+    void add(List<Outcome> outcomes, String setting) {
+        outcomes.forEach(outcome -> lines.add(String.join(
+                "\t",
+                outcome.incident().id(),
+                outcome.incident().description(),
+                outcome.competitor().words(),
+                outcome.bounds().stream().map(Object::toString).collect(joining(", ")),
+                outcome.complaints().isEmpty() ? "yes" : "no",
+                each(figure -> Optional.ofNullable(outcome.figures().get(figure))
+                        .map(Duration::toMillis)
+                        .map(String::valueOf)
+                        .orElse("-")),
+                setting)));
     }
 
-    void add(List<Outcome> more) {
-        outcomes.addAll(more);
-        List<String> order =
-                outcomes.stream().map(it -> it.incident().id()).distinct().toList();
-        outcomes.sort(Comparator.comparingInt(it -> order.indexOf(it.incident().id())));
+    /**
+     * Keeps the file's lines of the events that this report lacks, because a whole campaign takes hours.
+     *
+     * @param events the ids of all events that exist, in the order for the file
+     */
+    void write(Path file, List<String> events) throws IOException {
+        List<String> measured = lines.stream().map(CampaignReport::event).toList();
+        List<String> earlier = Files.exists(file) ? Files.readAllLines(file) : List.of();
+        Stream<String> kept = earlier.stream()
+                .filter(line -> earlier.getFirst().equals(HEADER))
+                .filter(line -> events.contains(event(line)) && !measured.contains(event(line)));
+        Files.createDirectories(file.getParent());
+        Files.writeString(
+                file,
+                text(Stream.concat(kept, lines.stream())
+                        .sorted(Comparator.comparingInt(line -> events.indexOf(event(line))))));
     }
 
-    void write(Path folder) throws IOException {
-        Files.createDirectories(folder);
-        Files.writeString(folder.resolve("gaps.tsv"), values());
-        Files.writeString(folder.resolve("gaps.md"), table());
+    private static String event(String line) {
+        return line.split("\t", -1)[0];
     }
 
-    private String values() {
-        return "# %s\nevent\tdescription\tbound\tkept\t%s\n".formatted(setting, each(Figure::column, "\t"))
-                + lines(outcome -> String.join(
-                        "\t",
-                        outcome.incident().id(),
-                        outcome.incident().description(),
-                        bounds(outcome),
-                        kept(outcome),
-                        each(figure -> cell(outcome, figure, "%.0f", 1), "\t")));
+    private static String each(Function<Figure, String> cell) {
+        return Stream.of(Figure.values()).map(cell).collect(joining("\t"));
     }
 
-    String table() {
-        return """
-                # Gaps in the work, run by run
-
-                %s. All times are seconds. [The manual](../../docs/measurements.md#measured-gaps) explains the method.
-
-                | event | %s | bound | kept |
-                |---|%s|---|---|
-                """.formatted(setting, each(Figure::words, " | "), each(_ -> "---", "|"))
-                + lines(outcome -> "| %s | %s | %s | %s |"
-                        .formatted(
-                                outcome.incident().id(),
-                                each(figure -> cell(outcome, figure, "%.2f", 1000), " | "),
-                                bounds(outcome),
-                                kept(outcome)));
+    private static String text(Stream<String> lines) {
+        return Stream.concat(Stream.of(HEADER), lines).collect(joining("\n", "", "\n"));
     }
 
-    private String lines(Function<Outcome, String> line) {
-        return outcomes.stream().map(outcome -> line.apply(outcome) + '\n').collect(joining());
-    }
-
-    private static String each(Function<Figure, String> cell, String separator) {
-        return Stream.of(Figure.values()).map(cell).collect(joining(separator));
-    }
-
-    private static String cell(Outcome outcome, Figure figure, String format, double millisPerUnit) {
-        var measured = outcome.figures().get(figure);
-        return measured == null ? "-" : String.format(Locale.ROOT, format, measured.toMillis() / millisPerUnit);
-    }
-
-    private static String bounds(Outcome outcome) {
-        return outcome.incident().bounds().stream().map(Object::toString).collect(joining(", "));
-    }
-
-    private static String kept(Outcome outcome) {
-        return outcome.complaints().isEmpty() ? "yes" : "no";
+    @Override
+    public String toString() {
+        return text(lines.stream());
     }
 }

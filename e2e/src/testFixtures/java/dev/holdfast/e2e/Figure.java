@@ -4,7 +4,7 @@ import java.math.BigDecimal;
 import java.time.Duration;
 import java.util.Locale;
 
-/** A time that each trial measures. e2e/README.md explains them. */
+/** A time that trials measure. e2e/README.md explains them. */
 enum Figure {
     /** The longest time between two steps of work. */
     GAP("gap"),
@@ -21,10 +21,6 @@ enum Figure {
 
     Figure(String words) {
         this.words = words;
-    }
-
-    String words() {
-        return words;
     }
 
     String column() {

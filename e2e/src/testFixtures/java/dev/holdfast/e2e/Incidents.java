@@ -20,11 +20,11 @@ import java.time.Instant;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** The events of the campaign, with their bounds on a quiet machine. */
+/** The events of the campaign that only Holdfast goes through, with their bounds on a quiet machine. */
 final class Incidents {
 
     /** A holder may end just after a renewal. Then the acquisition and a step of each application add to the lease. */
-    private static final Bound LEASE = GAP.atMost(Workers.LEASE.toSeconds() + 1.0);
+    static final Bound LEASE = GAP.atMost(Workers.LEASE.toSeconds() + 1.0);
 
     /** The kubelet kills a sidecar up to two seconds after its application, and the sidecar renews until then. */
     private static final Bound LEASE_OF_KILLED_POD = GAP.atMost(Workers.LEASE.toSeconds() + 2.5);
@@ -77,8 +77,6 @@ final class Incidents {
 
     private static List<Incident> ofPods() {
         return List.of(
-                Incident.of("rollout", "a good release is rolled out", Incidents::rollOut)
-                        .within(BEYOND.atMost(0.5)),
                 deafWithGrace(1),
                 deafWithGrace(2),
                 deafWithGrace(5),
@@ -103,11 +101,11 @@ final class Incidents {
                                 Incidents::deleteHolder)
                         .with(Trait.DEAF, Trait.SLOW_PRE_STOP)
                         .within(BEYOND.atMost(1)),
-                Incident.of("all-deleted", "all pods are deleted at once", Incidents::deleteAll)
+                Incident.of("all-deleted", "the application's pods are deleted", Incidents::deleteAll)
                         .within(GAP.atMost(5)),
                 Incident.of("exit", "the application's process exits", trial -> endApplication(trial, "TERM"))
                         .within(BEYOND.atMost(0.5)),
-                Incident.of("memory", "the application is killed for its memory", Incidents::useUpMemory)
+                Incident.of("memory", "the application is OOM-killed", Incidents::useUpMemory)
                         .with(Trait.LIMITS)
                         .within(BEYOND.atMost(0.5)),
                 SIDECAR_KILLED,
@@ -121,15 +119,12 @@ final class Incidents {
     private static List<Incident> slowOnesOfPods() {
         return List.of(
                 Incident.of("forced", "the holder's pod is deleted by force, and ignores SIGTERM", trial -> {
-                            trial.site().kube().deleteAtOnce(trial.first().pod());
+                            trial.kube().deleteAtOnce(trial.first().pod());
                             trial.awaitNextHolder();
                         })
                         .with(Trait.DEAF)
                         .within(LEASE_OF_KILLED_POD),
-                Incident.of("hang", "the application hangs; `appHealth` checks once a second", trial -> {
-                            trial.site().shell().signal("STOP", trial.firstPod(), "app");
-                            trial.awaitNextHolder();
-                        })
+                Incident.of("hang", "the application hangs; `appHealth` checks once a second", Incidents::freeze)
                         .with(Trait.HEALTH_CHECK)
                         // A period and three timeouts, then the last promise.
                         .within(GAP.atMost(4.0 + Workers.LEASE.toSeconds())),
@@ -164,32 +159,36 @@ final class Incidents {
                         .checking(Incidents::holderStays));
     }
 
-    /** One machine has the holders of all three locks. */
+    /** One machine has the holders of both locks. */
     private static List<Incident> ofALostMachine() {
         return List.of(
-                lostMachine("machine-lost", "the holder's machine is lost"),
-                lostMachine("missing-image-machine-lost", "a release has no image, then the holder's machine is lost")
+                lostMachine(
+                                "missing-image-machine-lost",
+                                "a release has no image, then the holder's Kubernetes node is lost")
                         .after(trial -> trial.releaseBadly(Revision.WITHOUT_IMAGE)),
-                lostMachine("crashing-machine-lost", "a release crashes, then the holder's machine is lost")
+                lostMachine("crashing-machine-lost", "a release crashes, then the holder's Kubernetes node is lost")
                         .after(trial -> trial.releaseBadly(Revision.CRASHING)));
     }
 
     private static List<Incident> ofMachines() {
         return List.of(
-                lostMachine("leader-lost", "the holder's machine is lost, with the operator's leader")
+                lostMachine("leader-lost", "the holder's Kubernetes node is lost, with the operator's leader")
                         .on(Site::machineWithOperatorLeader),
-                Incident.of("paused", "the holder's machine is paused, and goes on", Incidents::pause)
+                Incident.of("paused", "the holder's Kubernetes node is paused, and goes on", Incidents::pause)
                         .on(Site::machineWithoutOperatorLeader)
                         .within(LEASE),
-                Incident.of("drain", "the holder's machine is drained, and its application ignores SIGTERM", trial -> {
-                            trial.site().drain(trial.victim());
-                            trial.awaitNextHolder();
-                        })
+                Incident.of(
+                                "deaf-drain",
+                                "the holder's Kubernetes node is drained, and its application ignores SIGTERM",
+                                trial -> {
+                                    trial.site().drain(trial.victim());
+                                    trial.awaitNextHolder();
+                                })
                         .with(Trait.DEAF)
                         .on(Site::machineWithoutOperatorLeader)
                         .within(BEYOND.atMost(1))
                         .checking(Incidents::nextBeginsAfterTheKill),
-                Incident.of("pool", "two machines are drained and replaced, one by one", Incidents::replacePool)
+                Incident.of("pool", "two Kubernetes nodes are drained and replaced, one by one", Incidents::replacePool)
                         .on(site -> site.breakable().getFirst())
                         // A kubelet that ends several pods at once signals the sidecar over a second after the
                         // application's end.
@@ -197,27 +196,34 @@ final class Incidents {
     }
 
     private static Incident lostMachine(String id, String description) {
-        return Incident.of(id, description, trial -> {
-                    trial.site().inflict("lose", trial.victim());
-                    trial.awaitNextHolder();
-                })
+        return Incident.of(id, description, Incidents::loseMachine)
                 .on(Site::machineWithoutOperatorLeader)
                 .within(LEASE, SERVICE.atMost(1));
     }
 
-    private static void rollOut(Trial trial) {
+    static void loseMachine(Trial trial) {
+        trial.site().inflict("lose", trial.victim());
+        trial.awaitNextHolder();
+    }
+
+    static void freeze(Trial trial) {
+        trial.site().shell().signal("STOP", trial.firstPod(), "app");
+        trial.awaitNextHolder();
+    }
+
+    static void rollOut(Trial trial) {
         trial.release(Revision.NEXT);
         Site.soon("the end of the old pods")
                 .until(() -> trial.pods(Revision.FIRST).isEmpty());
     }
 
-    private static void deleteHolder(Trial trial) {
-        trial.site().kube().deleteWithGrace(trial.first().pod());
-        trial.awaitNextHolder();
+    static void deleteHolder(Trial trial) {
+        trial.kube().deleteWithGrace(trial.first().pod());
+        awaitWorkOfAnotherPod(trial, List.of(trial.first().pod()));
     }
 
-    private static void deleteAll(Trial trial) {
-        Kube kube = trial.site().kube();
+    static void deleteAll(Trial trial) {
+        Kube kube = trial.kube();
         List<String> old =
                 trial.pods().stream().map(pod -> pod.getMetadata().getName()).toList();
         kube.client()
@@ -225,13 +231,17 @@ final class Incidents {
                 .inNamespace(kube.namespace())
                 .withLabel(TrialApp.LABEL, trial.name())
                 .delete();
+        awaitWorkOfAnotherPod(trial, old);
+    }
+
+    private static void awaitWorkOfAnotherPod(Trial trial, List<String> old) {
         trial.awaitLog(
-                "work of a new pod",
+                "work of another pod",
                 log -> !old.contains(log.work().steps().getLast().by().pod()));
     }
 
     /** Signals the first process of the holder's application. */
-    private static void endApplication(Trial trial, String signal) {
+    static void endApplication(Trial trial, String signal) {
         NodeShell shell = trial.site().shell();
         Pod pod = trial.firstPod();
         long process = Stream.of(shell.processes(pod, "app").split(" ", -1))
@@ -259,7 +269,7 @@ final class Incidents {
 
     /** All machines share this computer's disk. A kubelet evicts a pod above its limit as it does when a disk is full. */
     private static void fillDisk(Trial trial) {
-        trial.site().kube().exec(trial.first().pod(), "app", "sh", "-c", "head -c 8M /dev/zero >/tmp/filling");
+        trial.kube().exec(trial.first().pod(), "app", "sh", "-c", "head -c 8M /dev/zero >/tmp/filling");
         trial.awaitNextHolder();
     }
 
@@ -290,7 +300,7 @@ final class Incidents {
                 .findFirst()
                 .orElseThrow();
         String url = "http://" + trial.firstPod().getStatus().getPodIP() + ":4041/ending";
-        trial.site().kube().exec(other, "app", "curl", "-sSf", url);
+        trial.kube().exec(other, "app", "curl", "-sSf", url);
         trial.watch(Workers.LEASE.plusSeconds(1)); // Beyond the grace period, and beyond all earlier promises.
     }
 
@@ -298,7 +308,7 @@ final class Incidents {
     private static void releaseWithoutImageAndProvideIt(Trial trial) {
         trial.release(Revision.WITHOUT_IMAGE);
         trial.awaitNextHolder();
-        Kube kube = trial.site().kube();
+        Kube kube = trial.kube();
         kube.client()
                 .resource(trial.pods(Revision.WITHOUT_IMAGE).getFirst())
                 .patch(PatchContext.of(PatchType.STRATEGIC_MERGE), """

@@ -8,42 +8,64 @@ import dev.holdfast.kit.Kubectl;
 import io.fabric8.kubernetes.api.model.Pod;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.LocalDate;
+import java.time.ZoneOffset;
 import java.util.Comparator;
+import java.util.Deque;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedDeque;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.Consumer;
+import java.util.function.UnaryOperator;
 import org.awaitility.core.ConditionFactory;
+import org.jspecify.annotations.Nullable;
 
 /**
- * What all trials share: the machines, the operator and the cluster's Redis. It breaks and repairs them, and spares the
- * machine of the control plane. Thread-safe.
+ * What all trials share: the machines, the operator and the cluster's Redis. It breaks and repairs them. Thread-safe.
  */
 final class Site implements AutoCloseable {
 
-    /** The quarantine of an empty Redis node, if the chart is installed for the campaign. */
-    static final Duration QUARANTINE = Workers.LEASE;
+    /** The chart's default of {@code clusterNodeSet.maxLeaseDuration}. */
+    static final Duration DEFAULT_QUARANTINE = Duration.ofMinutes(1);
 
     private final Installation installation;
-    private final NodeShell shell;
+    private final Duration quarantine;
+    private final Kube kube;
+    private final Kube secondNamespace;
     private final RedisPods redis;
     private final Set<String> down = ConcurrentHashMap.newKeySet();
     private final Set<String> drained = ConcurrentHashMap.newKeySet();
+    private final Deque<Runnable> repairs = new ConcurrentLinkedDeque<>();
+    private @Nullable CompletableFuture<Void> sharedFault;
+    private volatile NodeShell shell;
     private volatile boolean hasDrained;
     private volatile Instant allVoteAfter = Instant.EPOCH;
 
-    Site(Installation installation, String namespace) {
+    /** @param quarantine the {@code maxLeaseDuration} of the cluster's Redis */
+    Site(Installation installation, String namespace, Duration quarantine) {
         this.installation = installation;
-        shell = NodeShell.start(installation.namespace(namespace), Images.app());
+        this.quarantine = quarantine;
+        kube = installation.namespace(namespace);
+        secondNamespace = installation.namespace(namespace + "-2");
+        shell = NodeShell.start(kube, Images.app());
         redis = new RedisPods(installation.operator(), "cluster");
-        kube().putFile("worker", Project.RESOURCES.resolve("worker.sh"));
+        kube.putFile("worker", Project.RESOURCES.resolve("worker.sh"));
     }
 
     NodeShell shell() {
         return shell;
     }
 
+    /** For locks that make the quarantine of their namespace long for good. */
+    Kube secondNamespace() {
+        return secondNamespace;
+    }
+
     Kube kube() {
-        return shell.kube();
+        return kube;
     }
 
     static ConditionFactory soon(String what) {
@@ -51,6 +73,15 @@ final class Site implements AutoCloseable {
                 .atMost(Duration.ofMinutes(2))
                 .pollDelay(Duration.ZERO)
                 .pollInterval(Duration.ofMillis(300));
+    }
+
+    static void sleep(Duration time) {
+        try {
+            Thread.sleep(time);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new IllegalStateException("interrupted", e);
+        }
     }
 
     static String machineOf(Pod pod) {
@@ -71,6 +102,12 @@ final class Site implements AutoCloseable {
         return kube().client().nodes().withoutLabel("node-role.kubernetes.io/control-plane").list().getItems().stream()
                 .map(node -> node.getMetadata().getName())
                 .toList();
+    }
+
+    /** The operator's leader may run there, as in a real failure. */
+    String anyBreakable() {
+        List<String> machines = breakable();
+        return machines.get(ThreadLocalRandom.current().nextInt(machines.size()));
     }
 
     String machineWithoutOperatorLeader() {
@@ -141,6 +178,39 @@ final class Site implements AutoCloseable {
         awaitNextProcess(node);
     }
 
+    /** Deletes some of the Redis pods, which are in the order of their names. Does not wait. */
+    void deleteRedisPods(UnaryOperator<List<Pod>> choose) {
+        choose.apply(redis.pods())
+                .forEach(pod -> redis.kube().deleteWithGrace(pod.getMetadata().getName()));
+        expectQuarantine();
+    }
+
+    void deleteAllPods() {
+        kubectl("").output("delete", "pod", "--all", "--all-namespaces", "--wait=false");
+        expectQuarantine();
+        onRepair(this::awaitShells);
+    }
+
+    /** Switches all these machines off, and then on. */
+    void reboot(List<String> machines) {
+        machines.forEach(machine -> machine("lose", machine));
+        machines.forEach(machine -> machine("start", machine));
+        expectQuarantine();
+        onRepair(this::awaitShells);
+    }
+
+    /** Causes a fault that hits all trials. The first trial causes it, and the others wait for that or share its failure. */
+    synchronized void once(Consumer<Site> fault) {
+        if (sharedFault == null) {
+            sharedFault = CompletableFuture.runAsync(() -> fault.accept(this), Runnable::run);
+        }
+        sharedFault.join();
+    }
+
+    void onRepair(Runnable repair) {
+        repairs.push(repair);
+    }
+
     /**
      * Breaks a machine, unless it is down already.
      *
@@ -168,22 +238,37 @@ final class Site implements AutoCloseable {
         repair();
     }
 
-    /** Brings all machines back. Their Redis nodes may not vote yet. */
+    /** Ends all faults. The Redis nodes may not vote yet. */
     synchronized void repair() {
+        sharedFault = null;
         for (String machine : List.copyOf(down)) {
             machine("start", machine);
-            soon("the shell of " + machine)
-                    .ignoreExceptionsInstanceOf(IllegalStateException.class)
-                    .until(() -> shell.run(machine, "true").isEmpty());
             down.remove(machine);
-            // The status of the set may still be that from before the fault. The node starts with the shell.
-            allVoteAfter = Instant.now().plus(QUARANTINE).plusSeconds(2);
+            expectQuarantine();
+            onRepair(this::awaitShells);
+        }
+        while (!repairs.isEmpty()) {
+            repairs.pop().run();
         }
         if (!drained.isEmpty()) {
             kube().setSchedulable(true);
             drained.clear();
             moveEvictedRedisNodeBack();
         }
+    }
+
+    /** The status of the set may still be that from before the fault. A new Redis node needs some seconds to start. */
+    private void expectQuarantine() {
+        allVoteAfter = Instant.now().plus(quarantine).plusSeconds(7);
+    }
+
+    /** A shell restarts after its machine, and has another name after a deletion. */
+    private void awaitShells() {
+        soon("a shell on each machine").ignoreExceptions().until(() -> {
+            shell = NodeShell.start(kube, Images.app());
+            return shell.machines().stream()
+                    .allMatch(machine -> shell.run(machine, "true").isEmpty());
+        });
     }
 
     /** The operator would first wait until the node votes, and longer after each move. */
@@ -208,7 +293,7 @@ final class Site implements AutoCloseable {
                                 .getUid()
                                 .equals(node.getMetadata().getUid()))
                         .anyMatch(pod -> pod.getStatus().getPhase().equals("Running")));
-        allVoteAfter = Instant.now().plus(QUARANTINE);
+        allVoteAfter = Instant.now().plus(quarantine);
     }
 
     /** Waits until the operator has a leader, and all Redis nodes vote. */
@@ -223,17 +308,18 @@ final class Site implements AutoCloseable {
         redis.awaitWell();
     }
 
-    /** Where and on what the trials run, in words. */
+    /** When and on what the trials run, in words. */
     String describe() {
-        return "Kubernetes %s, %d machines that share %d cores, a lease of %d s"
+        return "%s with Kubernetes %s on %d cores (%s)"
                 .formatted(
-                        kube().client().getKubernetesVersion().getGitVersion().replaceFirst("^v", ""),
-                        shell.machines().size(),
+                        LocalDate.now(ZoneOffset.UTC),
+                        kube.client().getKubernetesVersion().getGitVersion().replaceFirst("^v", ""),
                         Runtime.getRuntime().availableProcessors(),
-                        Workers.LEASE.toSeconds());
+                        shell.run("sed -n '/^model name/{s/.*: //p;q}' /proc/cpuinfo")
+                                .strip());
     }
 
-    private Kubectl kubectl(String namespace) {
+    Kubectl kubectl(String namespace) {
         return Kubectl.find(installation.kubeconfig(), namespace).orElseThrow();
     }
 
@@ -243,7 +329,8 @@ final class Site implements AutoCloseable {
 
     @Override
     public void close() {
-        kube().end();
+        kube.end();
+        secondNamespace.end();
         redis.kube().close();
     }
 }

@@ -20,31 +20,40 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One run of one event. It has a lock and three pods of its own, because a kubelet delays the restart of a container that
+ * One run of one event. It has a lock and pods of its own, because a kubelet delays the restart of a container that
  * has crashed in an earlier run. One thread at a time may use it.
  */
 final class Trial implements AutoCloseable {
 
-    private static final int REPLICAS = 3;
     /** Each look at the log starts processes on all machines, which takes cores from what is measured. */
     private static final Duration LOOK = Duration.ofSeconds(2);
 
     private final Site site;
     private final Kube kube;
+    private final Competitor competitor;
     private final TrialApp app;
     private final Optional<String> victim;
-    private final ServiceHistory service;
+    private final Optional<ServiceHistory> service;
     private @Nullable Leader first;
     private Instant began = Instant.MAX;
     private Instant ended = Instant.MAX;
 
     /** @param victim the machine of the first holder, if that matters */
-    Trial(Site site, Set<Trait> traits, Optional<String> victim) {
+    Trial(Site site, Competitor competitor, Set<Trait> traits, Optional<String> victim) {
         this.site = site;
-        this.kube = site.kube();
-        this.app = new TrialApp("work-" + UUID.randomUUID().toString().substring(0, 8), traits);
+        this.kube = traits.contains(Trait.WHOLE_QUARANTINE) ? site.secondNamespace() : site.kube();
+        this.competitor = competitor;
+        this.app = competitor.app("work-" + UUID.randomUUID().toString().substring(0, 8), traits);
         this.victim = victim;
-        this.service = new ServiceHistory(kube, app.name());
+        this.service = app instanceof ScriptApp ? Optional.of(new ServiceHistory(kube, app.name())) : Optional.empty();
+    }
+
+    Kube kube() {
+        return kube;
+    }
+
+    Competitor competitor() {
+        return competitor;
     }
 
     Site site() {
@@ -59,20 +68,27 @@ final class Trial implements AutoCloseable {
         return victim.orElseThrow();
     }
 
-    /** Returns when one pod works and two wait. */
+    /** Returns when one pod works and the others wait. */
     void start() {
-        kube.apply(app.lock());
-        soon("the lock " + name())
-                .until(() -> kube.resource("holdfast.dev/v1alpha1", "DistributedLock", name())
-                        .at("/status/conditions")
-                        .findValuesAsText("reason")
-                        .contains("Ready"));
+        kube.apply(app.prerequisites());
+        if (competitor.hasSidecar()) {
+            soon("the lock " + name())
+                    .until(() -> kube.resource("holdfast.dev/v1alpha1", "DistributedLock", name())
+                            .at("/status/conditions")
+                            .findValuesAsText("reason")
+                            .contains("Ready"));
+        }
         if (victim.isPresent()) {
             kube.apply(app.deployment(Revision.FIRST, 1, victim));
-            soon("the first holder of " + name()).until(() -> pods().stream().anyMatch(this::holds));
+            awaitLog("the first holder", log -> log.work().goesOnAfter(Instant.EPOCH), Duration.ZERO);
         }
         release(Revision.FIRST);
-        awaitCandidates(REPLICAS);
+        findHolder();
+    }
+
+    /** Waits until all pods take part, and makes the one that works the holder before the event. */
+    void findHolder() {
+        awaitCandidates(app.replicas());
         Instant now = Instant.now();
         first = awaitLog("work", log -> log.work().goesOnAfter(now), Duration.ZERO)
                 .work()
@@ -82,31 +98,25 @@ final class Trial implements AutoCloseable {
     }
 
     void release(Revision revision) {
-        kube.apply(app.deployment(revision, REPLICAS, victim));
+        kube.apply(app.deployment(revision, app.replicas(), victim));
     }
 
     /** As {@code kubectl delete -f} and {@code kubectl apply -f} do. */
     void applyAgain() {
-        kube.client()
-                .apps()
-                .deployments()
-                .inNamespace(kube.namespace())
-                .withName(name())
-                .delete();
-        kube.delete("DistributedLock", name());
-        kube.apply(app.lock());
+        delete();
+        kube.apply(app.prerequisites());
         release(Revision.NEXT);
     }
 
     /** Begins a rollout that gets stuck, and replaces the pods that wait. So the new pod has waited longest. */
     void releaseBadly(Revision revision) {
         release(revision);
-        awaitCandidates(REPLICAS + 1);
+        awaitCandidates(app.replicas() + 1);
         pods(Revision.FIRST).stream()
                 .map(pod -> pod.getMetadata().getName())
                 .filter(pod -> !pod.equals(first().pod()))
                 .forEach(kube::deleteWithGrace);
-        awaitCandidates(REPLICAS + 1);
+        awaitCandidates(app.replicas() + 1);
     }
 
     /** Waits until there are this many pods, all take part, and the applications that can start have asked. */
@@ -116,7 +126,7 @@ final class Trial implements AutoCloseable {
                         this::pods,
                         pods -> pods.size() == count
                                 && pods.stream().allMatch(this::takesPart)
-                                && pods.stream().anyMatch(this::holds));
+                                && (!competitor.hasSidecar() || pods.stream().anyMatch(this::holds)));
         if (!app.traits().contains(Trait.WHEN_HELD)) {
             List<String> good = pods().stream()
                     .filter(pod -> revision(pod).canStart())
@@ -134,6 +144,9 @@ final class Trial implements AutoCloseable {
     }
 
     private boolean takesPart(Pod pod) {
+        if (!competitor.hasSidecar()) {
+            return Payments.condition(pod, "Ready").equals("True");
+        }
         return pod.getMetadata().getDeletionTimestamp() == null
                 && pod.getStatus().getConditions().stream()
                         .filter(condition -> condition.getType().equals("holdfast.dev/" + name()))
@@ -167,9 +180,13 @@ final class Trial implements AutoCloseable {
 
     /** Starts the measurement. */
     void begin() {
-        soon("the Service of " + name() + " before the event").until(() -> service.names(first().pod()));
+        soon("the Service of " + name() + " before the event").until(() -> isBehindService(first().pod()));
         victim.ifPresent(machine -> assertThat(Site.machineOf(firstPod())).isEqualTo(machine));
         began = Instant.now();
+    }
+
+    private boolean isBehindService(String pod) {
+        return service.map(history -> history.names(pod)).orElse(true);
     }
 
     Instant began() {
@@ -204,11 +221,11 @@ final class Trial implements AutoCloseable {
 
     private Timeline awaitLog(String what, Predicate<Timeline> isReached, Duration firstLook) {
         return soon(what + " of " + name())
-                .atMost(Duration.ofMinutes(2))
+                .atMost(Duration.ofMinutes(3)) // Two quarantines can follow each other.
                 .ignoreExceptionsInstanceOf(IllegalStateException.class) // A shell restarts after its machine.
                 .pollDelay(firstLook)
                 .pollInterval(firstLook.isZero() ? Duration.ofMillis(500) : LOOK)
-                .until(() -> Timeline.parse(site.lines(app.folder()), name()), isReached);
+                .until(() -> Timeline.parse(app.lines(site), name()), isReached);
     }
 
     /** Ends the measurement, when work goes on and the Service leads to it. */
@@ -217,7 +234,7 @@ final class Trial implements AutoCloseable {
         ended = awaitLog(
                         "the Service after the event",
                         log -> log.work().goesOnAfter(now)
-                                && service.names(
+                                && isBehindService(
                                         log.work().steps().getLast().by().pod()),
                         Duration.ofMillis(500))
                 .work()
@@ -226,16 +243,21 @@ final class Trial implements AutoCloseable {
                 .at();
     }
 
-    /** Reads the logs, when all machines are back. Fails if two pods have ever worked at once. */
+    /** Reads the logs, when all machines are back. Fails if two pods have ever worked at once, unless client-go elects. */
     Timeline timeline() {
         Timeline all = awaitLog("the log", _ -> true, Duration.ZERO);
-        assertThat(all.work().leaders().violations())
-                .as("%s of %s", Leaders.BROKEN, name())
-                .isEmpty();
+        if (competitor.hasSidecar()) {
+            assertThat(all.work().leaders().violations())
+                    .as("%s of %s", Leaders.BROKEN, name())
+                    .isEmpty();
+        }
         return all.during(began, ended);
     }
 
     Map<Figure, Duration> figures(Timeline timeline) {
+        if (app instanceof ElectorApp) {
+            return Map.of(Figure.GAP, timeline.work().longestGap(), Figure.TOTAL, timeline.withoutWork());
+        }
         Leader last = timeline.work().steps().getLast().by();
         Step since = timeline.work().steps().stream()
                 .filter(step -> step.by().equals(last))
@@ -246,19 +268,27 @@ final class Trial implements AutoCloseable {
                 Figure.BEYOND, timeline.longestGapBeyondTheEvent(),
                 Figure.TOTAL, timeline.withoutWork(),
                 Figure.UNANSWERED, timeline.longestWithoutAnswers(first().pod(), began, ended),
-                Figure.SERVICE, service.timeWithout(last.pod(), since.at(), ended));
+                Figure.SERVICE, service.orElseThrow().timeWithout(last.pod(), since.at(), ended));
     }
 
     /** Does not wait until the pods are gone. */
     @Override
     public void close() {
-        service.close();
+        service.ifPresent(ServiceHistory::close);
+        delete();
+    }
+
+    private void delete() {
         kube.client()
                 .apps()
                 .deployments()
                 .inNamespace(kube.namespace())
                 .withName(name())
                 .delete();
-        kube.delete("DistributedLock", name());
+        kube.client()
+                .genericKubernetesResources("holdfast.dev/v1alpha1", "DistributedLock")
+                .inNamespace(kube.namespace())
+                .withLabel(TrialApp.LABEL, name())
+                .delete();
     }
 }

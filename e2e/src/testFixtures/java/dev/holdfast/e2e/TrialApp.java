@@ -1,14 +1,14 @@
 package dev.holdfast.e2e;
 
-import java.util.Map;
+import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 
-/** The manifests of a trial: a lock with a Service, and a Deployment of worker.sh with the same name. */
-record TrialApp(String name, Set<Trait> traits) {
+/** The application of a trial. Its Deployment and its lock have its name, and its pods write the lines of a {@link Timeline}. */
+sealed interface TrialApp permits ScriptApp, ElectorApp {
 
-    static final String LABEL = "trial";
-    static final String RELEASE_LABEL = "release";
+    String LABEL = "trial";
+    String RELEASE_LABEL = "release";
 
     /** How an application differs from one that ends on SIGTERM and has no limits. */
     enum Trait {
@@ -26,7 +26,13 @@ record TrialApp(String name, Set<Trait> traits) {
         HEALTH_CHECK,
         /** Has limits for memory and disk, which protect this computer. */
         LIMITS,
-        WHEN_HELD
+        WHEN_HELD,
+        /** Requests 850m, and has {@link BusyLoops}. */
+        BUSY,
+        /** Its sidecar requests 10m, as in an installation that began with an early version. */
+        SMALL_REQUEST,
+        /** Its Mutex lock has no {@code maxLeaseDuration}, so its namespace keeps the whole quarantine. */
+        WHOLE_QUARANTINE
     }
 
     enum Revision {
@@ -40,101 +46,18 @@ record TrialApp(String name, Set<Trait> traits) {
         }
     }
 
-    /** The folder of each machine with the logs of its pods. */
-    String folder() {
-        return NodeShell.FOLDER + "/" + name;
-    }
+    String name();
 
-    String lock() {
-        return """
-                apiVersion: holdfast.dev/v1alpha1
-                kind: DistributedLock
-                metadata: {name: %s}
-                spec:
-                  exposure: {service: {ports: [{port: 80}]}}
-                  %s
-                """.formatted(
-                name, with(Trait.HEALTH_CHECK, "appHealth: {httpGet: {path: /, port: 8080}, periodSeconds: 1}"));
-    }
+    Set<Trait> traits();
 
-    /** @param victim a machine that will break; the first pod runs there, and no pod that cannot start */
-    String deployment(Revision revision, int replicas, Optional<String> victim) {
-        return """
-                apiVersion: apps/v1
-                kind: Deployment
-                metadata: {name: %1$s}
-                spec:
-                  replicas: %2$d
-                  minReadySeconds: %3$d
-                  selector: {matchLabels: {trial: %1$s}}
-                  template:
-                    metadata:
-                      labels: {trial: %1$s, release: %4$s, holdfast.dev/inject: "true"}
-                      annotations: {holdfast.dev/locks: %1$s, holdfast.dev/start: %5$s}
-                    spec:
-                      terminationGracePeriodSeconds: %6$d
-                      affinity: {%7$s}
-                      topologySpreadConstraints:
-                        - topologyKey: kubernetes.io/hostname
-                          maxSkew: 1
-                          whenUnsatisfiable: DoNotSchedule
-                          nodeTaintsPolicy: Honor
-                          labelSelector: {matchLabels: {trial: %1$s, release: %4$s}}
-                      containers:
-                        - name: app
-                          image: %8$s
-                          imagePullPolicy: %9$s
-                          command: %10$s
-                          env:
-                            - {name: SIGNS, value: "yes"}
-                            - {name: DEAF, value: "%11$s"}
-                            - {name: HEALTH, value: "%12$s"}
-                          resources: {%13$s}
-                          lifecycle: {%14$s}
-                          volumeMounts: [{name: app, mountPath: /app}, {name: steps, mountPath: /steps}]
-                      volumes:
-                        - {name: app, configMap: {name: worker}}
-                        - {name: steps, hostPath: {path: %15$s, type: DirectoryOrCreate}}
-                """.formatted(
-                        name,
-                        replicas,
-                        // A container that crashes may be Ready for a moment, and the rollout would go on.
-                        revision.canStart() ? 0 : 60,
-                        revision,
-                        traits.contains(Trait.WHEN_HELD) ? "WhenHeld" : "Always",
-                        graceSeconds(),
-                        victim.map(machine -> affinity(revision, machine)).orElse(""),
-                        revision == Revision.WITHOUT_IMAGE ? "holdfast-e2e/missing:local" : Images.app(),
-                        revision == Revision.WITHOUT_IMAGE ? "Never" : "IfNotPresent",
-                        revision == Revision.CRASHING ? "[sh, -c, exit 1]" : "[bash, /app/worker.sh, " + name + "]",
-                        with(Trait.DEAF, "yes"),
-                        with(Trait.HEALTH_CHECK, "yes"),
-                        with(Trait.LIMITS, "limits: {memory: 32Mi, ephemeral-storage: 4Mi}"),
-                        with(Trait.SLOW_PRE_STOP, "preStop: {exec: {command: [sleep, \"60\"]}}"),
-                        folder());
-    }
+    int replicas();
 
-    private int graceSeconds() {
-        Map<Trait, Integer> seconds =
-                Map.of(Trait.SHORT_GRACE, 3, Trait.GRACE_1, 1, Trait.GRACE_2, 2, Trait.GRACE_5, 5, Trait.GRACE_30, 30);
-        return traits.stream()
-                .filter(seconds::containsKey)
-                .findAny()
-                .map(seconds::get)
-                .orElse(12);
-    }
+    /** The manifests of its locks, or of its rights for a Lease. */
+    String prerequisites();
 
-    private static String affinity(Revision revision, String victim) {
-        String term = "{matchExpressions: [{key: kubernetes.io/hostname, operator: %s, values: [%s]}]}"
-                .formatted(revision.canStart() ? "In" : "NotIn", victim);
-        return revision.canStart()
-                ? "nodeAffinity: {preferredDuringSchedulingIgnoredDuringExecution: [{weight: 100, preference: %s}]}"
-                        .formatted(term)
-                : "nodeAffinity: {requiredDuringSchedulingIgnoredDuringExecution: {nodeSelectorTerms: [%s]}}"
-                        .formatted(term);
-    }
+    /** The victim is a machine that will break. The first pod runs there, and no pod that cannot start does. */
+    String deployment(Revision revision, int replicas, Optional<String> victim);
 
-    private String with(Trait trait, String text) {
-        return traits.contains(trait) ? text : "";
-    }
+    /** The whole lines that its pods have logged, in any order. */
+    List<String> lines(Site site);
 }

@@ -12,11 +12,15 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * The result file of a campaign: a comment with its setting, the names of the columns, and a line for each run.
+ * The result file of a campaign: the names of the columns, and a line for each run of each contestant.
  *
  * @param events the runs by the ids of their events, in the order of the file
  */
-record Gaps(String setting, Map<String, List<Run>> events) {
+record Gaps(Map<String, List<Run>> events) {
+
+    static final String HOLDFAST = "Holdfast";
+    static final String CLIENT_GO = "client-go, its defaults";
+    static final List<String> CONTESTANTS = List.of(CLIENT_GO, "client-go, equal timings", HOLDFAST);
 
     /** The cells of one line, by the names of their columns. */
     record Run(Map<String, String> cells) {
@@ -59,16 +63,14 @@ record Gaps(String setting, Map<String, List<Run>> events) {
     /** @throws IllegalArgumentException if the text is no result of a campaign */
     static Gaps parse(String text) {
         List<String> lines = text.lines().toList();
-        if (lines.size() < 2 || !lines.getFirst().startsWith("# ")) {
-            throw new IllegalArgumentException("this is no result of e2e/campaign; it must begin with \"# \"");
+        if (lines.isEmpty() || !lines.getFirst().startsWith("event\t")) {
+            throw new IllegalArgumentException("this is no result of e2e/campaign; its first column must be \"event\"");
         }
-        String[] columns = lines.get(1).split("\t", -1);
-        return new Gaps(
-                lines.getFirst().substring(2),
-                lines.stream()
-                        .skip(2)
-                        .map(line -> run(columns, line))
-                        .collect(groupingBy(run -> run.cell("event"), LinkedHashMap::new, toList())));
+        String[] columns = lines.getFirst().split("\t", -1);
+        return new Gaps(lines.stream()
+                .skip(1)
+                .map(line -> run(columns, line))
+                .collect(groupingBy(run -> run.cell("event"), LinkedHashMap::new, toList())));
     }
 
     private static Run run(String[] columns, String line) {
@@ -83,21 +85,45 @@ record Gaps(String setting, Map<String, List<Run>> events) {
         return new Run(cells);
     }
 
-    /** Markdown for the manual, with a line for each event. */
-    String table() {
-        return (setting + ".\n\n| event | runs | median gap | worst gap |\n|---|---|---|---|\n"
-                        + events.values().stream().map(Gaps::line).collect(joining()))
-                .replace("machine", "Kubernetes node")
-                .replace("killed for its memory", "OOM-killed");
+    List<Run> runs(String event, String contestant) {
+        return events.getOrDefault(event, List.of()).stream()
+                .filter(run -> run.cell("contestant").equals(contestant))
+                .toList();
     }
 
-    private static String line(List<Run> runs) {
+    Optional<Spread> gap(String event, String contestant) {
+        return Spread.of(runs(event, contestant), "gap_ms");
+    }
+
+    String description(String event) {
+        return runs(event, HOLDFAST).getFirst().cell("description");
+    }
+
+    /** Markdown for the manual, with a line for each event. */
+    String table() {
+        return "| event | runs | %s |\n|---|---|%s\n%s\nMeasured on %s.\n"
+                .formatted(
+                        String.join(" | ", CONTESTANTS),
+                        "---|".repeat(CONTESTANTS.size()),
+                        events.keySet().stream().map(this::line).collect(joining()),
+                        events.values().stream()
+                                .flatMap(List::stream)
+                                .map(run -> run.cell("setting"))
+                                .distinct()
+                                .collect(joining(", and on ")));
+    }
+
+    private String line(String event) {
         return "| %s | %d | %s |\n"
                 .formatted(
-                        runs.getFirst().cell("description"),
-                        runs.size(),
-                        Spread.of(runs, "gap_ms")
-                                .map(gap -> String.format(Locale.ROOT, "%.1f s | %.1f s", gap.median, gap.worst))
-                                .orElse("a run failed |"));
+                        description(event),
+                        runs(event, HOLDFAST).size(),
+                        CONTESTANTS.stream().map(each -> cell(event, each)).collect(joining(" | ")));
+    }
+
+    private String cell(String event, String contestant) {
+        return gap(event, contestant)
+                .map(gap -> String.format(Locale.ROOT, "%.1f (%.1f)", gap.median, gap.worst))
+                .orElse(runs(event, contestant).isEmpty() ? "" : "a run failed");
     }
 }

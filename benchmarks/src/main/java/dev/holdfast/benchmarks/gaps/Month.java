@@ -55,7 +55,7 @@ record Month(Gaps gaps, Map<Operation, Double> rates) {
         List<String> events = List.of(operation.events.split(" ", -1));
         return Spread.of(
                         events.stream()
-                                .flatMap(event -> gaps.events().getOrDefault(event, List.of()).stream())
+                                .flatMap(event -> gaps.runs(event, Gaps.HOLDFAST).stream())
                                 .toList(),
                         "total_ms")
                 .orElseThrow(

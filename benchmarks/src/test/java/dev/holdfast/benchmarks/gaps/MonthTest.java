@@ -15,16 +15,16 @@ import org.junit.jupiter.params.provider.ValueSource;
 class MonthTest {
 
     private static final String RESULT = """
-            # Made up
-            event,description,bound,kept,gap_ms,beyond_ms,total_ms,unanswered_ms,service_ms
-            rollout,a rollout,b,yes,200,100,200,0,100
-            rollout,a rollout,b,no,600,600,1000,0,300
-            rollout,a rollout,b,yes,400,200,400,0,200
-            drain,a drain,b,yes,700,700,700,0,0
-            missing-image,no image,b,yes,1000,1000,1000,0,0
-            crashing,a crash,b,no,3000,3000,3000,0,0
-            machine-lost,a loss,b,yes,9000,9000,9000,0,0
-            """.replace(',', '\t');
+            event;description;contestant;gap_ms;total_ms;setting
+            rollout;a rollout;Holdfast;200;200;Monday
+            rollout;a rollout;Holdfast;600;1000;Monday
+            rollout;a rollout;Holdfast;400;400;Monday
+            rollout;a rollout;client-go, its defaults;5000;5000;Monday
+            drain;a drain;Holdfast;700;700;Monday
+            missing-image;no image;Holdfast;1000;1000;Friday
+            crashing;a crash;Holdfast;3000;3000;Friday
+            machine-lost;a loss;Holdfast;9000;9000;Monday
+            """.replace(';', '\t');
 
     @TempDir
     private Path home;
@@ -52,16 +52,17 @@ class MonthTest {
 
     @Test
     void runThatFailedIsNotLeftOut() throws IOException {
-        String result = RESULT + "drain,a drain,b,no,-,-,-,-,-\n".replace(',', '\t');
+        String result = RESULT + "drain;a drain;Holdfast;-;-;Monday\n".replace(';', '\t');
 
         assertThatIllegalArgumentException().isThrownBy(month(result)::table).withMessageContaining("--drains 0");
         assertThat(month(result, "--drains", "0").table()).contains("| all | | 17.0 s | 36.0 s |");
-        assertThat(Gaps.parse(result).table()).contains("| a drain | 2 | a run failed |");
+        assertThat(Gaps.parse(result).table()).contains("| a drain | 2 |  |  | a run failed |");
     }
 
     @Test
     void tableOfGapsHasTheMedianAndTheWorstRun() {
-        assertThat(Gaps.parse(RESULT).table()).contains("| a rollout | 3 | 0.4 s | 0.6 s |");
+        assertThat(Gaps.parse(RESULT).table())
+                .contains("| a rollout | 3 | 5.0 (5.0) |  | 0.4 (0.6) |", "on Monday, and on Friday.");
     }
 
     @ParameterizedTest
@@ -71,7 +72,13 @@ class MonthTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"", "event\nrollout", "# x\nevent\ttotal_ms\nrollout", "# x\nevent\ttotal_ms\nrollout\t-5"})
+    @ValueSource(
+            strings = {
+                "",
+                "event\nrollout",
+                "event\ttotal_ms\nrollout",
+                "event\tcontestant\ttotal_ms\nrollout\tHoldfast\t-5"
+            })
     void damagedResultIsRefused(String result) {
         assertThatIllegalArgumentException().isThrownBy(() -> month(result).table());
     }

@@ -1,4 +1,4 @@
-package dev.holdfast.benchmarks;
+package dev.holdfast.benchmarks.gaps;
 
 import java.util.ArrayList;
 import java.util.List;
@@ -7,26 +7,22 @@ import java.util.Locale;
 /** Draws groups of bars as SVG, all to one scale. It has its own background, so that it is readable on light and dark pages. */
 record Chart(String title, List<Bar> bars) {
     private static final List<String> COLORS = List.of("#57606a", "#afb8c1", "#0969da");
-    private static final int LEFT = 250;
-    private static final int LONGEST = 440;
+    private static final int LEFT = 370;
+    private static final int LONGEST = 320;
     private static final int HEIGHT = 16;
 
     record Bar(String group, String contestant, double seconds) {}
 
-    /** The medians in the table of a report, for the contestants in {@link Elector#ALL}. */
-    static List<Bar> barsOf(String report) {
-        var table = report.lines()
-                .filter(line -> line.startsWith("| ") && !line.startsWith("| ---"))
-                .map(line -> List.of(line.substring(2, line.length() - 2).split(" \\| ", -1)))
-                .toList();
+    /** Shows the medians of these events. */
+    static Chart of(Gaps gaps, List<String> events) {
         var bars = new ArrayList<Bar>();
-        for (var cells : table.subList(1, table.size())) {
-            for (var contestant : Elector.ALL) {
-                var cell = cells.get(table.getFirst().indexOf(contestant.name()));
-                bars.add(new Bar(cells.getFirst(), contestant.name(), Double.parseDouble(cell.split(" ", -1)[0])));
+        for (var event : events) {
+            for (var contestant : Gaps.CONTESTANTS) {
+                var gap = gaps.gap(event, contestant).orElseThrow();
+                bars.add(new Bar(gaps.description(event), contestant, gap.median()));
             }
         }
-        return bars;
+        return new Chart("Seconds without a working leader", bars);
     }
 
     String svg() {

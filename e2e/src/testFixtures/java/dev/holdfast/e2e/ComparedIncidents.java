@@ -1,0 +1,196 @@
+package dev.holdfast.e2e;
+
+import static dev.holdfast.e2e.Competitor.CLIENT_GO;
+import static dev.holdfast.e2e.Competitor.CLIENT_GO_EQUAL;
+import static dev.holdfast.e2e.Competitor.HOLDFAST;
+import static dev.holdfast.e2e.Figure.GAP;
+import static dev.holdfast.e2e.Workers.LEASE;
+
+import dev.holdfast.e2e.TrialApp.Trait;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+
+/** The events of the campaign that hit Holdfast and client-go at the same time. The bounds are for Holdfast. */
+final class ComparedIncidents {
+
+    private static final Duration OUTAGE = Duration.ofMinutes(1);
+    private static final Duration APART = Duration.ofSeconds(20);
+
+    /** By then, deleted Redis pods vote again for a lease of ten seconds. */
+    private static final Duration AFTER_SHORT_QUARANTINE = Duration.ofSeconds(25);
+
+    static final Incident ROLLOUT =
+            of("rollout", "a rollout", Incidents::rollOut).within(GAP.atMost(0.5));
+
+    private ComparedIncidents() {}
+
+    /** Those of one list happen at the same time. */
+    static List<List<Incident>> all() {
+        return Stream.of(ofOneFailure().map(List::of), ofRestarts(), ofOutages().map(List::of), ofBusyCores())
+                .flatMap(lists -> lists)
+                .toList();
+    }
+
+    private static Stream<Incident> ofOneFailure() {
+        return Stream.of(
+                ROLLOUT,
+                of("crash", "the application crashes", ComparedIncidents::crash),
+                of("second-crash", "the application crashes again", ComparedIncidents::crash)
+                        .after(trial -> {
+                            trial.begin();
+                            crash(trial);
+                            trial.findHolder();
+                        }),
+                of("freeze", "the application freezes", Incidents::freeze).within(Incidents.LEASE),
+                of("drain", "the holder's Kubernetes node is drained", trial -> {
+                            trial.site().once(site -> site.drain(trial.victim()));
+                            trial.awaitNextHolder();
+                        })
+                        .on(Site::anyBreakable)
+                        .within(GAP.atMost(1)),
+                of("machine-lost", "the holder's Kubernetes node is lost", Incidents::loseMachine)
+                        .on(Site::anyBreakable)
+                        .within(Incidents.LEASE),
+                ofSite(
+                                "no-api-server",
+                                "a minute without the API server",
+                                OUTAGE,
+                                site -> site.shell().freezeApiServer(OUTAGE))
+                        .within(GAP.atMost(0.5)));
+    }
+
+    private static Stream<List<Incident>> ofRestarts() {
+        Incident rebootAndLoss = of(
+                        "reboot-and-loss",
+                        "one Kubernetes node reboots, then the holder's is lost",
+                        ComparedIncidents::rebootAndLose)
+                .on(Site::anyBreakable);
+        return Stream.of(
+                List.of(ofSite("two-redis-pods", "two Redis pods are deleted, 20 s apart", LEASE, site -> {
+                    site.deleteRedisPods(pods -> pods.subList(0, 1));
+                    Site.sleep(APART);
+                    site.deleteRedisPods(pods -> pods.subList(1, 2));
+                })),
+                List.of(ofSite(
+                        "all-redis-pods",
+                        "all Redis pods are deleted",
+                        LEASE,
+                        site -> site.deleteRedisPods(all -> all))),
+                alsoWithWholeQuarantine(
+                        ofSite("two-reboots", "two Kubernetes nodes reboot", LEASE, ComparedIncidents::rebootTwo)),
+                alsoWithWholeQuarantine(rebootAndLoss));
+    }
+
+    private static Stream<Incident> ofOutages() {
+        return Stream.of(
+                ofSite("three-reboots", "all three Kubernetes nodes reboot", LEASE, ComparedIncidents::rebootAll),
+                ofSite("all-pods", "all pods of the cluster are deleted", LEASE, Site::deleteAllPods),
+                of("no-dns", "the application's pods are deleted while DNS is frozen", trial -> {
+                    trial.site().once(site -> {
+                        site.shell().signalDns("STOP");
+                        site.onRepair(() -> site.shell().signalDns("CONT"));
+                    });
+                    Incidents.deleteAll(trial);
+                }),
+                ofSite(
+                        "redis-and-two-reboots",
+                        "all Redis pods are deleted, and two Kubernetes nodes reboot 25 s later",
+                        LEASE,
+                        afterRedisPods(ComparedIncidents::rebootTwo)),
+                ofSite(
+                        "redis-and-three-reboots",
+                        "all Redis pods are deleted, and all three Kubernetes nodes reboot 25 s later",
+                        LEASE,
+                        afterRedisPods(ComparedIncidents::rebootAll)));
+    }
+
+    private static Stream<List<Incident>> ofBusyCores() {
+        Incident busy = ofSite("busy", "the application uses all CPU", BusyLoops.LONGEST, BusyLoops::start);
+        Incident busyDeleted = of(
+                "busy-deleted",
+                "the application uses all CPU, and the holder is deleted",
+                whileBusy(_ -> {}, Incidents::deleteHolder));
+        Stream<Incident> ofNeighbors = Stream.of(
+                of(
+                        "neighbors-deleted",
+                        "other pods use all CPU, and the holder is deleted",
+                        whileBusy(BusyLoops::addNeighbors, Incidents::deleteHolder)),
+                of(
+                        "neighbors-replaced",
+                        "other pods use all CPU, and the application's pods are replaced",
+                        whileBusy(BusyLoops::addNeighbors, Incidents::deleteAll)));
+        return Stream.concat(
+                Stream.of(busy, busyDeleted).flatMap(ComparedIncidents::inPairs), ofNeighbors.map(List::of));
+    }
+
+    /** Only two applications with 850m fit on a machine with two cores. */
+    private static Stream<List<Incident>> inPairs(Incident incident) {
+        Incident busy = incident.with(Trait.BUSY);
+        Incident small = busy.named(incident.id() + "-10m", "the same, with a CPU request of 10m for the sidecar")
+                .with(Trait.BUSY, Trait.SMALL_REQUEST);
+        return Stream.of(
+                List.of(busy.among(List.of(HOLDFAST, CLIENT_GO))),
+                List.of(busy.among(List.of(CLIENT_GO_EQUAL)), small.among(List.of(HOLDFAST))));
+    }
+
+    private static List<Incident> alsoWithWholeQuarantine(Incident incident) {
+        return List.of(
+                incident,
+                incident.named(incident.id() + "-whole", "the same, in a namespace that keeps the whole quarantine")
+                        .with(Trait.WHOLE_QUARANTINE)
+                        .among(List.of(HOLDFAST)));
+    }
+
+    private static Incident of(String id, String description, Consumer<Trial> inflict) {
+        return Incident.of(id, description, inflict).among(Competitor.COMPARED);
+    }
+
+    /** @param watch a holder that still works so long after the fault has outlasted it */
+    private static Incident ofSite(String id, String description, Duration watch, Consumer<Site> fault) {
+        return of(id, description, trial -> {
+            trial.site().once(fault);
+            trial.watch(watch);
+        });
+    }
+
+    private static Consumer<Trial> whileBusy(Consumer<Site> prepare, Consumer<Trial> event) {
+        return trial -> {
+            trial.site().once(prepare.andThen(BusyLoops::start).andThen(_ -> Site.sleep(Duration.ofSeconds(7))));
+            event.accept(trial);
+        };
+    }
+
+    private static Consumer<Site> afterRedisPods(Consumer<Site> fault) {
+        return site -> {
+            site.deleteRedisPods(all -> all);
+            Site.sleep(AFTER_SHORT_QUARANTINE);
+            fault.accept(site);
+        };
+    }
+
+    private static void crash(Trial trial) {
+        Incidents.endApplication(trial, "KILL");
+    }
+
+    private static void rebootTwo(Site site) {
+        site.reboot(site.breakable());
+    }
+
+    private static void rebootAll(Site site) {
+        site.reboot(site.shell().machines());
+    }
+
+    private static void rebootAndLose(Trial trial) {
+        trial.site().once(site -> {
+            Instant later = Instant.now().plus(APART);
+            site.reboot(site.breakable().stream()
+                    .filter(machine -> !machine.equals(trial.victim()))
+                    .toList());
+            Site.sleep(Duration.between(Instant.now(), later));
+        });
+        Incidents.loseMachine(trial);
+    }
+}

@@ -1,0 +1,42 @@
+package dev.holdfast.e2e;
+
+import dev.holdfast.e2e.TrialApp.Trait;
+import java.util.List;
+import java.util.Set;
+
+/** What elects the holder of a trial, and in which application. */
+enum Competitor {
+    /** worker.sh, which polls its sidecar. */
+    SCRIPT("Holdfast", ""),
+    HOLDFAST("Holdfast", "holdfast"),
+    CLIENT_GO("client-go, its defaults", "client-go"),
+    CLIENT_GO_EQUAL("client-go, equal timings", "client-go-equal");
+
+    /** These run the same Go program. */
+    static final List<Competitor> COMPARED = List.of(HOLDFAST, CLIENT_GO, CLIENT_GO_EQUAL);
+
+    private final String words;
+    private final String flag;
+
+    Competitor(String words, String flag) {
+        this.words = words;
+        this.flag = flag;
+    }
+
+    String words() {
+        return words;
+    }
+
+    /** The value of {@code -elector} for the Go program. */
+    String flag() {
+        return flag;
+    }
+
+    boolean hasSidecar() {
+        return this == SCRIPT || this == HOLDFAST;
+    }
+
+    TrialApp app(String name, Set<Trait> traits) {
+        return this == SCRIPT ? new ScriptApp(name, traits) : new ElectorApp(name, traits, this);
+    }
+}
