@@ -242,7 +242,9 @@ def test_anyio_job_of_an_unknown_shape_keeps_the_lock(locks, monkeypatch, caplog
         end.wait(5)
 
     async def main():
-        first = asyncio.create_task(hold(locks, "key", lambda _: anyio.to_thread.run_sync(step, abandon_on_cancel=True)))
+        first = asyncio.create_task(
+            hold(locks, "key", lambda _: anyio.to_thread.run_sync(step, abandon_on_cancel=True))
+        )
         await until(begun.is_set)
         rename_all_variables(monkeypatch)
         monkeypatch.setattr("holdfast._heap._anyio_calls", lambda _: [])
