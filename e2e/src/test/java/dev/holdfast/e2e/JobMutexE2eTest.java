@@ -100,15 +100,10 @@ class JobMutexE2eTest {
                                 .filter(pod -> pod.getStatus().getPhase().equals("Succeeded"))
                                 .count()
                         >= 3);
-        await("three running pods")
+        // The statuses of pods lag, so they may never show three runs at once. The printed times below do.
+        Pod killed = await("a running pod")
                 .atMost(PATIENCE)
-                .until(() -> kube.pods("app", "reports").stream()
-                                .filter(pod -> startOfWork(pod).isPresent())
-                                .count()
-                        == 3);
-        // The newest run has most of its work left. An older one could end before it is killed.
-        Pod killed = kube.pods("app", "reports").stream()
-                .max(Comparator.comparing(pod -> startOfWork(pod).orElse("")))
+                .until(this::newestRunningReport, Optional::isPresent)
                 .orElseThrow();
         kube.client().resource(killed).withGracePeriod(0).delete();
         awaitCompletion("daily-report");
@@ -125,6 +120,13 @@ class JobMutexE2eTest {
                 .orElseThrow();
         assertThat(most).as(Leaders.BROKEN).isLessThanOrEqualTo(3);
         assertThat(most).isEqualTo(3);
+    }
+
+    /** The newest run has most of its work left. An older one could end before it is killed. */
+    private Optional<Pod> newestRunningReport() {
+        return kube.pods("app", "reports").stream()
+                .filter(pod -> startOfWork(pod).isPresent())
+                .max(Comparator.comparing(pod -> startOfWork(pod).orElseThrow()));
     }
 
     /** Returns when the container of a pod started, if it still runs. */
