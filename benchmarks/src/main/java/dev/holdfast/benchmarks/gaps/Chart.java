@@ -7,7 +7,7 @@ import java.util.Locale;
 /** Draws groups of bars as SVG, all to one scale. It has its own background, so that it is readable on light and dark pages. */
 record Chart(String title, List<Bar> bars) {
     private static final List<String> COLORS = List.of("#57606a", "#afb8c1", "#0969da");
-    private static final int LEFT = 370;
+    private static final int LEFT = 380;
     private static final int LONGEST = 320;
     private static final int HEIGHT = 16;
 
