@@ -28,7 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
         named = StopOnLossE2eTest.MACHINE,
         matches = ".+",
         disabledReason = "needs three machines; run e2e/gate as root")
-@Tag("slice-workers")
+@Tag("slice-celery")
 class CeleryBeatE2eTest extends EachInItsNamespace {
 
     private static final String PROBE =

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs holdfast-run with the lock of examples/celery-beat in two local pods. Its command is worse than Celery, because it ignores SIGTERM. */
-@Tag("slice-workers")
+@Tag("slice-celery")
 @Timeout(120)
 class CeleryBeatExampleTest {
     private static final Path FOLDER = Path.of("..", "examples", "celery-beat");
