@@ -30,6 +30,9 @@ class ShardSimulationTest {
     /** An entry with another count stays for two more leases. */
     private static final Duration RECOVERY_OF_TWO_COUNTS = RECOVERY.plusSeconds(20);
 
+    /** Waiters watch the records of dead pods only when the nodes vote again. */
+    private static final Duration QUARANTINE = ShardSimulation.LONGEST_LEASE.plusSeconds(5);
+
     @Test
     void rulesHoldAndShardsAreEvenSoonAfterAnyFaults() {
         play(false, RECOVERY);
@@ -43,10 +46,11 @@ class ShardSimulationTest {
     private static void play(boolean hasTwoCounts, Duration recovery) {
         for (int seed = FIRST; seed < FIRST + SCHEDULES; seed++) {
             ShardSimulation run = new ShardSimulation(seed);
-            if (seed % 2 == 0) {
+            boolean hasOperator = seed % 2 == 0;
+            if (hasOperator) {
                 run.nodes.operator(ShardSimulation.LONGEST_LEASE, ShardSimulation.LEASE.multipliedBy(2));
             }
-            new Schedule(run, hasTwoCounts).play();
+            new Schedule(run, hasTwoCounts, hasOperator).play();
             run.nodes.pass(recovery);
             assertThat(run.isEven()).as("seed %d: %s", seed, run.running()).isTrue();
 
@@ -89,6 +93,21 @@ class ShardSimulationTest {
             assertThat(pods).allMatch(pod -> pod.held() == 8);
         }
         assertThat(run.moves()).isZero();
+    }
+
+    /** The new sidecar cannot know for how long the Redis nodes have been empty. */
+    @Test
+    void withoutAnOperatorTheQuarantineCountsFromTheStartOfTheOldestSidecar() {
+        ShardSimulation run = new ShardSimulation(1);
+        VirtualPod old = run.start("old", 16, Habit.FOLLOWS);
+        run.awaitEven(ofSeconds(1));
+        IntStream.range(0, 3).forEach(node -> run.nodes.restart(node, Duration.ZERO));
+        run.nodes.pass(ofSeconds(50));
+        old.kill();
+
+        run.start("new", 16, Habit.FOLLOWS);
+
+        assertThat(run.awaitEven(QUARANTINE.plus(RECOVERY))).isGreaterThan(ShardSimulation.LONGEST_LEASE);
     }
 
     /** The frozen pod still takes itself for a member, and half of its shards are free. */
@@ -274,14 +293,17 @@ class ShardSimulationTest {
         private final ShardSimulation run;
         private final Random random;
         private final boolean hasTwoCounts;
+        private final boolean hasOperator;
         private final int count;
+        private boolean hasQuarantine;
         private long lastEnd;
         private int names;
 
-        Schedule(ShardSimulation run, boolean hasTwoCounts) {
+        Schedule(ShardSimulation run, boolean hasTwoCounts, boolean hasOperator) {
             this.run = run;
             this.random = run.nodes.random;
             this.hasTwoCounts = hasTwoCounts;
+            this.hasOperator = hasOperator;
             this.count = random.nextInt(2, 17);
         }
 
@@ -294,6 +316,10 @@ class ShardSimulationTest {
                 if (run.running().isEmpty()) {
                     start("pod-" + names++);
                 }
+            }
+            if (hasQuarantine && !hasOperator) {
+                // Each sidecar times the quarantine by itself, so the oldest one that still runs ends it.
+                lastEnd = Math.max(lastEnd, run.running().getFirst().startedAt + QUARANTINE.toNanos());
             }
             run.nodes.pass(Duration.ofNanos(Math.max(0, lastEnd - run.nodes.now())));
         }
@@ -334,9 +360,8 @@ class ShardSimulationTest {
         private void restartNodes() {
             Duration down = run.millis(0, 8000);
             IntStream.range(0, 3).filter(_ -> random.nextBoolean()).forEach(node -> run.nodes.restart(node, down));
-            // Waiters watch the records of dead pods only when the nodes vote again.
-            Duration quarantine = ShardSimulation.LONGEST_LEASE.plusSeconds(5);
-            lastEnd = Math.max(lastEnd, run.nodes.now() + down.plus(quarantine).toNanos());
+            hasQuarantine = true;
+            lastEnd = Math.max(lastEnd, run.nodes.now() + down.plus(QUARANTINE).toNanos());
         }
 
         private void log(String text) {

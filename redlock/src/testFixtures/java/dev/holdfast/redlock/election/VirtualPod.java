@@ -28,6 +28,7 @@ final class VirtualPod {
     final VirtualNodes nodes;
     final VirtualProcess process;
     final Habit habit;
+    final long startedAt;
     final Shards shards;
     final List<VirtualWorker> workers = new ArrayList<>();
 
@@ -47,6 +48,7 @@ final class VirtualPod {
         this.self = self;
         this.habit = habit;
         this.nodes = simulation.nodes;
+        this.startedAt = nodes.now();
         this.process = new VirtualProcess(nodes);
         this.redlock = nodes.client(self.pod(), ShardSimulation.LONGEST_LEASE, process);
         this.shards = new Shards(
