@@ -101,6 +101,7 @@ class WaiterOrderTest {
             waiting.add(candidate("p" + i, 0));
             waiting.getLast().standAnywhere(random);
         }
+        nodes.pass(LEASE.dividedBy(2)); // All see the same renewal, and count the lease from it.
 
         long deadWaitsUntil = 0; // A dead waiter keeps its place for three polls, and gets its head start.
         while (!waiting.isEmpty()) {
@@ -125,6 +126,21 @@ class WaiterOrderTest {
             holder = holders.getFirst();
             waiting.remove(holder);
         }
+    }
+
+    /** Each waiter counts the lease from its own first look at the record, and nobody waits for one that came late. */
+    @Test
+    void betterCandidateThatCameAfterTheLastRenewalDoesNotDelayTheFailover() {
+        Candidate holder = candidate("holder", 0);
+        Candidate early = candidate("early", 1);
+        holder.process.kill();
+        nodes.pass(Duration.ofSeconds(1));
+        Candidate late = candidate("late", 0);
+
+        nodes.pass(LEASE.minusMillis(500));
+
+        assertThat(early.lease).isDone();
+        assertThat(late.lease).isNotDone();
     }
 
     @ParameterizedTest
