@@ -28,6 +28,11 @@ record ManyElections(BenchmarkCluster cluster) implements Row {
     /** More rollouts at once would overload the machines, and each takes long alone. */
     private static final int ROLLOUTS_AT_ONCE = 3;
 
+    /** What kubectl says on overloaded machines, and what the report then says. */
+    private static final Map<String, String> TIMEOUTS = Map.of(
+            "timed out waiting for the condition", "a rollout timed out",
+            "Error from server (Timeout)", "the API server timed out");
+
     /** @param cells of the report */
     private record Measured(List<String> cells, boolean hasFailed) {}
 
@@ -103,11 +108,12 @@ record ManyElections(BenchmarkCluster cluster) implements Row {
         try {
             return elect(elector, deployments).getLast();
         } catch (IllegalStateException e) {
-            if (!String.valueOf(e.getMessage()).contains("timed out waiting for the condition")) {
-                throw e;
-            }
-            var cells = new ArrayList<>(
-                    List.of(elector.name(), Integer.toString(deployments * EACH), "a rollout timed out"));
+            var timeout = TIMEOUTS.entrySet().stream()
+                    .filter(each -> String.valueOf(e.getMessage()).contains(each.getKey()))
+                    .findAny()
+                    .orElseThrow(() -> e);
+            var cells =
+                    new ArrayList<>(List.of(elector.name(), Integer.toString(deployments * EACH), timeout.getValue()));
             cells.addAll(Collections.nCopies(3 + Part.values().length, "-"));
             return new Measured(cells, true);
         }
