@@ -28,7 +28,9 @@ import java.util.stream.Stream;
 
 /** The Redis nodes and sidecars of one run. */
 final class LocalCluster implements AutoCloseable {
-    private static final Duration START_PATIENCE = Duration.ofSeconds(20);
+    /** Generous, because a sidecar that cannot start exits, which is reported at once. */
+    private static final Duration START_PATIENCE = Duration.ofSeconds(60);
+
     private static final Duration STOP_PATIENCE = Duration.ofMillis(1500);
 
     private final Processes processes;
@@ -154,7 +156,12 @@ final class LocalCluster implements AutoCloseable {
     void startPods() throws LocalFailure {
         var config = processes.directory().resolve("config");
         writeLockFiles(config.resolve("locks"));
+        // A start needs seconds of CPU time. If many sidecars shared a core, each of them would exceed its timeout.
+        int atOnce = 2 * Runtime.getRuntime().availableProcessors();
         for (int i = 0; i < options.pods(); i++) {
+            if (i >= atOnce) {
+                pods.get(i - atOnce).awaitAnswer();
+            }
             var pod = pod(i, config);
             pod.program().start();
             pods.add(pod);
