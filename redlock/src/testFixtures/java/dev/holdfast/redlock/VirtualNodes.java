@@ -91,6 +91,11 @@ public final class VirtualNodes {
         return engine(name, longestLease, process, SafetyRules.ALL).start();
     }
 
+    /** A client that has started, and reports to the observer. */
+    public Redlock client(String name, Duration longestLease, VirtualProcess process, RedlockObserver observer) {
+        return new Redlock(links(process), name, longestLease, process, observer).start();
+    }
+
     /** Starts an operator that ends each quarantine after this bound, also by the clock. */
     public Redlock operator(Duration longestLease, Duration bound) {
         return operator(longestLease, bound, new VirtualProcess(this), SafetyRules.ALL);
@@ -113,10 +118,14 @@ public final class VirtualNodes {
     }
 
     Redlock engine(String name, Duration longestLease, VirtualProcess process, SafetyRules rules) {
-        List<LockNode> links = servers.stream()
+        return new Redlock(
+                links(process), name, longestLease, process, RedlockObserver.NONE, rules, Membership.ONE_CLUSTER);
+    }
+
+    private List<LockNode> links(VirtualProcess process) {
+        return servers.stream()
                 .<LockNode>map(server -> new Link(server, process))
                 .toList();
-        return new Redlock(links, name, longestLease, process, RedlockObserver.NONE, rules, Membership.ONE_CLUSTER);
     }
 
     Server server(int node) {

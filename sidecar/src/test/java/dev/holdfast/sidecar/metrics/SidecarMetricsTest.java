@@ -7,7 +7,11 @@ import dev.holdfast.redlock.LeaseTiming;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.SystemEnvironment;
+import dev.holdfast.redlock.VirtualNodes;
+import dev.holdfast.redlock.VirtualProcess;
 import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.election.ElectionFault;
+import dev.holdfast.redlock.election.VirtualElection;
 import dev.holdfast.redlock.redis.RedisCluster;
 import dev.holdfast.sidecar.mutex.Caller;
 import dev.holdfast.sidecar.mutex.Key;
@@ -123,24 +127,26 @@ class SidecarMetricsTest {
         return value("holdfast_lock_leases_ended_total", "lock", "orders", "reason", reason);
     }
 
+    /** Uses virtual time, because a stalled test would let the lease expire before any renewal could be missed. */
     @Test
-    void expiredLeadershipCountsAsLost() throws Exception {
-        try (RedisCluster cluster = new RedisCluster(3, LEASE)) {
-            Redlock redlock = cluster.client("pod-a", metrics.observer("default", 3));
-            try (Election election = new Election(redlock, Lock.named("payments", LEASE))) {
-                metrics.add(election);
-                election.start();
-                await().until(() -> value("holdfast_lock_held") == 1);
+    void expiredLeadershipCountsAsLost() {
+        VirtualNodes nodes = new VirtualNodes(1);
+        VirtualProcess process = new VirtualProcess(nodes);
+        Redlock redlock = nodes.client("pod-a", LEASE, process, metrics.observer("default", 3));
+        Election election =
+                new VirtualElection(redlock, Lock.named("payments", LEASE), process, ElectionFault.NONE).election;
+        metrics.add(election);
+        election.start();
+        nodes.pass(Duration.ofSeconds(1));
+        assertThat(value("holdfast_lock_held")).isOne();
 
-                cluster.server(0).kill();
-                cluster.server(1).kill();
-                await().until(() -> lost("lost") == 1);
-                assertThat(lost("resigned")).isZero();
-                assertThat(value("holdfast_lock_leases_ended_total", "reason", "lost"))
-                        .isOne();
-                assertThat(value("holdfast_lock_renewals_total", "outcome", "missed"))
-                        .isPositive();
-            }
-        }
+        nodes.restart(0, Duration.ofMinutes(1));
+        nodes.restart(1, Duration.ofMinutes(1));
+        nodes.pass(LEASE);
+
+        assertThat(lost("lost")).isOne();
+        assertThat(lost("resigned")).isZero();
+        assertThat(value("holdfast_lock_leases_ended_total", "reason", "lost")).isOne();
+        assertThat(value("holdfast_lock_renewals_total", "outcome", "missed")).isPositive();
     }
 }
