@@ -103,7 +103,8 @@ final class ShardMoves {
         members.add(own);
         List<String> owners = owners(members);
         Plan plan = new Plan(sharers(members), owners);
-        List<String> planned = levels ? levelled(plan, members) : plan.filled();
+        List<String> levelled = levelled(plan, members);
+        List<String> planned = levels ? levelled : plan.filled();
         // The standbys of the levelled state wait in time for a pod that stops right after the last move.
         Plan next = levels ? new Plan(sharers(members), planned) : plan;
         List<String> standbys = next.standbys();
@@ -120,9 +121,12 @@ final class ShardMoves {
             }
             Tick called = calledAt[shard];
             boolean isCalled = called != null && now.leastSince(called) < lingers;
+            // The owner may begin to level before this pod does, and hand the shard over before the roster would show
+            // that this pod has stopped waiting.
+            boolean mayArrive = !plan.isOwned(shard) || levelled.get(shard).equals(own.pod());
             if (holds(shard)) {
                 handToWaiting(shard, planned.get(shard), others);
-            } else if (own.sharer().takes() && (isCalled || (wanted[shard] && !plan.isOwned(shard)))) {
+            } else if (own.sharer().takes() && (isCalled || (wanted[shard] && mayArrive))) {
                 want(shard);
             } else {
                 giveUp(shard, Reason.HANDED_OVER, NOBODY);

@@ -153,10 +153,6 @@ class ShardScenesTest {
         assertAtMost(10 / 16.0, NO_GAP);
     }
 
-    /**
-     * This fails with {@code -Pnightly}, because seed 2 needs two moves more. A former standby stops waiting for a shard just
-     * before its own plan gives it that shard. The owner releases the shard by the outdated roster, and acquires it again.
-     */
     @Test
     @Tag("thorough")
     void fromThreePodsToFiftyOnlyTheSurplusMoves() {
