@@ -91,6 +91,16 @@ spec:
                     maximum: 3600.0
                     minimum: 1.0
                     type: "integer"
+                  startupTimeout:
+                    description: "How long a program under holdfast-run may take until\
+                      \ it first passes the check in a term. Failures count only after\
+                      \ that. The default is 1m."
+                    maxLength: 317
+                    type: "string"
+                    x-kubernetes-validations:
+                    - message: "startupTimeout must be at least 1s; leave it out for\
+                        \ 1m"
+                      rule: "duration(self) >= duration('1s')"
                 required:
                 - "httpGet"
                 type: "object"
@@ -170,6 +180,13 @@ spec:
                 maximum: 50.0
                 minimum: 1.0
                 type: "integer"
+              keepIdleHolder:
+                description: "By default, a holder whose application has never asked\
+                  \ for the lock hands over to a pod that waits for it. With exposure,\
+                  \ a holder that is not ready hands over to a ready pod instead.\
+                  \ Set this field to true to switch both off, for example if you\
+                  \ route traffic by the holder's label. Only for mode Leader."
+                type: "boolean"
               leaseDuration:
                 default: "10s"
                 description: "How long the lock stays held after its holder vanishes.\
@@ -336,6 +353,9 @@ spec:
               rule: "!has(self.maxLeaseDuration) || !has(self.leaseDuration) || [self.maxLeaseDuration,\
                 \ self.leaseDuration].exists(text, !text.matches('^(0|(([0-9]+[.]?[0-9]*|[.][0-9]+)(ns|us|µ\
                 s|ms|s|m|h))+)$')) || duration(self.maxLeaseDuration) >= duration(self.leaseDuration)"
+            - message: "keepIdleHolder is only for locks of mode Leader; remove it"
+              rule: "!has(self.keepIdleHolder) || !self.keepIdleHolder || self.mode\
+                \ == 'Leader'"
           status:
             description: "The observed state, written by the operator."
             properties:

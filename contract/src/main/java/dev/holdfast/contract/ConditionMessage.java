@@ -38,7 +38,13 @@ public record ConditionMessage(int nextShards, Set<Flag> flags, String report) {
         /** All workers of the pod have ended or fallen silent. */
         WITHOUT_WORKER("without a worker, "),
         /** The sidecar lacks CPU. Only the plugin reads this flag. */
-        SHORT_OF_CPU("short of CPU, ");
+        SHORT_OF_CPU("short of CPU, "),
+        /** The pod has the priority {@code failing}, because its containers do not run. */
+        FAILING("failing, "),
+        /** The application has never asked for this Leader lock. A {@code WhenHeld} pod does not say so. */
+        NEVER_ASKED("never asked, "),
+        /** The pod has a worker for this Leader lock, or keeps asking for it. An idle holder hands over to such a pod. */
+        ASKING("asking, ");
 
         private final String text;
 
@@ -49,7 +55,7 @@ public record ConditionMessage(int nextShards, Set<Flag> flags, String report) {
         /** Released operators recognize a sidecar that starts or stops by the first word of its message. */
         private boolean isShownWith(Cause cause) {
             return switch (this) {
-                case SUPERVISED, WITHOUT_WORKER -> cause == Cause.CAMPAIGNING;
+                case SUPERVISED, WITHOUT_WORKER, FAILING, NEVER_ASKED, ASKING -> cause == Cause.CAMPAIGNING;
                 case SHORT_OF_CPU -> cause != Cause.STARTING && cause != Cause.STOPPING;
             };
         }
@@ -59,10 +65,12 @@ public record ConditionMessage(int nextShards, Set<Flag> flags, String report) {
         flags = Set.copyOf(flags);
     }
 
-    /** The message of a holder. It leaves out the flag for CPU if operators would otherwise not read the token at the end. */
+    /** The message of a holder. It leaves out two flags if operators would otherwise not read the token at the end. */
     public static ConditionMessage of(String lock, HoldReport hold, Set<Flag> flags) {
         ConditionMessage whole = new ConditionMessage(0, flags, hold.message(lock));
-        return whole.text().length() <= LONGEST ? whole : whole.only(flag -> flag != Flag.SHORT_OF_CPU);
+        return whole.text().length() <= LONGEST
+                ? whole
+                : whole.only(flag -> flag != Flag.SHORT_OF_CPU && flag != Flag.FAILING);
     }
 
     /** The message of a pod that holds shards. */

@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 
 /**
  * The settings of a lock, which the operator writes as JSON and a sidecar reads from a mounted file.
@@ -22,6 +23,7 @@ import java.util.TreeMap;
  * @param prefer see {@link Preference}; empty for none
  * @param nextShards the number that the lock is about to get, which sidecars {@linkplain ConditionMessage#readyFor confirm}; else 0
  * @param leaseLimit that of a Mutex lock; absent if only the node set limits its leases
+ * @param idleUntil absent if no pod counts as idle, as in the files of older operators
  */
 public record LockFile(
         String lock,
@@ -37,7 +39,8 @@ public record LockFile(
         int shards,
         List<Map<String, String>> prefer,
         int nextShards,
-        Optional<LeaseLimit> leaseLimit) {
+        Optional<LeaseLimit> leaseLimit,
+        Optional<IdleUntil> idleUntil) {
 
     /** The most shards of a lock. */
     public static final int MOST_SHARDS = 64;
@@ -48,6 +51,40 @@ public record LockFile(
     /** An older sidecar quotes this in its error, because it is no address. */
     private static final String NEEDS_NEWER_SIDECAR =
             "none, because this lock's maxLeaseDuration needs a newer sidecar";
+
+    /** The settings of a lock whose pods never count as idle. */
+    public LockFile(
+            String lock,
+            String namespace,
+            LockMode mode,
+            int holders,
+            Duration leaseDuration,
+            Duration lockDelay,
+            Optional<Duration> maxHold,
+            Optional<AppHealth> appHealth,
+            Nodes nodeSet,
+            boolean suspend,
+            int shards,
+            List<Map<String, String>> prefer,
+            int nextShards,
+            Optional<LeaseLimit> leaseLimit) {
+        this(
+                lock,
+                namespace,
+                mode,
+                holders,
+                leaseDuration,
+                lockDelay,
+                maxHold,
+                appHealth,
+                nodeSet,
+                suspend,
+                shards,
+                prefer,
+                nextShards,
+                leaseLimit,
+                Optional.empty());
+    }
 
     /** The settings of a lock without a {@link LeaseLimit}. */
     public LockFile(
@@ -132,7 +169,8 @@ public record LockFile(
                 shards,
                 prefer,
                 nextShards,
-                leaseLimit);
+                leaseLimit,
+                idleUntil);
     }
 
     /** The same settings, with another number of shards. */
@@ -156,7 +194,8 @@ public record LockFile(
                 number,
                 prefer,
                 next,
-                leaseLimit);
+                leaseLimit,
+                idleUntil);
     }
 
     /** The same settings, with another {@link #leaseLimit}. */
@@ -175,7 +214,28 @@ public record LockFile(
                 shards,
                 prefer,
                 nextShards,
-                limit);
+                limit,
+                idleUntil);
+    }
+
+    /** The same settings, with another {@link #idleUntil}. */
+    public LockFile withIdleUntil(Optional<IdleUntil> until) {
+        return new LockFile(
+                lock,
+                namespace,
+                mode,
+                holders,
+                leaseDuration,
+                lockDelay,
+                maxHold,
+                appHealth,
+                nodeSet,
+                suspend,
+                shards,
+                prefer,
+                nextShards,
+                leaseLimit,
+                until);
     }
 
     /** The longest lease that today's sidecar gives to a caller of a Mutex lock. */
@@ -230,6 +290,7 @@ public record LockFile(
         if (!prefer.isEmpty()) {
             json.put("prefer", prefer.stream().map(TreeMap::new).toList());
         }
+        idleUntil.ifPresent(until -> json.put("idleUntil", until.name()));
         return json;
     }
 
@@ -258,7 +319,8 @@ public record LockFile(
                 json.number("nextShards", 0),
                 json.has("maxLeaseDuration")
                         ? Optional.of(new LeaseLimit(json.duration("maxLeaseDuration"), requiresLeaseLimit(fields)))
-                        : Optional.empty());
+                        : Optional.empty(),
+                json.textIfAny("idleUntil").flatMap(IdleUntil::named));
         if (file.mode == LockMode.Shards && (file.shards < 2 || file.shards > MOST_SHARDS)) {
             throw new IllegalArgumentException("shards is " + file.shards + "; set 2 to " + MOST_SHARDS);
         }
@@ -304,6 +366,19 @@ public record LockFile(
         return fields.get("nodeSet") instanceof Map<?, ?> set && set.containsKey("limitedNodes");
     }
 
+    /** What a pod must have done once, before it counts as able to do the work of a Leader lock. */
+    public enum IdleUntil {
+        /** Its application has asked for the lock. */
+        Asked,
+        /** Its containers have been ready. Behind a Service or a readiness gate, an application works without asking. */
+        Ready;
+
+        /** Empty for a value of a later version. */
+        private static Optional<IdleUntil> named(String name) {
+            return Stream.of(values()).filter(each -> each.name().equals(name)).findAny();
+        }
+    }
+
     /**
      * The longest lease that the callers of a Mutex lock get.
      *
@@ -318,8 +393,17 @@ public record LockFile(
      * @param period from one request to the next. A written file has only its whole seconds
      * @param failureThreshold how many failures in a row make the application unhealthy; one success makes it healthy
      *     again
+     * @param startupTimeout how long a program of holdfast-run may take until its first success in a term
      */
-    public record AppHealth(String path, int port, Duration period, int failureThreshold) {
+    public record AppHealth(String path, int port, Duration period, int failureThreshold, Duration startupTimeout) {
+
+        /** Older sidecars use this time, whatever the file says. */
+        public static final Duration DEFAULT_STARTUP_TIMEOUT = Duration.ofMinutes(1);
+
+        /** A health check with the {@link #DEFAULT_STARTUP_TIMEOUT}. */
+        public AppHealth(String path, int port, Duration period, int failureThreshold) {
+            this(path, port, period, failureThreshold, DEFAULT_STARTUP_TIMEOUT);
+        }
 
         private Map<String, Object> toJson() {
             Map<String, Object> json = new LinkedHashMap<>();
@@ -327,6 +411,9 @@ public record LockFile(
             json.put("port", port);
             json.put("period", period.toSeconds() + "s");
             json.put("failureThreshold", failureThreshold);
+            if (!startupTimeout.equals(DEFAULT_STARTUP_TIMEOUT)) {
+                json.put("startupTimeout", DurationText.format(startupTimeout));
+            }
             return json;
         }
 
@@ -336,7 +423,8 @@ public record LockFile(
                     json.text("path"),
                     json.number("port", 0),
                     json.duration("period"),
-                    json.number("failureThreshold", 0));
+                    json.number("failureThreshold", 0),
+                    json.has("startupTimeout") ? json.duration("startupTimeout") : DEFAULT_STARTUP_TIMEOUT);
             if (!read.path.startsWith("/")) {
                 throw new IllegalArgumentException("appHealth.path is \"" + read.path + "\"; begin it with /");
             }

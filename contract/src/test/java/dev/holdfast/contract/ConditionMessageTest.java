@@ -9,6 +9,7 @@ import dev.holdfast.contract.ConditionMessage.Flag;
 import dev.holdfast.contract.ShardReport.OwnedShard;
 import java.time.Instant;
 import java.util.EnumSet;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
@@ -86,7 +87,7 @@ class ConditionMessageTest {
         for (int i = 0; i < ROUNDS; i++) {
             String lock = name();
             HoldReport hold = new HoldReport(random.nextLong(1L << random.nextInt(1, 53)), random.nextInt(50));
-            Set<Flag> flags = anyOf(Flag.values());
+            Set<Flag> flags = anyOf(Flag.SUPERVISED, Flag.WITHOUT_WORKER, Flag.SHORT_OF_CPU);
             String report = "holds " + lock + (hold.slot() == 0 ? "" : " in slot " + hold.slot())
                     + " with fencing token " + hold.token();
             String released = releasedWorkerFlags(flags) + releasedCpuFlag(flags) + report;
@@ -127,7 +128,9 @@ class ConditionMessageTest {
         for (int i = 0; i < ROUNDS; i++) {
             // Only a lock of mode Shards has a next number, and only a Leader lock has the flags about workers.
             int next = anyNextShards();
-            Set<Flag> flags = next == 0 ? anyOf(Flag.values()) : anyOf(Flag.SHORT_OF_CPU);
+            Set<Flag> flags = next == 0
+                    ? anyOf(Flag.SUPERVISED, Flag.WITHOUT_WORKER, Flag.SHORT_OF_CPU)
+                    : anyOf(Flag.SHORT_OF_CPU);
             CandidateReport report = anyReport();
             String text = report.conditionMessage();
             String released = releasedConfirmation(next)
@@ -148,6 +151,28 @@ class ConditionMessageTest {
     @ValueSource(strings = {"", "it rests", "ready for 0 shards; ", "ready for 99999999999 shards; ", "short of CPU"})
     void otherTextsMeanNothing(String text) {
         assertThat(ConditionMessage.parse(text)).isEqualTo(new ConditionMessage(0, Set.of(), text));
+    }
+
+    /** Released readers stop at these flags, and take them for the beginning of the report. */
+    @Test
+    void flagsOfThePriorityHideNothingFromReleasedReaders() {
+        for (int i = 0; i < ROUNDS; i++) {
+            Set<Flag> flags = new HashSet<>(anyOf(Flag.SUPERVISED, Flag.SHORT_OF_CPU, Flag.FAILING));
+            Flag ofApplication =
+                    List.of(Flag.WITHOUT_WORKER, Flag.NEVER_ASKED, Flag.ASKING).get(random.nextInt(3));
+            flags.add(ofApplication);
+            HoldReport hold = new HoldReport((1L << 52) - 1, random.nextInt(50));
+            CandidateReport report = anyReport();
+
+            String ofHolder = ConditionMessage.of(name(), hold, flags).text();
+            ConditionMessage ofStandby = ConditionMessage.of(report, flags);
+
+            assertThat(ofHolder).hasSizeLessThanOrEqualTo(ConditionMessage.LONGEST);
+            assertThat(ConditionMessage.parse(ofHolder).flags()).contains(ofApplication);
+            assertThat(HoldReport.inMessage(ofHolder)).contains(hold);
+            assertThat(ConditionMessage.parse(ofStandby.text())).isEqualTo(ofStandby);
+            assertThat(Cause.of(report.reason(), ofStandby.text())).contains(report.cause());
+        }
     }
 
     @Test

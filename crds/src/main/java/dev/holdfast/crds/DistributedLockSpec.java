@@ -18,6 +18,7 @@ import io.fabric8.kubernetes.api.model.IntOrString;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
@@ -60,6 +61,9 @@ import org.jspecify.annotations.Nullable;
                         + " !text.matches('" + DurationText.RESOURCE_PATTERN
                         + "')) || duration(self.maxLeaseDuration) >= duration(self.leaseDuration)",
         message = "maxLeaseDuration is below leaseDuration, which is 10s by default; raise it, or lower leaseDuration")
+@ValidationRule(
+        value = "!has(self.keepIdleHolder) || !self.keepIdleHolder || self.mode == 'Leader'",
+        message = "keepIdleHolder is only for locks of mode Leader; remove it")
 public record DistributedLockSpec(
         @JsonPropertyDescription(
                 "Leader: the sidecars campaign for the lock, and one pod holds it. Mutex: applications acquire keys of"
@@ -183,7 +187,15 @@ public record DistributedLockSpec(
         @DurationField
         @ValidationRule(value = "duration(self) <= duration('10m')", message = "maxLeaseDuration must be at most 10m")
         @Nullable
-        Duration maxLeaseDuration) {
+        Duration maxLeaseDuration,
+
+        @JsonPropertyDescription(
+                "By default, a holder whose application has never asked for the lock hands over to a pod that waits for"
+                        + " it. With exposure, a holder that is not ready hands over to a ready pod instead. Set this"
+                        + " field to true to switch both off, for example if you route traffic by the holder's label."
+                        + " Only for mode Leader.")
+        @Nullable
+        Boolean keepIdleHolder) {
 
     private static final String IS_NAME = "self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')";
 
@@ -204,6 +216,36 @@ public record DistributedLockSpec(
         lockDelay = lockDelay == null ? Duration.ZERO : lockDelay;
         exposure = exposure == null ? Exposure.NONE : exposure;
         prefer = prefer == null ? null : List.copyOf(prefer);
+    }
+
+    /** A spec without {@code keepIdleHolder}. */
+    public DistributedLockSpec(
+            Mode mode,
+            int holders,
+            @Nullable String nodeSet,
+            Duration leaseDuration,
+            Duration lockDelay,
+            @Nullable Duration maxHold,
+            Exposure exposure,
+            @Nullable AppHealth appHealth,
+            @Nullable Boolean suspend,
+            @Nullable Integer shards,
+            @Nullable List<Map<String, String>> prefer,
+            @Nullable Duration maxLeaseDuration) {
+        this(
+                mode,
+                holders,
+                nodeSet,
+                leaseDuration,
+                lockDelay,
+                maxHold,
+                exposure,
+                appHealth,
+                suspend,
+                shards,
+                prefer,
+                maxLeaseDuration,
+                null);
     }
 
     /** A spec that does not limit its callers' leases. */
@@ -271,6 +313,13 @@ public record DistributedLockSpec(
         return prefer == null ? List.of() : prefer;
     }
 
+    /** What a pod must have done to count as able to work; empty if no pod counts as idle. */
+    public Optional<LockFile.IdleUntil> idleUntil() {
+        return mode != Mode.Leader || Boolean.TRUE.equals(keepIdleHolder)
+                ? Optional.empty()
+                : Optional.of(exposure.equals(Exposure.NONE) ? LockFile.IdleUntil.Asked : LockFile.IdleUntil.Ready);
+    }
+
     /** What the sidecars of a lock with this spec read. */
     public LockFile file(String lock, String namespace, LockFile.Nodes nodes) {
         return new LockFile(
@@ -286,13 +335,16 @@ public record DistributedLockSpec(
                                 health.httpGet.path,
                                 health.httpGet.port,
                                 Duration.ofSeconds(health.periodSeconds),
-                                health.failureThreshold)),
+                                health.failureThreshold,
+                                Objects.requireNonNullElse(
+                                        health.startupTimeout, LockFile.AppHealth.DEFAULT_STARTUP_TIMEOUT))),
                 nodes,
                 suspends(),
                 shards == null ? 0 : shards,
                 preferred(),
                 0,
-                Optional.ofNullable(maxLeaseDuration).map(longest -> new LockFile.LeaseLimit(longest, false)));
+                Optional.ofNullable(maxLeaseDuration).map(longest -> new LockFile.LeaseLimit(longest, false)),
+                idleUntil());
     }
 
     public enum Mode {
@@ -369,6 +421,7 @@ public record DistributedLockSpec(
             IntOrString targetPort) {}
 
     /** An unhealthy application resigns and does not campaign. */
+    @JsonInclude(JsonInclude.Include.NON_NULL)
     public record AppHealth(
             @JsonPropertyDescription(
                     "The request to which a healthy application responds with a status from 200 to 399.")
@@ -382,7 +435,18 @@ public record DistributedLockSpec(
             @Default("3")
             @Min(1)
             @Max(100)
-            int failureThreshold) {
+            int failureThreshold,
+
+            @JsonPropertyDescription(
+                    "How long a program under holdfast-run may take until it first passes the check in a term."
+                            + " Failures count only after that. The default is 1m.")
+            @SchemaFrom(type = String.class)
+            @DurationField
+            @ValidationRule(
+                    value = "duration(self) >= duration('1s')",
+                    message = "startupTimeout must be at least 1s; leave it out for 1m")
+            @Nullable
+            Duration startupTimeout) {
         public static final int DEFAULT_PERIOD_SECONDS = 5;
         public static final int DEFAULT_FAILURE_THRESHOLD = 3;
 
@@ -390,6 +454,11 @@ public record DistributedLockSpec(
         public AppHealth {
             periodSeconds = periodSeconds == 0 ? DEFAULT_PERIOD_SECONDS : periodSeconds;
             failureThreshold = failureThreshold == 0 ? DEFAULT_FAILURE_THRESHOLD : failureThreshold;
+        }
+
+        /** A health check without {@code startupTimeout}. */
+        public AppHealth(HttpGet httpGet, int periodSeconds, int failureThreshold) {
+            this(httpGet, periodSeconds, failureThreshold, null);
         }
     }
 

@@ -24,7 +24,9 @@ public final class LockFile {
                 nodes.addresses,
                 nodes.external,
                 Optional.empty());
-        return mapper.valueToTree(spec.file(lock, namespace, voters).toJson());
+        return mapper.valueToTree(spec.file(lock, namespace, voters)
+                .withIdleUntil(Optional.empty())
+                .toJson());
     }
 
     /** See {@link dev.holdfast.contract.LockFile.Nodes}. */

@@ -26,8 +26,9 @@ class SettingsReachTheFileTest {
              "appHealth": {"httpGet": {"path": "/a", "port": 80}, "periodSeconds": 90, "failureThreshold": 1}}""";
     private static final String OTHER = """
             {"mode": "Mutex", "holders": 3, "leaseDuration": "12s", "lockDelay": "2s", "maxHold": "2h", "suspend": true,
-             "shards": 16, "maxLeaseDuration": "20s", "prefer": [{"size": "large"}],
-             "appHealth": {"httpGet": {"path": "/b", "port": 81}, "periodSeconds": 2, "failureThreshold": 2}}""";
+             "shards": 16, "maxLeaseDuration": "20s", "prefer": [{"size": "large"}], "keepIdleHolder": true,
+             "appHealth": {"httpGet": {"path": "/b", "port": 81}, "periodSeconds": 2, "failureThreshold": 2,
+                           "startupTimeout": "2m"}}""";
 
     private final ObjectMapper json = new ObjectMapper();
 

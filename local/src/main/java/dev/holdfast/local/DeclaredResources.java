@@ -216,6 +216,12 @@ record DeclaredResources(List<DeclaredNodeSet> nodeSets, List<DeclaredLock> lock
                     "spec.maxHold",
                     "is " + DurationText.format(maxHold) + "; write at least 1s, or leave it out for no limit");
         }
+        var startup = spec.appHealth() == null ? null : spec.appHealth().startupTimeout();
+        if (startup != null && startup.toSeconds() < 1) {
+            throw document.wrong(
+                    "spec.appHealth.startupTimeout",
+                    "is " + DurationText.format(startup) + "; write at least 1s, or leave it out for 1m");
+        }
         ModeRules.require(document, spec);
         var longest = spec.maxLeaseDuration();
         if (longest != null) {

@@ -181,6 +181,8 @@ final class LocalCluster implements AutoCloseable {
                         folder.resolve(LockFile.name(lock.name())).toFile(),
                         lock.spec()
                                 .file(lock.name(), lock.namespace(), requireNonNull(voters.get(lock.nodeSet())))
+                                // No Service or readiness gate sends work to these pods.
+                                .withIdleUntil(lock.spec().idleUntil().map(_ -> LockFile.IdleUntil.Asked))
                                 .toJson());
             }
         } catch (IOException e) {

@@ -44,6 +44,9 @@ final class ModeRules {
         if (spec.appHealth() != null) {
             throw document.wrong("spec.appHealth", "is only for locks of mode Leader; remove it");
         }
+        if (Boolean.TRUE.equals(spec.keepIdleHolder())) {
+            throw document.wrong("spec.keepIdleHolder", "is only for locks of mode Leader; remove it");
+        }
     }
 
     private static void requireShards(YamlDocument document, DistributedLockSpec spec) throws Usage {

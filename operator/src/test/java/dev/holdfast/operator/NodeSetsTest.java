@@ -147,6 +147,7 @@ class NodeSetsTest {
                         {"lock": "payments", "namespace": "%1$s", "mode": "Leader", "holders": 3, "leaseDuration": "5s",
                          "lockDelay": "0s", "maxHold": "1h",
                          "appHealth": {"path": "/healthz", "port": 8080, "period": "2s", "failureThreshold": 3},
+                         "idleUntil": "Asked",
                          "nodeSet": {"name": "default", "uid": "%2$s", "maxLeaseDuration": "1m", "durable": false,
                            "tls": false, "functions": false, "nodes": ["holdfast-default-0.%1$s.svc:6379",
                              "holdfast-default-1.%1$s.svc:6379", "holdfast-default-2.%1$s.svc:6379"],
