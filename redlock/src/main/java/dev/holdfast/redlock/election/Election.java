@@ -220,7 +220,7 @@ public final class Election implements AutoCloseable {
      * @return whether this process led under that token; completes when the lock is released
      */
     public CompletableFuture<Boolean> resign(long fencingToken, Optional<Duration> standDown) {
-        return request(() -> state.resign(fencingToken, standDown.orElse(ElectionState.STAND_DOWN)));
+        return request(() -> state.resign(fencingToken, standDown.orElse(QueuePlace.STAND_DOWN)));
     }
 
     /**
@@ -232,7 +232,7 @@ public final class Election implements AutoCloseable {
      * @return whether this process leads; completes when the hand-over has begun
      */
     public CompletableFuture<Boolean> handOver(Optional<Duration> standDown) {
-        Duration duration = standDown.orElse(ElectionState.STAND_DOWN);
+        Duration duration = standDown.orElse(QueuePlace.STAND_DOWN);
         return request(() -> CompletableFuture.completedFuture(state.handOver(Reason.RESIGNED, "", duration)));
     }
 
@@ -330,7 +330,7 @@ public final class Election implements AutoCloseable {
      * @hidden
      */
     public void stand(Standing now) {
-        driver.submit(() -> state.stand(now));
+        driver.submit(() -> state.place.stand(now));
     }
 
     /**
@@ -339,7 +339,7 @@ public final class Election implements AutoCloseable {
      * @hidden
      */
     public void prefer(int rank) {
-        driver.submit(() -> state.prefer(rank));
+        driver.submit(() -> state.place.prefer(rank));
     }
 
     /** For a shard: releases a new lease, before any listener learns of it, unless the test passes at that moment. */
@@ -398,7 +398,7 @@ public final class Election implements AutoCloseable {
      * @hidden
      */
     public Standing standing() {
-        return state.standing();
+        return state.place.standing();
     }
 
     /**

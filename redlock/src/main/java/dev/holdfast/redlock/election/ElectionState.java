@@ -50,9 +50,6 @@ class ElectionState {
      */
     static final Duration RELEASE_TIMEOUT = Duration.ofSeconds(2);
 
-    /** How long a process does not campaign after it gave up the lock, unless the caller sets another time. */
-    static final Duration STAND_DOWN = Duration.ofSeconds(1);
-
     /** How long a process does not campaign for a shard after {@link ShardKeeper#mayBegin} has refused a lease. */
     private static final Duration AFTER_REFUSAL = Duration.ofMillis(250);
 
@@ -67,6 +64,7 @@ class ElectionState {
 
     final Redlock redlock;
     final ElectionDriver driver;
+    final QueuePlace place;
     private final QuorumState quorum;
 
     // Callers write these fields.
@@ -83,15 +81,10 @@ class ElectionState {
     private volatile ElectionPhase phase = new Idle();
     private volatile Lock lock;
     private volatile Set<Condition> unmet = Set.of();
-    private volatile Standing standing = Standing.WORKS;
     private volatile boolean isSuspended;
     private volatile boolean isSupervised;
-    private int preference;
     private boolean isWanted = true;
-    private boolean standsDownLong;
     private boolean wasSupervised;
-    private Duration standDown = Duration.ZERO;
-    private Tick standDownSince;
 
     ElectionState(Redlock redlock, Lock lock, ElectionDriver driver) {
         redlock.check(lock);
@@ -99,7 +92,7 @@ class ElectionState {
         this.lock = lock;
         this.driver = driver;
         this.quorum = new QuorumState(redlock.quorum());
-        this.standDownSince = redlock.now();
+        this.place = new QueuePlace(redlock, driver);
     }
 
     // Any thread may call the following methods.
@@ -114,10 +107,6 @@ class ElectionState {
 
     Set<Condition> unmet() {
         return unmet;
-    }
-
-    Standing standing() {
-        return standing;
     }
 
     boolean isSuspended() {
@@ -261,27 +250,6 @@ class ElectionState {
         }
     }
 
-    void stand(Standing now) {
-        if (standing != now) {
-            standing = now;
-            takePlace();
-        }
-    }
-
-    void prefer(int rank) {
-        if (preference != rank) {
-            preference = rank;
-            takePlace();
-        }
-    }
-
-    /** No holder must hand over to a process that would not take the lock. */
-    private void takePlace() {
-        if (phase instanceof Campaigning(var contender)) {
-            contender.stand(standsDownLong ? Standing.LEAVING : standing, preference);
-        }
-    }
-
     void change(Lock settings) {
         lock = settings;
         Term term = phase.term();
@@ -310,11 +278,11 @@ class ElectionState {
     }
 
     void giveWay() {
-        Standing own = standing;
+        Standing own = place.standing();
         if (phase instanceof Leading(var term) && own != Standing.WORKS) {
             redlock.isBetterWaiting(lock, term.lease.slot(), own)
                     .thenAccept(isWaiting -> driver.submit(() -> {
-                        if (isWaiting && phase.term() == term && standing == own) {
+                        if (isWaiting && phase.term() == term && place.standing() == own) {
                             handOver(Reason.UNHEALTHY, "", Duration.ZERO);
                         }
                     }));
@@ -323,7 +291,7 @@ class ElectionState {
 
     void handOver(long token, String successor) {
         if (leadsWith(token)) {
-            handOver(Reason.HANDED_OVER, successor, STAND_DOWN);
+            handOver(Reason.HANDED_OVER, successor, QueuePlace.STAND_DOWN);
         }
     }
 
@@ -395,28 +363,14 @@ class ElectionState {
         } else if (mayCampaign()) {
             Contender contender = new CampaignListener().contender;
             enter(new Campaigning(contender));
-            Duration left = standDown.minusNanos(redlock.now().leastSince(standDownSince));
-            standsDownLong = left.compareTo(STAND_DOWN) > 0;
-            takePlace();
-            contender.start(left);
-            if (standsDownLong) {
-                after(left.minus(STAND_DOWN), () -> onStandDownEnding(contender));
-            }
+            place.campaign(contender);
         } else {
             Contender contender = new CampaignListener().contender;
             enter(new Watching(contender));
-            contender.stand(Standing.LEAVING, preference); // It must not look like a better candidate to others.
-            contender.start(Contender.FOREVER);
+            place.watch(contender);
         }
         if (last instanceof Releasing releasing) {
             releasing.finished().complete(null);
-        }
-    }
-
-    private void onStandDownEnding(Contender of) {
-        if (of == phase.contender()) {
-            standsDownLong = false;
-            takePlace();
         }
     }
 
@@ -439,7 +393,7 @@ class ElectionState {
             switch (event) {
                 case LeaseEvent.AtRisk risk -> emit(new ElectionEvent.AtRisk(token, risk.validFor()));
                 case LeaseEvent.Recovered safe -> emit(new ElectionEvent.Recovered(token, safe.validFor()));
-                case LeaseEvent.Overdue _ -> handOver(Reason.MAX_HOLD, "", STAND_DOWN);
+                case LeaseEvent.Overdue _ -> handOver(Reason.MAX_HOLD, "", QueuePlace.STAND_DOWN);
                 // The engine releases a lost lease.
                 case LeaseEvent.Ended _ -> await(endTerm(term, Reason.LOST), () -> onReleaseFinished(term));
             }
@@ -510,8 +464,7 @@ class ElectionState {
     }
 
     private void standDown(Duration duration) {
-        standDown = duration;
-        standDownSince = redlock.now();
+        place.standDown(duration);
         campaign();
     }
 
@@ -544,6 +497,7 @@ class ElectionState {
 
     private void enter(ElectionPhase next) {
         assert driver.isInInput();
+        place.endCampaign();
         phase = next;
     }
 

@@ -261,7 +261,7 @@ public final class Shards implements AutoCloseable {
      * @param standDown how long at least questions do not join again; one second if absent
      */
     public void handOver(Optional<Duration> standDown) {
-        keeper.change((presence, now) -> presence.resign(now, standDown.orElse(ElectionState.STAND_DOWN)));
+        keeper.change((presence, now) -> presence.resign(now, standDown.orElse(QueuePlace.STAND_DOWN)));
     }
 
     /** This process ends soon, so it takes no more shards. */
