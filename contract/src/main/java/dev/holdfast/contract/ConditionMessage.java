@@ -1,5 +1,6 @@
 package dev.holdfast.contract;
 
+import java.util.List;
 import static java.util.stream.Collectors.joining;
 import static java.util.stream.Collectors.toSet;
 
@@ -65,12 +66,13 @@ public record ConditionMessage(int nextShards, Set<Flag> flags, String report) {
         flags = Set.copyOf(flags);
     }
 
-    /** The message of a holder. It leaves out two flags if operators would otherwise not read the token at the end. */
+    /** The message of a holder. It leaves out flags if operators would otherwise not read the token at the end. */
     public static ConditionMessage of(String lock, HoldReport hold, Set<Flag> flags) {
-        ConditionMessage whole = new ConditionMessage(0, flags, hold.message(lock));
-        return whole.text().length() <= LONGEST
-                ? whole
-                : whole.only(flag -> flag != Flag.SHORT_OF_CPU && flag != Flag.FAILING);
+        ConditionMessage message = new ConditionMessage(0, flags, hold.message(lock));
+        for (Flag spare : List.of(Flag.SHORT_OF_CPU, Flag.FAILING, Flag.ASKING, Flag.NEVER_ASKED)) {
+            message = message.text().length() <= LONGEST ? message : message.only(flag -> flag != spare);
+        }
+        return message;
     }
 
     /** The message of a pod that holds shards. */

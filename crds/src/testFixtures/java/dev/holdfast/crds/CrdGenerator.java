@@ -42,6 +42,8 @@ final class CrdGenerator {
             Optional.of(Duration.ZERO),
             "maxHold",
             Optional.empty(),
+            "startupTimeout",
+            Optional.empty(),
             "maxLeaseDuration",
             Optional.of(RedisNodeSetSpec.DEFAULT_MAX_LEASE));
 

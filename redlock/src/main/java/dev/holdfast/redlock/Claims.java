@@ -24,6 +24,9 @@ final class Claims {
     /** The same for a successor in another region. */
     private static final long RESERVE_MILLIS_ACROSS_CLUSTERS = 1000;
 
+    /** Ends the part of a waiter's id that older versions do not read. */
+    private static final String ASKING = ".asking@";
+
     /** This process's name, as others see it. */
     final String holder;
 
@@ -82,6 +85,17 @@ final class Claims {
     /** A waiter's id begins with its place in the queue. Places sort by arrival if wall clocks agree, which only fairness needs. */
     String newWaiterId(long place) {
         return digits(place) + '.' + newAttemptId();
+    }
+
+    /** The id of a waiter whose application is known to wait for the lock. */
+    String newAskingWaiterId(long place) {
+        return digits(place) + '.' + newId() + ASKING + holder;
+    }
+
+    /** The name of the process that has this id from {@link #newAskingWaiterId}; empty for any other id. */
+    static Optional<String> nameIfAsking(String waiterId) {
+        int mark = waiterId.indexOf(ASKING);
+        return mark < 0 ? Optional.empty() : Optional.of(waiterId.substring(mark + ASKING.length()));
     }
 
     /** An id that only counts the waiters ahead of a place. It contains no holder's name, so it is never a successor. */

@@ -104,8 +104,18 @@ public final class Contender {
      * @hidden
      */
     public void stand(Standing standing, int preference) {
+        stand(standing, preference, false);
+    }
+
+    /**
+     * Like {@link #stand(Standing, int)}.
+     *
+     * @param isAsking whether {@link Redlock#askingWaiter} finds it while its standing is better than {@link Standing#IDLE}
+     * @hidden
+     */
+    public void stand(Standing standing, int preference, boolean isAsking) {
         staysBehind = standing.headStart(preference) > 0;
-        slots.forEach(slot -> slot.stand(standing, preference));
+        slots.forEach(slot -> slot.stand(standing, preference, isAsking && standing.compareTo(Standing.IDLE) < 0));
     }
 
     /**

@@ -145,6 +145,15 @@ public final class Lease implements AutoCloseable {
     }
 
     /**
+     * Whether this or an earlier process has ever made a promise under this lease.
+     *
+     * @hidden
+     */
+    public boolean hasPromised() {
+        return state.hasPromised();
+    }
+
+    /**
      * Whether {@link #promise} may still promise later moments. False after {@link #stopPromising} or the end.
      *
      * @hidden

@@ -144,6 +144,10 @@ final class LeaseState {
         return promises.open();
     }
 
+    boolean hasPromised() {
+        return promises.until().leastSince(heldSince) > 0;
+    }
+
     /** Nanoseconds until the last promise has run out. Once this has returned 0 or less, {@link #prolong} has no effect. */
     synchronized long promiseLeft(Tick now) {
         return engine.rules.promiseLeft(promises.until(), now);

@@ -37,6 +37,7 @@ public final class Redlock implements AutoCloseable {
     private final Engine engine;
     private final Claims claims;
     private final Contenders contenders;
+    private final QueueReader queues;
     private final Quarantine quarantine;
 
     /**
@@ -109,6 +110,7 @@ public final class Redlock implements AutoCloseable {
         this.cluster = clusters.equals(Membership.ONE_CLUSTER) ? Optional.empty() : Optional.of(clusters.getFirst());
         this.claims = new Claims(engine, holder, cluster.isPresent());
         this.contenders = new Contenders(engine, claims, observer);
+        this.queues = new QueueReader(engine, claims);
         this.quarantine = new Quarantine(engine, clusters, contenders::poll);
         engine.onDoubt(quarantine::recheck);
         engine.onEnd(() -> {
@@ -240,23 +242,17 @@ public final class Redlock implements AutoCloseable {
      * @hidden
      */
     public CompletableFuture<Boolean> isBetterWaiting(Lock lock, int slot, Standing than) {
-        CompletableFuture<Boolean> result = new CompletableFuture<>();
-        var request = new Request.Observe(
-                lock.nameOf(slot), claims.countingId(than.front(engine.environment.wallMicros())), 0);
-        engine.run(() -> {
-            int[] awaited = {engine.nodes()};
-            int[] showing = {0};
-            for (int node = 0; node < engine.nodes(); node++) {
-                engine.ask(node, request, reply -> {
-                    showing[0] += reply instanceof Reply.Observed seen && seen.rank() > 0 ? 1 : 0;
-                    boolean isShown = showing[0] >= engine.quorum;
-                    if (--awaited[0] == 0 || isShown) {
-                        engine.callBack(() -> result.complete(isShown));
-                    }
-                });
-            }
-        });
-        return result;
+        return queues.isBetterWaiting(lock.nameOf(slot), than);
+    }
+
+    /**
+     * The name of the first waiter for this slot that says that its application asks for the lock, if a quorum of nodes
+     * shows one. In a queue of a thousand, any waiter that is better than idle counts, and the name is an empty text.
+     *
+     * @hidden
+     */
+    public CompletableFuture<Optional<String>> askingWaiter(Lock lock, int slot) {
+        return queues.askingWaiter(lock.nameOf(slot));
     }
 
     /**

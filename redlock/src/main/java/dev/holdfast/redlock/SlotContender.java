@@ -118,10 +118,12 @@ final class SlotContender {
     }
 
     /** See {@link Contender#stand}. */
-    void stand(Standing standing, int preference) {
+    void stand(Standing standing, int preference, boolean isAsking) {
         engine.run(() -> {
             if (wait > 0 && !onlyFromVanished) {
-                queue.move(claims.newWaiterId(standing.place(arrivedAt, preference)), standing, preference);
+                long place = standing.place(arrivedAt, preference);
+                queue.move(
+                        isAsking ? claims.newAskingWaiterId(place) : claims.newWaiterId(place), standing, preference);
             }
         });
     }

@@ -15,6 +15,12 @@ public enum Standing {
     WORKS(0, 24),
     /** Its application works, but lacks CPU or has crashed again and again. Older versions rank it correctly too. */
     DEGRADED(104, 1),
+    /**
+     * Its application runs, but has not shown that it would work under this lock. Older versions rank it correctly too.
+     *
+     * @hidden
+     */
+    IDLE(109, 0.5),
     /** Its application has given no sign of life yet. */
     STARTING(128, 8),
     /** Its application cannot start, or does not run. */
@@ -39,21 +45,26 @@ public enum Standing {
     private final int steps;
 
     /** From one preference to the next. The last one stays ahead of the next standing's front. */
-    private final int stepsApart;
+    private final double stepsApart;
 
-    Standing(int steps, int stepsApart) {
+    Standing(int steps, double stepsApart) {
         this.steps = steps;
         this.stepsApart = stepsApart;
     }
 
     /** The place in the queue of a waiter that arrived at this wall time, in microseconds. */
     long place(long arrivedAt, int preference) {
-        return arrivedAt + steps(preference) * STEP;
+        return arrivedAt + (long) (steps(preference) * STEP);
     }
 
     /** A place behind all better waiters, and ahead of all others. */
     long front(long wallMicros) {
-        return place(wallMicros, 0) - (this == DEGRADED ? 4 : 16) * STEP;
+        long ahead = switch (this) {
+            case DEGRADED -> 4 * STEP;
+            case IDLE -> STEP / 2;
+            case WORKS, STARTING, FAILING, LEAVING -> 16 * STEP;
+        };
+        return place(wallMicros, 0) - ahead;
     }
 
     /** Whether the waiter at this place of a queue is neither failing nor leaving. Both numbers are in microseconds. */
@@ -63,10 +74,10 @@ public enum Standing {
 
     /** In nanoseconds. How long it leaves a free lock to those ahead of it, who may be gone. */
     long headStart(int preference) {
-        return steps(preference) * HEAD_START;
+        return (long) (steps(preference) * HEAD_START);
     }
 
-    private int steps(int preference) {
+    private double steps(int preference) {
         return steps + stepsApart * Math.clamp(preference, 0, LAST_PREFERENCE);
     }
 }

@@ -721,6 +721,16 @@ public abstract class LockNodeContract {
     }
 
     @Test
+    void queueCanBeReadAsARoster() {
+        admit(0);
+        ask(new Request.Observe("a", "1.asking@p", 60_000));
+        ask(new Request.Observe("a", "2@q", 60_000));
+
+        assertThat(((Reply.Listed) ask(new Request.Enlist("a", "", 0))).entries())
+                .containsOnlyKeys("1.asking@p", "2@q");
+    }
+
+    @Test
     void entryReplacesOnlyThoseWithTheSameFirstWord() {
         admit(0);
         enlist("p-1 old", 600_000);

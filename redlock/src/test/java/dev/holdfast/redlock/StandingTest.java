@@ -194,6 +194,35 @@ class StandingTest {
         assertThat(named.lease).isDone();
     }
 
+    @ParameterizedTest
+    @EnumSource(Standing.class)
+    void holderFindsAnAskingWaiterBehindOthersIfItIsBetterThanIdle(Standing standing) {
+        Candidate holder = candidate("holder", Standing.IDLE);
+        candidate("older-version", Standing.WORKS);
+        candidate("asking", standing).contender.stand(standing, Standing.LAST_PREFERENCE, true);
+        nodes.pass(MOMENT);
+        nodes.server(0).reachable(false);
+
+        CompletableFuture<Optional<String>> found = holder.client.askingWaiter(LOCK, 0);
+        nodes.pass(Duration.ofSeconds(2));
+
+        assertThat(found)
+                .isCompletedWithValue(Optional.of("asking").filter(_ -> standing.compareTo(Standing.IDLE) < 0));
+    }
+
+    @Test
+    void queueOfAThousandIsNotListed() {
+        Candidate holder = candidate("holder", Standing.IDLE);
+        for (int i = 0; i < 3000; i++) {
+            nodes.server(i % 3).write(new Request.Observe(LOCK.name(), "0." + i / 3 + ".asking@pod", 60_000));
+        }
+
+        CompletableFuture<Optional<String>> found = holder.client.askingWaiter(LOCK, 0);
+        nodes.pass(MOMENT);
+
+        assertThat(found).isCompletedWithValue(Optional.of(""));
+    }
+
     @Test
     void worseCandidatesFillAllFreeSlots() {
         Lock lock = new Lock("payments", LEASE, Duration.ZERO, Optional.empty(), 3, true);

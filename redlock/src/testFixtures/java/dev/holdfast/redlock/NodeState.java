@@ -375,7 +375,9 @@ final class NodeState {
     }
 
     private Reply enlist(Request.Enlist ask, long now) {
-        Map<String, Long> roster = rosters.computeIfAbsent(ask.lock(), _ -> new TreeMap<>());
+        Waiters queue = queues.get(ask.lock());
+        Map<String, Long> roster =
+                queue != null ? queue.staysUntil : rosters.computeIfAbsent(ask.lock(), _ -> new TreeMap<>());
         roster.values().removeIf(until -> until < now);
         if (!ask.entry().isEmpty()) {
             String name = ask.entry().substring(0, ask.entry().indexOf(' ') + 1);

@@ -30,10 +30,10 @@ final class ServedLeader implements ServedLock {
     private final Priority priority;
 
     /** @param onHealthy runs after each health check that succeeds */
-    ServedLeader(Election election, LockConfig config, StartPolicy startPolicy, Runnable onHealthy) {
+    ServedLeader(Election election, Priority priority, LockConfig config, StartPolicy startPolicy, Runnable onHealthy) {
         this.election = election;
         this.rank = new PreferenceRank(election.lock(), election::prefer);
-        this.priority = new Priority(election, startPolicy);
+        this.priority = priority;
         this.config = config;
         this.startPolicy = startPolicy;
         this.onHealthy = onHealthy;
@@ -67,6 +67,7 @@ final class ServedLeader implements ServedLock {
     public synchronized void start() {
         election.suspend(config.suspend());
         rank.onPrefer(config.prefer());
+        priority.onSettings(config.idleUntil());
         config.appHealth().ifPresent(health -> {
             boolean presumedHealthy = startPolicy.isHealthyBeforeFirstProbe() || isResumed;
             election.allow(Condition.HEALTHY, presumedHealthy);
@@ -81,6 +82,7 @@ final class ServedLeader implements ServedLock {
         // The operator requests the hand-over, because it knows which holders may be asked.
         election.suspend(now.suspend());
         rank.onPrefer(now.prefer());
+        priority.onSettings(now.idleUntil());
         if (!now.lock().equals(before.lock())) {
             election.change(now.lock());
         }

@@ -121,6 +121,14 @@ record ServedLocks(List<ServedLock> all, Map<String, Redlock> engines) {
         only(ServedLeader.class).forEach(lock -> lock.priority().onPod(ofPod));
     }
 
+    void onReadiness(boolean hasBeenReady) {
+        only(ServedLeader.class).forEach(lock -> lock.priority().onReadiness(hasBeenReady));
+    }
+
+    boolean awaitsReadiness() {
+        return only(ServedLeader.class).anyMatch(lock -> lock.priority().awaitsReadiness());
+    }
+
     void onWorkers(String name, WorkerReport report) {
         only(ServedLeader.class)
                 .filter(lock -> lock.name().equals(name))

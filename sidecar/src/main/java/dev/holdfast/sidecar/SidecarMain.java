@@ -29,10 +29,10 @@ import dev.holdfast.sidecar.mutex.Mutex;
 import dev.holdfast.sidecar.pod.CpuWatch;
 import dev.holdfast.sidecar.pod.PodEnd;
 import dev.holdfast.sidecar.pod.PodWatch;
+import dev.holdfast.sidecar.pod.ReadinessWatch;
 import dev.holdfast.sidecar.pod.StartPolicy;
 import dev.holdfast.sidecar.state.SavedState;
 import dev.holdfast.sidecar.state.SeenWorkers;
-import dev.holdfast.sidecar.workers.WorkerReport;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.VertxOptions;
@@ -129,6 +129,7 @@ public final class SidecarMain {
         metrics.addOrphanedKeys(
                 locks.only(ServedMutex.class).map(ServedMutex::name).toList(), orphans::count);
         this.end = new PodEnd(environment, pod, this::onEndKnown);
+        new ReadinessWatch(environment, pod, locks::onReadiness, locks::awaitsReadiness).start();
         this.podWatch = startPolicy.watch(
                 environment, pod, locks.leaders(), locks::setPriority, conditions.flatMap(_ -> state.unstartedNote()));
         this.watch = new ConfigWatch(config, locks::change, this::onHandOverRequest, locks::onLabels);
@@ -230,18 +231,20 @@ public final class SidecarMain {
 
     private ServedLock open(LockConfig lock) {
         return switch (lock.mode()) {
-            case Leader -> new ServedLeader(election(lock), lock, startPolicy, () -> podWatch.onSignOfLife());
+            case Leader -> leader(lock);
             case Mutex -> new ServedMutex(mutex(lock));
             case Shards -> shards(lock);
         };
     }
 
-    private Election election(LockConfig lock) {
+    private ServedLeader leader(LockConfig lock) {
         Election election = new Election(nodes(lock.nodeSet()), lock.lock());
-        conditions.ifPresent(kept -> kept.keep(election));
+        Priority priority = new Priority(
+                election, startPolicy, environment, () -> conditions.ifPresent(kept -> kept.onChange(election.lock())));
+        conditions.ifPresent(kept -> kept.keep(election, priority::flags));
         metrics.add(election);
         election.observe(new ElectionLog(election, cpu::isStarved));
-        return election;
+        return new ServedLeader(election, priority, lock, startPolicy, () -> podWatch.onSignOfLife());
     }
 
     private ServedShards shards(LockConfig lock) {
@@ -330,8 +333,6 @@ public final class SidecarMain {
                     seen.put(lock, report.history());
                     workerLog.onReport(lock, report);
                     locks.onWorkers(lock, report);
-                    conditions.ifPresent(
-                            kept -> kept.reportWorkers(lock, report.status() == WorkerReport.Status.ABSENT));
                 });
     }
 

@@ -10,13 +10,11 @@ import org.slf4j.LoggerFactory;
 final class WorkerLog {
 
     private static final Logger log = LoggerFactory.getLogger("application");
-    private static final WorkerReport FIRST =
-            new WorkerReport(WorkerReport.Status.UNUSED, WorkerReport.History.NONE, false);
 
     private final Map<String, WorkerReport> last = new HashMap<>();
 
     void onReport(String lock, WorkerReport now) {
-        WorkerReport before = last.getOrDefault(lock, FIRST);
+        WorkerReport before = last.getOrDefault(lock, WorkerReport.FIRST);
         last.put(lock, now);
         if (now.isCrashLooping() && !before.isCrashLooping()) {
             log.atWarn()

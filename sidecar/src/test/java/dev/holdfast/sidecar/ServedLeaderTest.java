@@ -2,6 +2,8 @@ package dev.holdfast.sidecar;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.holdfast.contract.ConditionMessage.Flag;
+import dev.holdfast.contract.LockFile.IdleUntil;
 import dev.holdfast.contract.LockMode;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.contract.ResignRequest;
@@ -19,12 +21,15 @@ import dev.holdfast.redlock.redis.NodeSet.Security;
 import dev.holdfast.sidecar.config.LockConfig;
 import dev.holdfast.sidecar.pod.StartPolicy;
 import dev.holdfast.sidecar.workers.WorkerReport;
+import dev.holdfast.sidecar.workers.WorkerReport.Demand;
 import dev.holdfast.sidecar.workers.WorkerReport.History;
 import dev.holdfast.sidecar.workers.WorkerReport.Status;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -44,8 +49,11 @@ class ServedLeaderTest {
     private ServedLeader start(Start start) {
         var unused = new NodeSet(
                 "set", "uid", List.of(new NodeSet.Endpoint("localhost", 1)), LEASE, false, true, Security.none());
-        var config = new LockConfig(LockMode.Leader, LOCK, unused, Optional.empty(), false, 0, List.of(), 0, LEASE);
-        ServedLeader leader = new ServedLeader(election, config, StartPolicy.of(start, Map.of()), () -> {});
+        var config = new LockConfig(
+                LockMode.Leader, LOCK, unused, Optional.empty(), false, 0, List.of(), 0, LEASE, Optional.empty());
+        StartPolicy policy = StartPolicy.of(start, Map.of());
+        ServedLeader leader =
+                new ServedLeader(election, new Priority(election, policy, process, () -> {}), config, policy, () -> {});
         leader.start();
         nodes.pass(Duration.ofSeconds(1));
         return leader;
@@ -57,7 +65,52 @@ class ServedLeaderTest {
     }
 
     private static WorkerReport workers(Status status, boolean isCrashLooping) {
-        return new WorkerReport(status, History.LASTING, isCrashLooping);
+        return new WorkerReport(
+                status, History.LASTING, isCrashLooping, status == Status.PRESENT ? Demand.STEADY : Demand.OCCASIONAL);
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+            Always   | Asked | WORKS    | NONE       | true  | IDLE     | NEVER_ASKED
+            Always   | Asked | WORKS    | OCCASIONAL | false | WORKS    |
+            Always   | Asked | WORKS    | STEADY     | false | WORKS    | ASKING
+            Always   | Asked | STARTING | NONE       | true  | STARTING | NEVER_ASKED
+            Always   | Asked | STARTING | STEADY     | true  | DEGRADED | ASKING
+            Always   | Asked | FAILING  | OCCASIONAL | true  | FAILING  | FAILING
+            Always   | Ready | WORKS    | NONE       | true  | WORKS    | NEVER_ASKED
+            Always   | Ready | WORKS    | STEADY     | false | IDLE     |
+            Always   |       | WORKS    | NONE       | false | WORKS    | NEVER_ASKED
+            WhenHeld | Asked | WORKS    | NONE       | false | WORKS    |
+            WhenHeld | Ready | WORKS    | NONE       | false | WORKS    |
+            """)
+    void podIsIdleUntilItShowsWhatItsLockExpects(
+            Start start,
+            @Nullable IdleUntil until,
+            Standing ofPod,
+            Demand demand,
+            boolean hasBeenReady,
+            Standing expected,
+            @Nullable Flag flag) {
+        Priority priority = start(start).priority();
+
+        priority.onSettings(Optional.ofNullable(until));
+        priority.onPod(ofPod);
+        priority.onWorkers(new WorkerReport(Status.UNUSED, History.NONE, false, demand));
+        priority.onReadiness(hasBeenReady);
+
+        assertThat(standing()).isEqualTo(expected);
+        assertThat(priority.flags()).isEqualTo(flag == null ? Set.of() : Set.of(flag));
+    }
+
+    @Test
+    void readinessDoesNotCountUnderHoldfastRun() {
+        election.supervise();
+        Priority priority = start(Start.Always).priority();
+
+        priority.onSettings(Optional.of(IdleUntil.Ready));
+        priority.onReadiness(false);
+
+        assertThat(standing()).isEqualTo(Standing.WORKS);
     }
 
     @ParameterizedTest

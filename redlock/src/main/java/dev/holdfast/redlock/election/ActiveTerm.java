@@ -33,6 +33,11 @@ public interface ActiveTerm {
     /** How long all validity that was given out still lasts. */
     Duration promisedFor();
 
+    /** False only if it is certain that neither this nor an earlier process has given out validity. */
+    default boolean hasPromised() {
+        return true;
+    }
+
     /**
      * Like {@link #promise}, for a worker that is still stopping. It also extends the validity during the first 30 seconds
      * of a hand-over, unless the lock is paused, or the application is unhealthy, supervised or ending.

@@ -330,7 +330,17 @@ public final class Election implements AutoCloseable {
      * @hidden
      */
     public void stand(Standing now) {
-        driver.submit(() -> state.place.stand(now));
+        stand(now, false);
+    }
+
+    /**
+     * Like {@link #stand(Standing)}.
+     *
+     * @param isAsking whether the application waits for the lock, so that the holder finds it with {@link #askingWaiter}
+     * @hidden
+     */
+    public void stand(Standing now, boolean isAsking) {
+        driver.submit(() -> state.place.stand(now, isAsking));
     }
 
     /**
@@ -420,6 +430,18 @@ public final class Election implements AutoCloseable {
         return term != null
                 ? redlock.isBetterWaiting(state.lock(), term.lease.slot(), than)
                 : CompletableFuture.completedFuture(false);
+    }
+
+    /**
+     * See {@link Redlock#askingWaiter}. Empty unless this process leads.
+     *
+     * @hidden
+     */
+    public CompletableFuture<Optional<String>> askingWaiter() {
+        Term term = state.phase().term();
+        return term != null
+                ? redlock.askingWaiter(state.lock(), term.lease.slot())
+                : CompletableFuture.completedFuture(Optional.empty());
     }
 
     /** Whether all conditions are met. Calls of {@link #allow} that the election has not processed yet do not count. */

@@ -20,6 +20,7 @@ final class QueuePlace {
     private final Redlock redlock;
     private final ElectionDriver driver;
     private volatile Standing standing = Standing.WORKS;
+    private boolean isAsking;
     private int preference;
     private Duration standDown = Duration.ZERO;
     private Tick standDownSince;
@@ -36,9 +37,10 @@ final class QueuePlace {
         return standing;
     }
 
-    void stand(Standing now) {
-        if (standing != now) {
+    void stand(Standing now, boolean asks) {
+        if (standing != now || isAsking != asks) {
             standing = now;
+            isAsking = asks;
             move();
         }
     }
@@ -88,7 +90,7 @@ final class QueuePlace {
     /** No holder must hand over to a process that would not take the lock. */
     private void move() {
         if (campaigning != null) {
-            campaigning.stand(standsDownLong ? Standing.LEAVING : standing, preference);
+            campaigning.stand(standsDownLong ? Standing.LEAVING : standing, preference, isAsking);
         }
     }
 }

@@ -38,6 +38,11 @@ record TermView(ElectionState state, Term term) implements ActiveTerm {
     }
 
     @Override
+    public boolean hasPromised() {
+        return term.lease.hasPromised();
+    }
+
+    @Override
     public Duration prolong() {
         if (term.reason().isPresent() && state.mayProlong(term)) {
             Duration left = term.handOverLeft(state.redlock.now());

@@ -91,6 +91,23 @@ class RestartTest {
         }
     }
 
+    @ParameterizedTest
+    @CsvSource({"true", "false"})
+    void nextProcessKnowsWhetherTheApplicationEverGotValidity(boolean hasAsked) {
+        Sidecar first = new Sidecar(LOCK);
+        first.lead();
+        if (hasAsked) {
+            first.election.promise(Duration.ofMillis(100));
+        }
+        await().atMost(PATIENCE).until(() -> first.election.promisedFor().isZero());
+        first.die();
+
+        Election next = new Sidecar(LOCK).election;
+        next.resume().join();
+
+        assertThat(next.term().map(ActiveTerm::hasPromised)).contains(hasAsked);
+    }
+
     @Test
     void termGoesOnWithItsTokenAndItsBeginning() {
         Sidecar first = new Sidecar(LOCK);

@@ -29,6 +29,7 @@ import java.util.Optional;
  * @param prefer the labels of the pods that go first, the best first
  * @param nextShards see {@link LockFile#nextShards}
  * @param longestKeyLease see {@link LockFile#longestKeyLease}
+ * @param idleUntil see {@link LockFile#idleUntil}
  */
 public record LockConfig(
         LockMode mode,
@@ -39,7 +40,8 @@ public record LockConfig(
         int shards,
         List<Map<String, String>> prefer,
         int nextShards,
-        Duration longestKeyLease) {
+        Duration longestKeyLease,
+        Optional<LockFile.IdleUntil> idleUntil) {
 
     /** The clusters that share the lock; empty if only this one uses it. */
     public Optional<Sharing> sharing() {
@@ -90,7 +92,8 @@ public record LockConfig(
                 file.shards(),
                 file.prefer(),
                 file.nextShards(),
-                file.longestKeyLease());
+                file.longestKeyLease(),
+                file.idleUntil());
     }
 
     private static NodeSet nodeSet(Path directory, LockFile.Nodes nodes) {

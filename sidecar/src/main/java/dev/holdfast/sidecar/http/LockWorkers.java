@@ -132,12 +132,13 @@ final class LockWorkers implements WorkerHost {
     /** Call it for each request with which an application asks for a Leader lock. */
     void onRequest(Call call) {
         if (call.worker().isEmpty()) {
-            workers.onClaim();
+            call.atEnd(workers.onClaim());
         }
     }
 
     /** The state for a response to a request without an id. */
     Leadership promise(Election election) {
+        workers.onRead();
         return election.term()
                 .flatMap(workers::limitWithoutId)
                 .map(election::promise)

@@ -89,7 +89,6 @@ public final class PodConditions implements OwnPod {
     private final Map<String, PodCondition> wanted = new TreeMap<>();
     private final Map<String, Instant> since = new HashMap<>();
     private final Map<String, Integer> nextShards = new HashMap<>();
-    private final Set<String> withoutWorker = new HashSet<>();
 
     /** The conditions in the API server, as far as this process knows. */
     private final Map<String, PodCondition> patched = new HashMap<>();
@@ -145,9 +144,11 @@ public final class PodConditions implements OwnPod {
 
     /**
      * Maintains a condition for this election's lock. Call it before {@link #start}, and before the election starts.
+     *
+     * @param ofPriority must take no monitor. Call {@link #onChange} when its result changes
      */
-    public void keep(Election election) {
-        keep(election.lock(), () -> PodCondition.of(election, flagsOf(election)));
+    public void keep(Election election, Supplier<Set<Flag>> ofPriority) {
+        keep(election.lock(), () -> PodCondition.of(election, flagsOf(election, ofPriority.get())));
         election.observe(_ -> onChange(election.lock()));
     }
 
@@ -162,14 +163,12 @@ public final class PodConditions implements OwnPod {
         }));
     }
 
-    private Set<Flag> flagsOf(Election election) {
+    private Set<Flag> flagsOf(Election election, Set<Flag> ofPriority) {
         Set<Flag> flags = flagsOfSidecar();
         if (election.isSupervised()) {
             flags.add(Flag.SUPERVISED);
         }
-        if (withoutWorker.contains(election.lock())) {
-            flags.add(Flag.WITHOUT_WORKER);
-        }
+        flags.addAll(ofPriority);
         return flags;
     }
 
@@ -181,13 +180,6 @@ public final class PodConditions implements OwnPod {
     public synchronized void confirmResize(String lock, int shards) {
         nextShards.put(lock, shards);
         next();
-    }
-
-    /** Tells the operator whether all workers of a Leader lock have gone. */
-    public synchronized void reportWorkers(String lock, boolean haveGone) {
-        if (haveGone ? withoutWorker.add(lock) : withoutWorker.remove(lock)) {
-            onChange(lock);
-        }
     }
 
     /** Tells users whether this sidecar lacks CPU. While it does, it spends less on requests. */
@@ -273,7 +265,7 @@ public final class PodConditions implements OwnPod {
     }
 
     /** Reads only this lock. A lost quorum changes all locks, so their cost would otherwise grow with the square of their number. */
-    synchronized void onChange(String lock) {
+    public synchronized void onChange(String lock) {
         next(Set.of(lock));
     }
 

@@ -9,6 +9,7 @@ import java.util.Optional;
 /**
  * This pod, as one answer of the API server shows it.
  *
+ * @param isReady whether all containers are ready, whatever the readiness gates say
  * @param isCreated whether the kubelet has ever created a container of the application
  * @param sidecarImage the image that the pod's spec names for the sidecar; empty if it names none
  * @param canResume false if the pod says that this image cannot resume saved leases
@@ -16,6 +17,7 @@ import java.util.Optional;
  */
 public record PodView(
         Containers containers,
+        boolean isReady,
         boolean isCreated,
         Fate fate,
         String sidecarImage,
@@ -25,8 +27,8 @@ public record PodView(
         Creation creation) {
 
     /** The view of a pod that does not exist any more. */
-    public static final PodView GONE =
-            new PodView(Containers.WAITING, true, new Fate.Gone(), "", true, 0, Restarts.NONE, Creation.UNSTOPPABLE);
+    public static final PodView GONE = new PodView(
+            Containers.WAITING, false, true, new Fate.Gone(), "", true, 0, Restarts.NONE, Creation.UNSTOPPABLE);
 
     private static final String SIDECAR = "holdfast";
 
@@ -74,6 +76,7 @@ public record PodView(
         String image = sidecar(JsonFields.list(pod, "spec", "initContainers")).getString("image", "");
         return new PodView(
                 Containers.of(pod, JsonFields.date(date)),
+                hasCondition(pod, "ContainersReady"),
                 statuses.stream().anyMatch(PodView::wasCreated),
                 fate(pod),
                 image,
@@ -118,9 +121,12 @@ public record PodView(
                             && JsonFields.at(hook, "sleep").getLong("seconds", grace) > grace - LEAST_SECONDS);
             return grace < LEAST_SECONDS ? new Fate.Gone() : new Fate.Deleted(Duration.ofSeconds(grace), mayOverrun);
         }
-        boolean isDisrupted = JsonFields.list(pod, "status", "conditions").stream()
-                .anyMatch(condition -> "DisruptionTarget".equals(condition.getString("type"))
-                        && "True".equals(condition.getString("status")));
-        return isDisrupted ? new Fate.Disrupted() : new Fate.Stays();
+        return hasCondition(pod, "DisruptionTarget") ? new Fate.Disrupted() : new Fate.Stays();
+    }
+
+    private static boolean hasCondition(JsonObject pod, String type) {
+        return JsonFields.list(pod, "status", "conditions").stream()
+                .anyMatch(condition ->
+                        type.equals(condition.getString("type")) && "True".equals(condition.getString("status")));
     }
 }

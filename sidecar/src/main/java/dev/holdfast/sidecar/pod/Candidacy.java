@@ -15,7 +15,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Decides this pod's priority among the candidates, and when the pod offers its locks to a better candidate. A request of
+ * Finds the priority that this pod's containers earn it, and decides when the pod offers its locks to a better candidate. A request of
  * the application shows that it works, so neither decision needs the API server. The pod's status tells the rest.
  * Thread-safe, and never blocks.
  */

@@ -5,7 +5,6 @@ import dev.holdfast.redlock.Standing;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.ElectionEvent;
 import dev.holdfast.sidecar.kubernetes.OwnPod;
-import dev.holdfast.sidecar.workers.WorkerReport;
 import dev.holdfast.sidecar.workers.Workers;
 import java.nio.file.Path;
 import java.util.List;
@@ -66,12 +65,6 @@ record StartAlways() implements StartPolicy {
     @Override
     public Workers.Kind workerKind() {
         return Workers.Kind.LEADER;
-    }
-
-    @Override
-    public Optional<Standing> priorityFor(WorkerReport workers) {
-        return Optional.of(
-                workers.haveGone() ? Standing.FAILING : workers.isCrashLooping() ? Standing.DEGRADED : Standing.WORKS);
     }
 
     @Override

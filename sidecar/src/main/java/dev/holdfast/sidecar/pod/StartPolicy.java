@@ -6,7 +6,6 @@ import dev.holdfast.redlock.Environment;
 import dev.holdfast.redlock.Standing;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.sidecar.kubernetes.OwnPod;
-import dev.holdfast.sidecar.workers.WorkerReport;
 import dev.holdfast.sidecar.workers.Workers;
 import java.nio.file.Path;
 import java.util.List;
@@ -77,9 +76,6 @@ public sealed interface StartPolicy permits StartAlways, StartWhenHeld {
 
     /** What becomes of a term whose worker has gone. */
     Workers.Kind workerKind();
-
-    /** The priority that the pod's workers earn it; empty if workers do not affect the priority. */
-    Optional<Standing> priorityFor(WorkerReport workers);
 
     /** Whether a hand-over that the operator requests must wait until the application shows that it would notice the loss. */
     boolean delaysHandOvers();

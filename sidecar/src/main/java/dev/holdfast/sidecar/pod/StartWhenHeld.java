@@ -7,7 +7,6 @@ import dev.holdfast.redlock.election.Election.Condition;
 import dev.holdfast.redlock.election.ElectionEvent;
 import dev.holdfast.redlock.election.Leadership;
 import dev.holdfast.sidecar.kubernetes.OwnPod;
-import dev.holdfast.sidecar.workers.WorkerReport;
 import dev.holdfast.sidecar.workers.Workers;
 import java.net.ConnectException;
 import java.nio.file.Path;
@@ -91,12 +90,6 @@ record StartWhenHeld(boolean stopsOnLoss, boolean startedBlocked) implements Sta
     @Override
     public Workers.Kind workerKind() {
         return Workers.Kind.WHEN_HELD;
-    }
-
-    /** A lower priority would cost the pod its lock, and its containers would run on. */
-    @Override
-    public Optional<Standing> priorityFor(WorkerReport workers) {
-        return Optional.empty();
     }
 
     @Override

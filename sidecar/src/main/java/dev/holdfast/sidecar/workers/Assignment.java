@@ -6,7 +6,19 @@ import dev.holdfast.redlock.election.ActiveTerm;
  * Who works under one term. Only {@link Workers} changes it, and all times are readings of its clock.
  *
  * <pre>
- * VACANT or UNKNOWN → ASSIGNED → SILENT → EXPIRED → ENDED
+ * from               event                                                       to
+ * (none)             a term begins                                               VACANT
+ * (none)             a term is resumed with its worker, or without one           ASSIGNED, or UNKNOWN
+ * VACANT             a worker that wants a term polls                            ASSIGNED
+ * UNKNOWN            a worker polls with the term's token                        ASSIGNED
+ * UNKNOWN            the validity ends, and the pod has had a worker, or none    EXPIRED, or VACANT
+ * ASSIGNED           the validity ends                                           SILENT
+ * SILENT             a lease has passed since the last poll, or the work ends    EXPIRED
+ * ASSIGNED, EXPIRED  the first worker that appears after a first crash polls     ASSIGNED
+ * SILENT, EXPIRED    with WhenHeld: the worker polls, or later another one       ASSIGNED
+ * EXPIRED            another worker or pod waits; for a shard, at once           ENDED
+ * VACANT             all workers have gone, and another pod waits                ENDED
+ * any                the worker resigns                                          ENDED
  * </pre>
  */
 final class Assignment {

@@ -1,7 +1,19 @@
 package dev.holdfast.sidecar.workers;
 
 /** What the rest of the sidecar needs to know of the {@link Workers} of one lock. */
-public record WorkerReport(Status status, History history, boolean isCrashLooping) {
+public record WorkerReport(Status status, History history, boolean isCrashLooping, Demand demand) {
+
+    /** The state of a new pod. {@link Workers} reports each change from here. */
+    public static final WorkerReport FIRST = new WorkerReport(Status.UNUSED, History.NONE, false, Demand.NONE);
+
+    /** How the application asks for a Leader lock, with or without workers. */
+    public enum Demand {
+        /** It has never asked, so it cannot know that it holds. */
+        NONE,
+        OCCASIONAL,
+        /** It has a worker, or has kept asking without an id for ten seconds. */
+        STEADY
+    }
 
     /** Whether this pod has a worker for the lock. */
     public enum Status {

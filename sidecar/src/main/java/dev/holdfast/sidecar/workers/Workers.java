@@ -4,6 +4,7 @@ import static dev.holdfast.sidecar.workers.Assignment.NEVER;
 
 import dev.holdfast.redlock.election.ActiveTerm;
 import dev.holdfast.sidecar.workers.Assignment.Phase;
+import dev.holdfast.sidecar.workers.WorkerReport.Demand;
 import dev.holdfast.sidecar.workers.WorkerReport.History;
 import dev.holdfast.sidecar.workers.WorkerReport.Status;
 import java.time.Duration;
@@ -46,10 +47,11 @@ public class Workers {
     private final Map<String, Worker> workers = new HashMap<>();
     private final Map<ActiveTerm, Assignment> assignments = new LinkedHashMap<>();
     private final Crashes crashes = new Crashes();
+    private final CallersWithoutId callers = new CallersWithoutId();
     private final ShardBackOff backOff;
     private long appeared;
     private History history;
-    private WorkerReport report;
+    private WorkerReport report = WorkerReport.FIRST;
 
     /** What becomes of a term whose worker has gone. */
     public enum Kind {
@@ -116,9 +118,11 @@ public class Workers {
                 resumed.dueAt = host.now();
                 history = saved == History.NONE ? History.LASTING : saved;
             }
+            if (term.hasPromised()) {
+                callers.onRead();
+            }
             assignments.put(term, resumed);
         }
-        this.report = new WorkerReport(history == History.NONE ? Status.UNUSED : Status.PRESENT, history, false);
     }
 
     /** Whether a request of this worker stays within {@link #MOST}. */
@@ -219,12 +223,43 @@ public class Workers {
         it.keptUntil = after(it.term.keptFor());
     }
 
-    /** A request without an id asks for a Leader lock. */
-    public void onClaim() {
+    /** A request without an id asks for a Leader lock. Run the result when the request ends. */
+    public Runnable onClaim() {
+        callers.onBegin(host.now());
         if (isDone()) {
             history = History.NONE;
             update();
         }
+        followCallers();
+        return () -> {
+            callers.onEnd(host.now());
+            followCallers();
+        };
+    }
+
+    /** A response without an id may give validity, even if its request was no {@linkplain #onClaim claim}. */
+    public void onRead() {
+        callers.onRead();
+        followCallers();
+    }
+
+    /** Most requests change nothing, so they skip the update. */
+    private void followCallers() {
+        long now = host.now();
+        if (demand(report.status()) != report.demand()) {
+            update();
+        } else if (callers.nextChange(now) != NEVER) {
+            host.updateWithin(callers.nextChange(now) - now);
+        }
+    }
+
+    /** In a pod that has had workers, a request without an id may be a health check. */
+    private Demand demand(Status status) {
+        return switch (status) {
+            case UNUSED -> callers.demand(host.now());
+            case PRESENT -> Demand.STEADY;
+            case LEAVING, ABSENT -> Demand.OCCASIONAL;
+        };
     }
 
     boolean isDone() {
@@ -357,7 +392,7 @@ public class Workers {
         followTerms();
         workers.values().removeIf(each -> each.connections == 0 && each.presentUntil <= now);
         boolean isAbsent = isAbsent();
-        long next = now < crashes.loopEnd() ? crashes.loopEnd() : NEVER;
+        long next = Math.min(callers.nextChange(now), now < crashes.loopEnd() ? crashes.loopEnd() : NEVER);
         for (Assignment each : assignments.values()) {
             if (each.hasWorker()) {
                 next = Math.min(next, each.isValid() ? each.validUntil : each.expiresAt());
@@ -381,7 +416,8 @@ public class Workers {
         if (isDone()) {
             host.endSupervision();
         }
-        report(new WorkerReport(status(isAbsent), history, now < crashes.loopEnd()));
+        Status status = status(isAbsent);
+        report(new WorkerReport(status, history, now < crashes.loopEnd(), demand(status)));
     }
 
     private Status status(boolean isAbsent) {

@@ -48,7 +48,8 @@ class SettingsReachTheSidecarTest {
                 number + 1,
                 List.of(Map.of("size", "size-" + number)),
                 number + 2,
-                Optional.of(new LockFile.LeaseLimit(seconds.multipliedBy(4), flag)));
+                Optional.of(new LockFile.LeaseLimit(seconds.multipliedBy(4), flag)),
+                Optional.of(flag ? LockFile.IdleUntil.Asked : LockFile.IdleUntil.Ready));
     }
 
     @Test

@@ -1,5 +1,6 @@
 package dev.holdfast.sidecar.http;
 
+import org.junit.jupiter.params.provider.CsvSource;
 import static dev.holdfast.sidecar.http.ApiFixture.assertProblem;
 import static dev.holdfast.sidecar.http.ShardedPod.each;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -61,6 +62,7 @@ class WorkerRoutesTest {
         final HttpServer server;
         final String path;
         volatile boolean lacksCpu;
+        volatile WorkerReport.Demand demand = WorkerReport.Demand.NONE;
 
         LeaderPod(Duration lease) throws Exception {
             election = new Election(pods.cluster.client("pod-c"), Lock.named("lock-" + ++locks, lease));
@@ -73,6 +75,7 @@ class WorkerRoutesTest {
 
         /** Lowers the priority as a sidecar does. Otherwise this pod would win its own hand-overs. */
         private void onReport(String lock, WorkerReport report) {
+            demand = report.demand();
             statuses.add(report.status());
             election.stand(report.haveGone() ? Standing.FAILING : Standing.WORKS);
         }
@@ -115,6 +118,18 @@ class WorkerRoutesTest {
             assertThat(pod.withoutId("").getMap())
                     .containsEntry("fencingToken", token)
                     .doesNotContainKey("pollAfterMs");
+        }
+    }
+
+    @ParameterizedTest
+    @CsvSource({"LOCK, OCCASIONAL", "LOCK/held, OCCASIONAL", "LOCK?until=held, OCCASIONAL", "/, OCCASIONAL", "/v1/locks, OCCASIONAL", "LOCK/status, NONE", "LOCK/here, NONE"})
+    void eachRequestThatCanGiveValidityCountsAsAsking(String path, WorkerReport.Demand expected) throws Exception {
+        try (LeaderPod pod = new LeaderPod(LONG)) {
+            await().until(() -> pod.election.term().isPresent());
+
+            assertThat(pods.get(pod.port, path.replace("LOCK", pod.path)).statusCode()).isEqualTo(200);
+
+            assertThat(pod.demand).isEqualTo(expected);
         }
     }
 

@@ -22,6 +22,7 @@ import io.vertx.core.json.JsonObject;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -92,7 +93,8 @@ class PodConditionsTest {
         Lock lock = Lock.named("payments", Duration.ofSeconds(10));
         Redlock redlock = nodes.client("pod-a", lock.leaseDuration(), process);
         Election election = new VirtualElection(redlock, lock, process, ElectionFault.NONE).election;
-        conditions.keep(election);
+        Set<Flag> flags = EnumSet.noneOf(Flag.class);
+        conditions.keep(election, () -> flags);
         election.start();
         election.supervise();
         nodes.pass(Duration.ofSeconds(1));
@@ -100,7 +102,8 @@ class PodConditionsTest {
         PodCondition plain = pod.last();
         pod.answer(PATCHED);
 
-        conditions.reportWorkers("payments", true);
+        flags.add(Flag.WITHOUT_WORKER);
+        conditions.onChange("payments");
         time.pass(PodConditions.MESSAGE_DELAY.multipliedBy(2));
 
         assertThat(pod.last().held()).isTrue();
@@ -110,7 +113,8 @@ class PodConditionsTest {
         assertThat(message.hold()).contains(new HoldReport(plain.fencingToken(), 0));
 
         pod.answer(PATCHED);
-        conditions.reportWorkers("payments", false);
+        flags.clear();
+        conditions.onChange("payments");
         time.pass(PodConditions.MESSAGE_DELAY.multipliedBy(2));
 
         assertThat(pod.last()).isEqualTo(plain);

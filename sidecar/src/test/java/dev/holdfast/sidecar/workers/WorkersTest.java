@@ -319,12 +319,12 @@ class WorkersTest {
         Workers workers = new Workers(Kind.LEADER, lock, before);
         workers.onConnected("a");
         workers.poll(new Poll("a", Set.of(), true, true));
-        workers.onClaim();
+        workers.onClaim().run();
         assertThat(lock.isSupervised).isTrue();
         workers.onDisconnected("a", Close.BY_WORKER);
         assertThat(lock.status).isEqualTo(Status.ABSENT);
 
-        workers.onClaim();
+        workers.onClaim().run();
 
         assertThat(lock.status).isEqualTo(after);
         assertThat(lock.isSupervised).isEqualTo(after != Status.UNUSED);
@@ -341,5 +341,17 @@ class WorkersTest {
         assertThat(workers.admits("another")).isFalse();
         pass(workers, 5_400);
         assertThat(workers.admits("another")).isTrue();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"true, OCCASIONAL", "false, NONE"})
+    void resumedTermCountsAsNeverAskedForOnlyIfItGaveNoValidity(boolean hasPromised, WorkerReport.Demand expected) {
+        ModelLock resumed = new ModelLock(10_000, 0);
+        resumed.acquire(0).promisedUntil = hasPromised ? 1 : 0;
+        resumed.millis = 60_000;
+
+        new Workers(Workers.Kind.LEADER, resumed, WorkerReport.History.NONE).update();
+
+        assertThat(resumed.demand).isEqualTo(expected);
     }
 }

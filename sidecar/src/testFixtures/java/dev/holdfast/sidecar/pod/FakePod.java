@@ -20,6 +20,7 @@ final class FakePod implements OwnPod {
     Containers containers = Containers.WAITING;
     Fate fate = new Fate.Stays();
     String image = "sidecar:1";
+    boolean isReady;
     boolean isCreated = true;
     int sidecarRestarts;
     PodView.Creation creation = PodView.Creation.FOLLOWS_PROBE;
@@ -55,7 +56,8 @@ final class FakePod implements OwnPod {
 
     /** Answers a patch of the conditions. */
     PodView show() {
-        PodView view = new PodView(containers, isCreated, fate, image, true, sidecarRestarts, Restarts.NONE, creation);
+        PodView view = new PodView(
+                containers, isReady, isCreated, fate, image, true, sidecarRestarts, Restarts.NONE, creation);
         observers.forEach(observer -> observer.accept(view));
         return view;
     }

@@ -20,6 +20,7 @@ final class ModelLock implements WorkerHost {
     int wakeUps;
     WorkerReport.Status status = WorkerReport.Status.UNUSED;
     WorkerReport.History history = WorkerReport.History.NONE;
+    WorkerReport.Demand demand = WorkerReport.Demand.NONE;
     boolean isCrashLooping;
     boolean isSupervised = true;
     Consumer<ModelTerm> onGivenUp = _ -> {};
@@ -124,6 +125,7 @@ final class ModelLock implements WorkerHost {
     public void onReport(WorkerReport report) {
         status = report.status();
         history = report.history();
+        demand = report.demand();
         isCrashLooping = report.isCrashLooping();
         if (report.haveGone() && !roster.hasResigned()) {
             roster.resign(0);

@@ -88,6 +88,11 @@ final class ModelTerm implements ActiveTerm {
     }
 
     @Override
+    public boolean hasPromised() {
+        return promisedUntil > 0;
+    }
+
+    @Override
     public Duration prolong() {
         if (mayBeProlonged && promisedUntil > lock.millis) {
             extend(Math.min(LONGEST_PROMISE, handOverSince + LONGEST_HAND_OVER - lock.millis));

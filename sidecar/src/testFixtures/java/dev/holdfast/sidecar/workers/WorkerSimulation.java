@@ -314,7 +314,7 @@ final class WorkerSimulation {
     private void requestWithoutId(Workers running) {
         if (hasCallerWithoutId && random.nextInt(8) == 0) {
             lock.roster.onRequest(running.takesShards());
-            running.onClaim();
+            running.onClaim().run();
             // A worker that had no connection is forgotten only when it is silent.
             worksWithoutId |= runsOnce
                     && lock.millis > lastWorkerAt + 6_000

@@ -1,0 +1,189 @@
+package dev.holdfast.sidecar;
+
+import dev.holdfast.contract.LockFile.IdleUntil;
+import dev.holdfast.contract.Start;
+import dev.holdfast.redlock.Lock;
+import dev.holdfast.redlock.Standing;
+import dev.holdfast.redlock.VirtualNodes;
+import dev.holdfast.redlock.VirtualProcess;
+import dev.holdfast.redlock.election.ActiveTerm;
+import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.election.ElectionFault;
+import dev.holdfast.redlock.election.VirtualElection;
+import dev.holdfast.sidecar.kubernetes.Containers;
+import dev.holdfast.sidecar.pod.StartPolicy;
+import dev.holdfast.sidecar.workers.WorkerHost;
+import dev.holdfast.sidecar.workers.WorkerReport;
+import dev.holdfast.sidecar.workers.Workers;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Consumer;
+
+/** The real election, {@link Priority} and {@link Workers} of one pod in virtual time, with a model of its application. */
+final class SimulatedPod implements WorkerHost {
+
+    private static final long POLL_PERIOD = Duration.ofSeconds(1).toNanos();
+
+    enum Sidecar {
+        CURRENT,
+        /** It ignores {@code idleUntil} in the lock's file. */
+        RELEASED,
+        WHEN_HELD
+    }
+
+    enum Application {
+        NEVER_ASKS,
+        ASKS_ONCE,
+        POLLS_WITHOUT_ID,
+        WORKER
+    }
+
+    final Sidecar sidecar;
+    final VirtualProcess process;
+    final Election election;
+    final Priority priority;
+    Application application = Application.NEVER_ASKS;
+
+    private final VirtualNodes nodes;
+    private final Workers workers;
+    private long validUntil;
+    private long updateAt = Long.MAX_VALUE;
+    private Set<Long> tokens = Set.of();
+
+    SimulatedPod(VirtualNodes nodes, String name, Lock lock, Sidecar sidecar) {
+        this.nodes = nodes;
+        this.sidecar = sidecar;
+        this.process = new VirtualProcess(nodes);
+        var engine = nodes.client(name, Duration.ofMinutes(1), process);
+        this.election = new VirtualElection(engine, lock, process, ElectionFault.NONE).election;
+        StartPolicy start = StartPolicy.of(sidecar == Sidecar.WHEN_HELD ? Start.WhenHeld : Start.Always, Map.of());
+        this.priority = new Priority(election, start, process, () -> {});
+        this.workers = new Workers(start.workerKind(), this, WorkerReport.History.NONE);
+        priority.onSettings(Optional.of(IdleUntil.Asked).filter(_ -> sidecar != Sidecar.RELEASED));
+        priority.onPod(Standing.STARTING);
+        process.after(Containers.PROOF.toNanos(), () -> priority.onPod(Standing.WORKS));
+        election.observe(_ -> updateWithin(0));
+        election.start();
+    }
+
+    /** Ends the start of an application that has never asked. */
+    void run(Application now) {
+        application = now;
+        if (now != Application.NEVER_ASKS) {
+            priority.onPod(Standing.WORKS);
+            ask();
+        }
+    }
+
+    boolean keepsAsking() {
+        return application == Application.WORKER || application == Application.POLLS_WITHOUT_ID;
+    }
+
+    boolean holds() {
+        return election.term().isPresent();
+    }
+
+    boolean works() {
+        return validUntil > now();
+    }
+
+    private void ask() {
+        if (application == Application.WORKER) {
+            poll();
+        } else {
+            workers.onClaim().run();
+            election.term()
+                    .ifPresent(term -> validUntil = now() + term.promise().toNanos());
+        }
+        if (keepsAsking()) {
+            process.after(POLL_PERIOD, this::ask);
+        }
+    }
+
+    private void poll() {
+        var response = workers.poll(new Workers.Poll("worker", tokens, tokens.isEmpty(), false));
+        tokens = Set.of();
+        validUntil = 0;
+        response.validity().forEach((term, validFor) -> {
+            if (!term.isHandingOver()) {
+                tokens = Set.of(term.fencingToken());
+                validUntil = now() + validFor.toNanos();
+            } else if (workers.resign("worker", Optional.of(term))) {
+                var _ = election.resign(term.fencingToken(), Optional.empty());
+            }
+        });
+    }
+
+    @Override
+    public long now() {
+        return nodes.now();
+    }
+
+    @Override
+    public List<ActiveTerm> terms() {
+        return election.term().stream().toList();
+    }
+
+    @Override
+    public Duration leaseDuration() {
+        return election.settings().leaseDuration();
+    }
+
+    @Override
+    public Duration lockDelay() {
+        return election.settings().lockDelay();
+    }
+
+    @Override
+    public void updateWithin(long nanos) {
+        if (now() + nanos < updateAt) {
+            updateAt = now() + nanos;
+            process.after(nanos, () -> {
+                if (now() >= updateAt) {
+                    updateAt = Long.MAX_VALUE;
+                    workers.update();
+                }
+            });
+        }
+    }
+
+    @Override
+    public void wakeWorkers() {
+        if (application == Application.WORKER) {
+            process.after(0, this::poll);
+        }
+    }
+
+    @Override
+    public void checkForStandby(Consumer<Boolean> result) {
+        election.isBetterWaiting(Standing.FAILING).thenAccept(waits -> process.after(0, () -> result.accept(waits)));
+    }
+
+    @Override
+    public boolean hasOtherMember(boolean thatTakes) {
+        throw new AssertionError("a Leader lock has no roster");
+    }
+
+    @Override
+    public void standDown(Duration time) {
+        throw new AssertionError("a Leader lock has no roster");
+    }
+
+    @Override
+    public void endSupervision() {
+        election.endSupervision();
+    }
+
+    @Override
+    public void onReport(WorkerReport report) {
+        priority.onWorkers(report);
+    }
+
+    @Override
+    public String toString() {
+        return election.holder() + " (" + sidecar + ", " + application + (holds() ? ", holds)" : ")");
+    }
+}
